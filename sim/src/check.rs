@@ -335,7 +335,7 @@ pub fn running_members_are_listed(world: &World) -> Result<(), String> {
 /// Convergence condition: no running node lists a member that does not run.
 ///
 /// A node that suspects a partition may keep stopped members as unreachable, because they could still run on the other
-/// side of the partition.
+/// side of the partition. So may the last running node, because no other member can confirm that they are down.
 ///
 /// # Errors
 /// The error names the first host that lists such members, and those members.
@@ -344,7 +344,7 @@ pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
     for (host, node) in nodes_to_compare(world) {
         let what = format!("host {host}: members in the view that do not run");
         fail_if_any(&what, listed_starts(node).difference(&members).map(start_in_words))?;
-        if node.as_tidings().is_some_and(|node| node.partition_since().is_none()) {
+        if members.len() > 1 && node.as_tidings().is_some_and(|node| node.partition_since().is_none()) {
             fail_if_any(&what, stopped_members_listed(node, &members).iter().map(start_in_words))?;
         }
     }

@@ -2,10 +2,15 @@
 
 use std::time::Duration;
 
+use tidings_core::time::Time;
+
 use super::metrics::RunMetrics;
 use crate::check;
 use crate::missing_members::Outages;
 use crate::world::World;
+
+/// Only its owner can correct a forged record. The owner has this time for it after the end of a cut.
+const FORGERY_CORRECTED_WITHIN: Duration = Duration::from_secs(60);
 
 /// How long views were wrong, and how long healthy members were missing from them.
 #[derive(Default)]
@@ -17,6 +22,8 @@ pub(super) struct ViewSampler {
     outages: Outages,
     /// Number of view changes when watermarks were last checked. They are checked again only after a further change.
     watermarks_checked_at: Option<u64>,
+    /// When the network last had a cut that may have kept a forged record from its owner.
+    forgery_hidden_at: Option<Time>,
 }
 
 impl ViewSampler {
@@ -47,7 +54,12 @@ impl ViewSampler {
     /// The error names a wrong watermark.
     pub(super) fn check_watermarks(&mut self, world: &World) -> Result<(), String> {
         let changes = world.view_changes();
-        if self.watermarks_checked_at.replace(changes) == Some(changes) || world.has_recent_forged_gossip() {
+        let may_be_forged = world.has_recent_forged_gossip()
+            || self.forgery_hidden_at.is_some_and(|at| world.now().since(at) < FORGERY_CORRECTED_WITHIN);
+        if may_be_forged && world.ground_truth().has_cut() {
+            self.forgery_hidden_at = Some(world.now());
+        }
+        if self.watermarks_checked_at.replace(changes) == Some(changes) || may_be_forged {
             return Ok(());
         }
         check::watermarks_are_true(world)

@@ -47,6 +47,11 @@ impl<'a> GroundTruth<'a> {
         host.node.is_some() && !host.is_leaving && !host.refuses && matches!(host.hold, ProcessPause::Running)
     }
 
+    /// Whether any link is cut.
+    pub fn has_cut(self) -> bool {
+        !self.link.is_whole()
+    }
+
     /// When the first datagram arrived at `host` after its last process had ended. `None` if none arrived.
     pub fn undelivered_at(self, host: HostIndex) -> Option<Time> {
         self.hosts[host].undelivered_at
