@@ -424,12 +424,15 @@ impl Node {
         brought
     }
 
-    /// Sends an owner the records that this member holds in its name, although its complete set has older ones for the
+    /// Sends an owner the records that this member holds in its name, although its complete set has others for the
     /// same keys. The owner then publishes newer versions, which replace the forged ones everywhere.
     fn return_forged_records(&mut self, whole: &Delta, owner: &Peer, out: &mut Outbox) {
         let forged = whole.records.iter().filter_map(|real| {
             let ((version, superseded), body, proof) = self.table.body(whole.owner, &real.key)?;
-            let is_forged = real.version < version && version <= whole.watermark;
+            let is_other = real.version == version
+                && !matches!(real.body, RecordBody::Large { .. })
+                && real.body != body.to_owned();
+            let is_forged = is_other || (real.version < version && version <= whole.watermark);
             is_forged.then(|| Record::encode(whole.owner, &real.key, (version, superseded), body, proof))
         });
         for record in forged.take(REPAIRS_MAX).collect::<Vec<_>>() {

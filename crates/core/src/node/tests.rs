@@ -385,6 +385,18 @@ fn a_forged_record_with_a_version_that_its_owner_skipped_is_replaced() {
 }
 
 #[test]
+fn a_forged_record_with_the_version_of_the_real_one_is_replaced() {
+    let mut nodes = TestNodes::joined(4);
+    let (now, owner) = (nodes.now(), Owner { id: NodeId(2), epoch: 1 });
+    let body = RecordBody::Live(crate::wire::encode_instance(&instance("web", 9)).expect("small"));
+    let forged = Record { owner, key: "web".into(), version: 2, superseded: 0, body, proof: Proof::default() };
+    nodes.node_mut(1).table.merge(&forged, now);
+    nodes.handle_input(addr(2), Input::Register(instance("web", 1))).expect("registered");
+    nodes.run(Duration::from_secs(20));
+    assert!(nodes.is_agreed());
+}
+
+#[test]
 fn a_forged_record_of_the_largest_version_does_not_silence_its_owner() {
     for told in [1, 2] {
         let mut nodes = TestNodes::joined(4);
