@@ -120,6 +120,13 @@ impl Connectivity {
             || self.last_outage_at.is_some_and(|at| now.since(at) < STEADY_FOR)
     }
 
+    /// Whether this member had an outage, a long stall or a pause without answers that lasted beyond `time`.
+    pub(crate) fn had_trouble_after(&self, now: Time, time: Time) -> bool {
+        self.last_trouble_at.max(self.last_outage_at) > Some(time)
+            || self.answer_due_at.is_some_and(|due| now > due)
+            || self.has_no_recent_answer(now)
+    }
+
     /// Notes that this process did not run for a while. Others may have sent messages during that time, so they do not
     /// count as silent.
     pub(super) fn note_stall(&mut self, now: Time, stall: Duration) {

@@ -28,6 +28,10 @@ const LOSSY_REFUTED_AFTER: Duration = Duration::from_secs(20);
 /// count as one silence. The member then gets only one penalty.
 const SAME_SILENCE_WITHIN: Duration = Duration::from_secs(5);
 
+/// A member notices the end of its silence at the first answer that it gets, which may be this long after it has
+/// refuted the report.
+const SILENCE_END_NOTICED_WITHIN: Duration = Duration::from_millis(500);
+
 /// The status of this member itself, as the other members should know it.
 #[derive(Debug)]
 pub(super) struct OwnStatus {
@@ -199,6 +203,9 @@ impl Node {
             return;
         }
         self.detector.note_suspected();
+        if update.finding != Finding::Lossy && !self.shows_new_silence(now, update) {
+            self.own_status.count_silence_once(now, true);
+        }
         match self.own_status.may_refute(now) {
             true if self.own_status.has_refuted_lately(now) => self.ask_whether_reached(now, out),
             true => self.refute(now, out),
@@ -207,6 +214,18 @@ impl Node {
                 self.history.add(now, update.subject, Observation::NotRefuted { finding, incarnation: turn });
             }
         }
+    }
+
+    /// Whether a report about this member shows a silence that has had no penalty yet. It does not if this member has
+    /// had no trouble since its last refutation, or if the sender comes from the smaller side of a partition.
+    fn shows_new_silence(&self, now: Time, update: &StatusUpdate) -> bool {
+        let Some((refuted_at, _)) = self.own_status.last_refutation else { return true };
+        let was_sender_out = self.roster.get(update.by).map(|entry| entry.status).is_some_and(|status| {
+            status.finding.is_failure() || (status.incarnation > 0 && now.since(status.since) < SAME_SILENCE_WITHIN)
+        });
+        let reaches_most = self.roster.reachable_len() * 2 >= self.roster.present_len();
+        self.detector.connectivity().had_trouble_after(now, refuted_at + SILENCE_END_NOTICED_WITHIN)
+            && !(was_sender_out && reaches_most)
     }
 
     /// Begins a generation after `over`, which other members take to be over.
