@@ -91,6 +91,9 @@ pub struct Check {
     pub hold_down: Option<HoldDown>,
     /// Deregisters the instance after the check has been critical for this long.
     pub deregister_critical_after: Option<Duration>,
+    /// Whether this is the lease of its instance: see [`Lease`](crate::services::Lease).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_lease: bool,
 }
 
 impl Check {
@@ -110,6 +113,7 @@ impl Check {
             failures_before_critical: 1,
             hold_down,
             deregister_critical_after: None,
+            is_lease: false,
         }
     }
 

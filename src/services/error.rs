@@ -69,6 +69,14 @@ pub enum LocalServiceError {
         /// The kind of the check.
         kind: &'static str,
     },
+    /// An instance with a lease has too much metadata.
+    #[error("the instance has {bytes} bytes of metadata; with a lease the limit is {limit}")]
+    MetadataTooLarge {
+        /// The size of all keys and values.
+        bytes: usize,
+        /// The largest size allowed.
+        limit: usize,
+    },
     /// A limit on the number of instances or checks is reached.
     #[error("{count} {what}, the limit is {limit}")]
     TooMany {

@@ -17,7 +17,7 @@ use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::state::LocalServicesState;
-use super::{SERVICES_LOG, external_node, saved};
+use super::{SERVICES_LOG, external_node, lease, saved};
 use crate::checks::{Check, CheckOutcome};
 use tidings::net::driver::{MemberClock, unix_ms};
 use tidings::net::stats::STALL;
@@ -341,6 +341,9 @@ impl LocalServicesInner {
             return Err(LocalServiceError::IdChanged { before: id.clone(), after: after.id });
         }
         after.check()?;
+        if self.state().check(&lease::check_id(id), self.clock.now()).is_some() {
+            lease::check_room(&after)?;
+        }
         external_node::check_reserved_keys_unchanged(&before, &after)?;
         self.change(|state| state.replace_statement(after));
         if let Err(error) = self.publish(&mut guards, id).await {

@@ -42,7 +42,7 @@ impl RegisteredInstance {
     /// Marks the instance as started if it has checks, and neither its checks nor those of the member are critical.
     /// `members` is the worst level of the member's checks.
     pub(super) fn note_started(&mut self, members: Level) {
-        self.has_started |= !self.checks.is_empty() && self.worst_level(members) != Level::Critical;
+        self.has_started |= self.health_checks().next().is_some() && self.worst_level(members) != Level::Critical;
     }
 
     /// Whether one of its checks has been critical for too long.
@@ -60,6 +60,10 @@ impl RegisteredInstance {
     pub(super) fn effective(&self, maintenance: Option<&Maintenance>, members: Level) -> Instance {
         let mut instance = self.stated.clone();
         instance.status = self.status(maintenance, members);
+        if self.checks.values().any(|state| state.check.is_lease && state.level() == Level::Critical) {
+            let otherwise = std::mem::replace(&mut instance.status, InstanceStatus::Critical);
+            return instance.with_meta(Instance::LEASE_EXPIRED, otherwise.as_str());
+        }
         if let (InstanceStatus::Warning, Some(weight)) = (&instance.status, self.warning_weight) {
             instance.weight = weight;
         }
@@ -90,6 +94,11 @@ impl RegisteredInstance {
     }
 
     fn worst_level(&self, members: Level) -> Level {
-        self.checks.values().map(CheckState::level).fold(members, Level::max)
+        self.health_checks().map(CheckState::level).fold(members, Level::max)
+    }
+
+    /// The checks without the lease. A lease says that the program runs, not that it is ready or healthy.
+    fn health_checks(&self) -> impl Iterator<Item = &CheckState> {
+        self.checks.values().filter(|state| !state.check.is_lease)
     }
 }

@@ -553,6 +553,11 @@ impl LocalServicesState {
         for id in expired {
             let Some(check) = self.table.check_mut(&id) else { continue };
             let has_changed = check.expire(now, unix_ms, &output_revision);
+            if has_changed && check.origin == Origin::Client {
+                // Otherwise a restart would bring the instance of a dead program back for a whole TTL.
+                self.save_revision += 1;
+                self.schedule.save_by(now + SAVE_AFTER);
+            }
             let of = self.count_result(&id, Level::Critical);
             self.stats.level_changes += u64::from(has_changed);
             self.stats.ttl_expired += 1;

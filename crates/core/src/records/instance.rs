@@ -80,6 +80,10 @@ impl Instance {
     /// The weight of an instance for which none is set.
     pub const WEIGHT_DEFAULT: u32 = 1;
 
+    /// A metadata key that an agent adds while the lease of an instance has run out. The value is the status that the
+    /// instance would have otherwise.
+    pub const LEASE_EXPIRED: &'static str = "tidings-lease-expired";
+
     const fn weight_default() -> u32 {
         Self::WEIGHT_DEFAULT
     }
@@ -203,6 +207,12 @@ impl Instance {
     pub fn with_status(mut self, status: InstanceStatus) -> Self {
         self.status = status;
         self
+    }
+
+    /// Whether the instance would serve if its lease had not run out.
+    pub(crate) fn has_only_lost_its_lease(&self) -> bool {
+        let otherwise = self.meta.get(Self::LEASE_EXPIRED).and_then(|status| status.parse::<InstanceStatus>().ok());
+        self.status == InstanceStatus::Critical && otherwise.is_some_and(|status| status.is_serving())
     }
 
     /// Validates every part against its rule and [`limits`]. An empty id is valid, because `register` fills it in. The

@@ -36,10 +36,10 @@ impl ServiceInstance {
         self.is_present && self.instance.status.is_serving() && self.member.state == MemberState::Reachable
     }
 
-    /// Whether the instance serves according to its owner, but the owner does not answer. Such an instance is called
-    /// last known good. [`is_kept`](Self::is_kept) says whether to use it anyway.
+    /// Whether the instance serves according to its owner, but the owner does not answer or its lease has run out. Such
+    /// an instance is called last known good. [`is_kept`](Self::is_kept) says whether to use it anyway.
     pub fn is_last_known_good(&self) -> bool {
-        self.instance.status.is_serving() && !self.is_healthy()
+        !self.is_healthy() && (self.instance.status.is_serving() || self.instance.has_only_lost_its_lease())
     }
 
     /// Whether the owner does not answer, and the instance is kept for use if no healthy one is left; see
@@ -212,6 +212,11 @@ impl Service {
     /// `None`.
     pub fn stale(&self) -> impl Iterator<Item = &ServiceInstance> {
         self.unhealthy().iter().filter(|offered| offered.is_kept)
+    }
+
+    /// Whether callers should use this instance of the service: it is healthy, or it is kept and none is healthy.
+    pub fn is_usable(&self, instance: &ServiceInstance) -> bool {
+        instance.is_healthy() || (instance.is_kept && self.healthy().is_empty())
     }
 
     /// The changes from this snapshot to `after`.

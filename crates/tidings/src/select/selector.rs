@@ -344,8 +344,9 @@ impl Selector {
     /// Finds the instances of the service to choose from. The selection is empty if there is none.
     pub fn select(&self, service: &Service) -> Selection {
         let of = |is_of_group: &dyn Fn(Option<&str>) -> bool| -> Vec<&ServiceInstance> {
-            let wanted =
-                |o: &&ServiceInstance| self.mismatch_except_group(o).is_none() && o.instance.status.is_serving();
+            let wanted = |o: &&ServiceInstance| {
+                self.mismatch_except_group(o).is_none() && (o.instance.status.is_serving() || o.is_kept())
+            };
             service.all().iter().filter(|o| is_of_group(o.instance.group.as_deref())).filter(wanted).collect()
         };
         let found = self.choose(&of(&|group| self.takes_group(group)));
