@@ -121,7 +121,9 @@ async fn every_interface_finds_the_same_instances() {
     ];
     let any = SocketAddr::from(([127, 0, 0, 1], 0));
     let offers = LocalServices::start(registry.clone(), None).await.expect("there is no data directory");
-    let http = HttpServer::open(offers, HttpServerConfig::new(any, "scopes")).expect("it opens");
+    let mut config = HttpServerConfig::new(any, "scopes");
+    config.apis.eureka = true;
+    let http = HttpServer::open(offers, config).expect("it opens");
     let dns = DnsServer::open(&registry, DnsServerConfig::new(any)).expect("it opens");
     let (addr, picked) = (&http.addr().to_string(), |picker: Picker| -> Ports {
         picker.candidates().unwrap_or_default().iter().map(|candidate| candidate.address().port).collect()

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
 
 use super::exit::{CliFailure, Exit};
+use super::parse_span;
 
 /// The options of the HTTP server.
 #[derive(Debug, clap::Args)]
@@ -46,6 +48,29 @@ pub(super) struct HttpArgs {
     /// The name of the datacenter in the API /v1, and in DNS names such as web.service.dc1.tidings
     #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = "dc1")]
     datacenter: String,
+
+    /// Serve the API of etcd v3 on the HTTP port, for programs that register and find services through etcd
+    #[arg(long, env = "TIDINGS_ETCD")]
+    etcd: bool,
+
+    /// Serve the API of Eureka under /eureka
+    #[arg(long, env = "TIDINGS_EUREKA")]
+    eureka: bool,
+
+    /// Serve xDS on the HTTP port, for Envoy and for gRPC's xds:///SERVICE
+    ///
+    /// xDS takes no tokens. It serves only clients on loopback, unless --xds-client-ca is given.
+    #[arg(long, env = "TIDINGS_XDS")]
+    xds: bool,
+
+    /// Serve xDS only to clients with a certificate of this authority, in PEM; SIGHUP reads it again
+    #[arg(long, env = "TIDINGS_XDS_CLIENT_CA", value_name = "FILE", requires = "http_cert")]
+    xds_client_ca: Option<PathBuf>,
+
+    /// How long an instance of an etcd or Eureka client stays listed as critical after its lease has run out
+    #[arg(long, env = "TIDINGS_DEREGISTER_AFTER", value_name = "TIME", default_value = "10m")]
+    #[arg(value_parser = parse_deregister_after)]
+    deregister_after: Duration,
 }
 
 impl HttpArgs {
@@ -62,12 +87,19 @@ impl HttpArgs {
         drain_timeout: Duration,
         settings: Vec<ConfigEntry>,
     ) -> Result<Option<HttpServerConfig>, CliFailure> {
+        if self.http.is_none() && (self.etcd || self.eureka || self.xds) {
+            let text = "--etcd, --eureka and --xds use the HTTP port; add --http, such as --http 127.0.0.1:8500";
+            return Err(CliFailure::new(Exit::Usage, text));
+        }
         let Some(bind) = self.http else { return Ok(None) };
         let mut plan = HttpServerConfig::new(bind, cluster);
         plan.datacenter = Arc::from(self.datacenter.as_str());
         plan.is_insecure = is_insecure;
         plan.drain_timeout = drain_timeout;
         plan.settings = settings;
+        (plan.apis.etcd, plan.apis.eureka, plan.apis.xds) = (self.etcd, self.eureka, self.xds);
+        plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
+        plan.apis.deregister_after = self.deregister_after;
         plan.tokens = self.tokens()?;
         if let (Some(certificate), Some(key)) = (&self.http_cert, &self.http_key) {
             plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
@@ -88,6 +120,14 @@ pub(super) fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<Http
     let http = HttpServer::open(offers, plan).map_err(|error| refused(&error))?;
     tracing::info!("serving HTTP at {}", http.url());
     Ok(http)
+}
+
+fn parse_deregister_after(text: &str) -> Result<Duration, String> {
+    let span = parse_span(text)?;
+    match (SPAN_MIN..=CHECK_SPAN_MAX).contains(&span) {
+        true => Ok(span),
+        false => Err(format!("must be {SPAN_MIN:?} to {}h, not {text}", CHECK_SPAN_MAX.as_secs() / 3_600)),
+    }
 }
 
 fn refused(error: &HttpError) -> CliFailure {

@@ -29,7 +29,7 @@ impl<'a> JsonBody<'a> {
         }
     }
 
-    /// A field that is present and not null. `name` is in lower case without underscores.
+    /// A field that is present and not null. `name` has no underscores.
     pub fn field(&self, name: &str) -> Option<&'a Value> {
         let found = self.fields.iter().find(|(key, _)| matches_key(key, name)).map(|(_, value)| value);
         found.filter(|value| !value.is_null())
@@ -199,7 +199,7 @@ fn whole_number(number: f64) -> Option<u64> {
 }
 
 fn matches_key(key: &str, name: &str) -> bool {
-    let mut left = name.bytes();
+    let mut left = name.bytes().map(|byte| byte.to_ascii_lowercase());
     key.bytes().filter(|byte| *byte != b'_' && *byte != b'-').all(|byte| left.next() == Some(byte.to_ascii_lowercase()))
         && left.next().is_none()
 }

@@ -1,5 +1,6 @@
 //! The certificate of the HTTPS server. Its files can be read again while the server runs.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -22,6 +23,7 @@ pub(super) struct CertificateReloads {
 #[derive(Debug)]
 pub(super) struct ServerCertificate {
     files: HttpsFiles,
+    client_authority: Option<PathBuf>,
     now: ArcSwap<Https>,
     pub(super) reloads: CertificateReloads,
 }
@@ -31,9 +33,9 @@ impl ServerCertificate {
     ///
     /// # Errors
     /// The files cannot be used.
-    pub(super) fn read(files: HttpsFiles) -> Result<Self, PemError> {
-        let now = ArcSwap::from_pointee(tls::https(&files.certificate, &files.key)?);
-        Ok(Self { files, now, reloads: CertificateReloads::default() })
+    pub(super) fn read(files: HttpsFiles, client_authority: Option<PathBuf>) -> Result<Self, PemError> {
+        let now = ArcSwap::from_pointee(tls::https(&files.certificate, &files.key, client_authority.as_deref())?);
+        Ok(Self { files, client_authority, now, reloads: CertificateReloads::default() })
     }
 
     /// Reads the files again and returns whether the certificate changed. Handshakes in progress continue with the
@@ -42,8 +44,12 @@ impl ServerCertificate {
     /// # Errors
     /// The files cannot be used, or do not belong together. The previous certificate stays in use.
     pub(super) fn reload(&self) -> Result<bool, PemError> {
-        match tls::https(&self.files.certificate, &self.files.key) {
-            Ok(read) if read.chain == self.now.load().chain => Ok(false),
+        match tls::https(&self.files.certificate, &self.files.key, self.client_authority.as_deref()) {
+            Ok(read) if read.chain == self.now.load().chain => {
+                // The authority of clients may have changed.
+                self.now.store(Arc::new(read));
+                Ok(false)
+            }
             Ok(read) => {
                 self.now.store(Arc::new(read));
                 self.reloads.taken.fetch_add(1, Ordering::Relaxed);

@@ -23,6 +23,29 @@ pub struct HttpsFiles {
     pub key: PathBuf,
 }
 
+/// Which APIs of other registries are open. Each also needs the Cargo feature of its name.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct OptionalApis {
+    /// Whether the API of etcd is open.
+    pub etcd: bool,
+    /// Whether the API of Eureka is open.
+    pub eureka: bool,
+    /// Whether xDS is open.
+    pub xds: bool,
+    /// A PEM file with the authority of xDS clients. `None`: xDS serves only clients on loopback.
+    pub xds_client_authority: Option<PathBuf>,
+    /// How long after the end of its lease an instance is withdrawn.
+    pub deregister_after: Duration,
+}
+
+impl Default for OptionalApis {
+    fn default() -> Self {
+        let deregister_after = Duration::from_secs(600);
+        Self { etcd: false, eureka: false, xds: false, xds_client_authority: None, deregister_after }
+    }
+}
+
 /// The settings with which an HTTP server is started.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -45,6 +68,8 @@ pub struct HttpServerConfig {
     pub drain_timeout: Duration,
     /// The counters of the DNS server, for `/metrics`; `None` without a DNS server.
     pub dns: Option<DnsCountersHandle>,
+    /// The APIs of other registries; all are closed by default.
+    pub apis: OptionalApis,
 }
 
 impl HttpServerConfig {
@@ -60,14 +85,24 @@ impl HttpServerConfig {
             settings: Vec::new(),
             drain_timeout: Duration::from_secs(5),
             dns: None,
+            apis: OptionalApis::default(),
         }
     }
 
     /// Checks that an address which other machines can reach is protected by tokens and HTTPS, or explicitly insecure.
     ///
     /// # Errors
-    /// [`HttpError::NotLoopback`] if the address is not protected.
+    /// [`HttpError::NotLoopback`] if the address is not protected, and [`HttpError::NotBuilt`].
     pub fn check(&self) -> Result<(), HttpError> {
+        for (feature, is_open, is_built) in [
+            ("etcd", self.apis.etcd, cfg!(feature = "etcd")),
+            ("eureka", self.apis.eureka, cfg!(feature = "eureka")),
+            ("xds", self.apis.xds, cfg!(feature = "xds")),
+        ] {
+            if is_open && !is_built {
+                return Err(HttpError::NotBuilt { feature });
+            }
+        }
         let is_guarded = self.tokens.is_some() && self.https.is_some();
         match self.bind.ip().to_canonical().is_loopback() || is_guarded || self.is_insecure {
             true => Ok(()),
@@ -88,6 +123,12 @@ pub enum HttpError {
     NotLoopback {
         /// The address of the server.
         addr: SocketAddr,
+    },
+    /// An API is to be opened that this build lacks.
+    #[error("cannot serve {feature}: this program was built without it; build it with --features {feature}")]
+    NotBuilt {
+        /// The name of the Cargo feature.
+        feature: &'static str,
     },
     /// The address could not be bound.
     #[error("cannot serve HTTP on {addr}: {error}")]

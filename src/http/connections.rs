@@ -2,7 +2,7 @@
 //! longest is closed for a new one, so that clients cannot shut out others by holding connections open.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
@@ -31,6 +31,15 @@ pub(crate) fn max_connections() -> (u64, u64) {
 fn connection_limits(limit: u64) -> (u64, u64) {
     let free = limit.saturating_sub(RESERVED_MIN.max(limit / 4)).max(DNS_CONNECTIONS_DIVISOR);
     (free - free / DNS_CONNECTIONS_DIVISOR, free / DNS_CONNECTIONS_DIVISOR)
+}
+
+/// What the connection of a request says about its client. Every request has this as an extension.
+#[derive(Clone, Copy, Default, Debug)]
+#[cfg_attr(not(feature = "xds"), allow(dead_code))]
+pub(super) struct ClientOrigin {
+    pub(super) is_loopback: bool,
+    /// Whether the client has presented a valid certificate.
+    pub(super) has_certificate: bool,
 }
 
 /// Counters of connections.
@@ -88,13 +97,8 @@ impl ClientConnections {
                 if table.open < self.max {
                     table.open += 1;
                     let close = Arc::default();
-                    let idle = AtomicU64::new(table.add_idle(&close));
-                    return Some(ClientConnection {
-                        all: Arc::clone(self),
-                        close,
-                        idle,
-                        is_answering: AtomicBool::new(false),
-                    });
+                    let usage = Mutex::new(ConnectionUsage { idle: table.add_idle(&close), requests: 0 });
+                    return Some(ClientConnection { all: Arc::clone(self), close, usage });
                 }
                 if table.closing == 0 && !self.evict(&mut table) {
                     return None;
@@ -141,9 +145,16 @@ impl ClientConnections {
 pub(crate) struct ClientConnection {
     all: Arc<ClientConnections>,
     close: Arc<Notify>,
+    /// The requests of an HTTP/2 connection run on several threads.
+    usage: Mutex<ConnectionUsage>,
+}
+
+#[derive(Debug)]
+struct ConnectionUsage {
     /// The number of this connection in [`ConnectionsState::idle`]; 0 while it is in use.
-    idle: AtomicU64,
-    is_answering: AtomicBool,
+    idle: u64,
+    /// Requests that have arrived and are not answered yet.
+    requests: usize,
 }
 
 impl ClientConnection {
@@ -155,51 +166,55 @@ impl ClientConnection {
     /// Marks the connection as in use, because a complete request has arrived. `false` if the connection is being
     /// closed. The request must then have no effect, because the client would get no response.
     pub(crate) fn request_received(&self) -> bool {
-        self.is_answering.store(true, Ordering::Relaxed);
-        self.mark_in_use()
+        let mut usage = self.usage();
+        usage.requests += 1;
+        self.mark_in_use(&mut usage)
     }
 
     /// Notes that the response is complete, although perhaps not all of it is written.
     pub(crate) fn answered(&self) {
-        self.is_answering.store(false, Ordering::Relaxed);
+        self.usage().requests -= 1;
     }
 
     /// Marks the connection as idle, because the client does not read what is written to it.
     pub(super) fn blocked(&self) {
-        self.mark_idle();
+        self.mark_idle(&mut self.usage());
     }
 
     /// Notes that everything is written. The connection becomes idle, unless a request is still being answered.
     pub(crate) fn flushed(&self) {
-        if self.is_answering.load(Ordering::Relaxed) {
+        let mut usage = self.usage();
+        if usage.requests > 0 {
             // This has no effect if the connection is being closed already.
-            self.mark_in_use();
+            self.mark_in_use(&mut usage);
         } else {
-            self.mark_idle();
+            self.mark_idle(&mut usage);
         }
     }
 
-    fn mark_idle(&self) {
-        if self.idle.load(Ordering::Relaxed) == 0 {
-            let number = self.all.table().add_idle(&self.close);
-            self.idle.store(number, Ordering::Relaxed);
+    fn mark_idle(&self, usage: &mut ConnectionUsage) {
+        if usage.idle == 0 {
+            usage.idle = self.all.table().add_idle(&self.close);
         }
     }
 
     /// Marks the connection as in use. `false` if it is being closed already.
-    fn mark_in_use(&self) -> bool {
-        let idle = self.idle.load(Ordering::Relaxed);
-        let is_open = idle == 0 || self.all.table().idle.remove(&idle).is_some();
+    fn mark_in_use(&self, usage: &mut ConnectionUsage) -> bool {
+        let is_open = usage.idle == 0 || self.all.table().idle.remove(&usage.idle).is_some();
         if is_open {
-            self.idle.store(0, Ordering::Relaxed);
+            usage.idle = 0;
         }
         is_open
+    }
+
+    fn usage(&self) -> MutexGuard<'_, ConnectionUsage> {
+        self.usage.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Drop for ClientConnection {
     fn drop(&mut self) {
-        let idle = *self.idle.get_mut();
+        let idle = self.usage().idle;
         let mut table = self.all.table();
         table.open -= 1;
         let is_evicted = idle != 0 && table.idle.remove(&idle).is_none();
@@ -266,6 +281,19 @@ mod tests {
         all.evict_idle();
         all.evict_idle();
         assert!(is_evicted(&stuck).await && !is_evicted(&slow).await);
+    }
+
+    #[tokio::test]
+    async fn a_connection_is_in_use_until_its_last_request_is_answered() {
+        let all = ClientConnections::new(1);
+        let open = all.admit().await.expect("there is room");
+        assert!(open.request_received() && open.request_received());
+        for is_last in [false, true] {
+            open.answered();
+            open.flushed();
+            all.evict_idle();
+            assert_eq!(is_evicted(&open).await, is_last);
+        }
     }
 
     #[tokio::test]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use axum::extract::{MatchedPath, Request, State};
-use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
@@ -24,6 +24,9 @@ pub(super) async fn authorize_and_count(
 ) -> Response {
     let figures = &http.counters;
     figures.requests.fetch_add(1, Ordering::Relaxed);
+    if let Some(api) = grpc_api(&http, request.uri().path()) {
+        return serve_grpc(&http, api, request, next).await;
+    }
     let is_native = request.uri().path().starts_with("/v2");
     // Requests are counted by route, not by path: clients could invent any number of paths.
     let route = request.extensions().get::<MatchedPath>().cloned();
@@ -57,6 +60,44 @@ pub(super) async fn authorize_and_count(
     response
 }
 
+/// An API that is served over gRPC.
+struct GrpcApi {
+    flag: &'static str,
+    is_open: bool,
+}
+
+fn grpc_api(http: &HttpState, path: &str) -> Option<GrpcApi> {
+    match path.split_once('.')?.0 {
+        "/etcdserverpb" | "/v3lockpb" | "/v3electionpb" => Some(GrpcApi { flag: "--etcd", is_open: http.apis.etcd }),
+        "/envoy" => Some(GrpcApi { flag: "--xds", is_open: http.apis.xds }),
+        _ => None,
+    }
+}
+
+/// Runs the handler of a gRPC call, which checks the token or certificate itself.
+async fn serve_grpc(http: &HttpState, api: GrpcApi, request: Request, next: Next) -> Response {
+    http.counters.grpc_calls.fetch_add(1, Ordering::Relaxed);
+    // Browsers send `Origin` with every POST request, so no web page gets past this.
+    let response = if request.version() != Version::HTTP_2 || request.headers().contains_key(header::ORIGIN) {
+        ErrorResponse::bad_request("this path is for gRPC clients, over HTTP/2").into_response()
+    } else if !api.is_open {
+        tonic::Status::unimplemented(closed_api(api.flag)).into_http()
+    } else if request.extensions().get::<MatchedPath>().is_none() {
+        let text = format!("tidings does not serve {}; it serves xDS only as ADS, version 3", request.uri().path());
+        tonic::Status::unimplemented(text).into_http()
+    } else {
+        next.run(request).await
+    };
+    if !response.status().is_success() || response.headers().contains_key("grpc-status") {
+        http.counters.grpc_errors.fetch_add(1, Ordering::Relaxed);
+    }
+    response
+}
+
+fn closed_api(flag: &str) -> String {
+    format!("this API is closed; start the tidings agent with {flag}")
+}
+
 /// Turns an error response into JSON, as `/v2` sends it. The HTTP library may have made the response.
 fn as_json(response: Response) -> Response {
     let refusal = response.extensions().get::<ErrorResponse>().cloned();
@@ -79,7 +120,12 @@ fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, Que
         return Ok(());
     }
     let query = query?;
-    let token = token(request.headers(), &query);
+    let is_eureka = path.starts_with("/eureka/");
+    if is_eureka && !http.apis.eureka {
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, closed_api("--eureka")));
+    }
+    let basic = basic_token(request.headers()).filter(|_| is_eureka);
+    let token = token(request.headers(), &query).or(basic.as_deref());
     // Foreign web pages know no token, so a request with a valid one cannot come from such a page.
     let tokens = http.config.tokens();
     if token.is_none() || tokens.is_none() {
@@ -120,6 +166,15 @@ fn token<'a>(headers: &'a HeaderMap, query: &'a QueryString) -> Option<&'a str> 
     });
     let given = [bearer, header("x-consul-token"), query.value("token")];
     given.into_iter().flatten().find(|token| !token.is_empty())
+}
+
+/// The token in the user part of a URL, which clients send as Basic authentication: the password, or else the user.
+fn basic_token(headers: &HeaderMap) -> Option<String> {
+    let (kind, encoded) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    let encoded = kind.eq_ignore_ascii_case("basic").then(|| encoded.trim())?;
+    let text = String::from_utf8(data_encoding::BASE64.decode(encoded.as_bytes()).ok()?).ok()?;
+    let (user, password) = text.split_once(':').unwrap_or((&text, ""));
+    [password, user].into_iter().find(|token| !token.is_empty()).map(str::to_owned)
 }
 
 /// Refuses requests of foreign web pages to an agent that needs no token. A browser on this machine lets every page

@@ -7,7 +7,7 @@
 //! - `/ui`, a page that displays the cluster in a browser;
 //! - `/livez`, `/readyz`, and `/metrics` for Prometheus;
 //! - `/v1/sd/prometheus`, service discovery for Prometheus;
-//! - `/eureka`, the part of Eureka's API that its clients read.
+//! - if they are [opened](server::OptionalApis): `/eureka`, and over gRPC the API of etcd and xDS.
 //!
 //! [`crate::dns`] answers DNS queries.
 
@@ -21,7 +21,14 @@ pub(crate) mod connections;
 mod consul;
 mod content_negotiation;
 mod error_response;
-mod eureka;
+#[cfg(feature = "etcd")]
+#[doc(hidden)]
+pub mod etcd;
+#[cfg(feature = "eureka")]
+#[doc(hidden)]
+pub mod eureka;
+#[cfg(feature = "grpc")]
+mod grpc;
 mod metrics;
 mod middleware;
 mod prometheus;
@@ -32,6 +39,9 @@ mod slow_clients;
 mod state;
 mod ui;
 mod v2;
+#[cfg(feature = "xds")]
+#[doc(hidden)]
+pub mod xds;
 
 use std::sync::Arc;
 
@@ -60,10 +70,29 @@ fn router(http: Arc<HttpState>) -> Router {
         .merge(consul::router(v1))
         .merge(metrics::router())
         .merge(prometheus::router())
-        .merge(eureka::router())
+        .merge(optional_routes(&http))
         .merge(ui::router())
         .fallback(consul::fallback)
         .method_not_allowed_fallback(error_response::method_not_allowed)
         .layer(from_fn_with_state(Arc::clone(&http), middleware::authorize_and_count))
         .with_state(http)
+}
+
+/// The routes of the optional APIs that are open.
+#[allow(unused_mut, unused_variables, reason = "all features may be off")]
+fn optional_routes(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let mut routes = Router::new();
+    #[cfg(feature = "etcd")]
+    if http.apis.etcd {
+        routes = routes.merge(etcd::router(http));
+    }
+    #[cfg(feature = "eureka")]
+    if http.apis.eureka {
+        routes = routes.merge(eureka::router(http));
+    }
+    #[cfg(feature = "xds")]
+    if http.apis.xds {
+        routes = routes.merge(xds::router(http));
+    }
+    routes
 }

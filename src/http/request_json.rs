@@ -34,13 +34,16 @@ where
 
     async fn from_request(request: Request, state: &S) -> Result<Self, ErrorResponse> {
         let http = Arc::<HttpState>::from_ref(state);
-        let read = tokio::time::timeout(BODY_WAIT_MAX, read(request.into_body(), &http.counters));
-        let bytes = read.await.unwrap_or_else(|_| {
-            let text = format!("the body took more than {} s", BODY_WAIT_MAX.as_secs());
-            Err(ErrorResponse::new(StatusCode::REQUEST_TIMEOUT, text).closing_connection())
-        });
-        Ok(Self(body::parse(&bytes?)?))
+        Ok(Self(body::parse(&read_in_time(request.into_body(), &http.counters).await?)?))
     }
+}
+
+/// Reads a request body within the limits of size and time.
+pub(super) async fn read_in_time(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
+    tokio::time::timeout(BODY_WAIT_MAX, read(body, figures)).await.unwrap_or_else(|_| {
+        let text = format!("the body took more than {} s", BODY_WAIT_MAX.as_secs());
+        Err(ErrorResponse::new(StatusCode::REQUEST_TIMEOUT, text).closing_connection())
+    })
 }
 
 async fn read(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {

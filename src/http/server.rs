@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -14,22 +14,22 @@ use axum::Router;
 use axum::body::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
-use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
-use hyper::{Request, Response};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper::{Request, Response, Version};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
 
 use super::auth::Tokens;
 use super::certificate::ServerCertificate;
 use super::config::{ConfigEntry, HTTP_LOG, ReloadableConfig};
-pub use super::config::{HttpError, HttpServerConfig, HttpsFiles};
+pub use super::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
 pub use super::connections::CONNECTIONS_MAX;
-use super::connections::{ClientConnection, ClientConnections, ConnectionCounters};
+use super::connections::{ClientConnection, ClientConnections, ClientOrigin, ConnectionCounters};
 use super::slow_clients::MinimumSpeedStream;
 use super::state::HttpState;
 use crate::services::LocalServices;
@@ -43,6 +43,12 @@ pub const HEAD_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Maximum size of the head of a request, in bytes. Heads are read before the client is authenticated.
 pub const HEAD_BYTES_MAX: usize = 16 * 1024;
+
+/// Maximum number of requests that one HTTP/2 connection has open. The client holds further ones back.
+pub const HTTP2_STREAMS_MAX: u32 = 1_024;
+
+/// Time without a frame after which an HTTP/2 client gets a ping. If it does not answer, its streams end.
+const HTTP2_PING_AFTER: Duration = Duration::from_secs(30);
 
 /// Longest time for a TLS handshake.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -89,7 +95,8 @@ impl HttpServer {
     /// See [`HttpError`].
     pub fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<Self, HttpError> {
         plan.check()?;
-        let certificate = plan.https.clone().map(ServerCertificate::read).transpose()?.map(Arc::new);
+        let read = |files| ServerCertificate::read(files, plan.apis.xds_client_authority.clone());
+        let certificate = plan.https.clone().map(read).transpose()?.map(Arc::new);
         let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get).min(THREADS_MAX);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(threads)
@@ -115,6 +122,7 @@ impl HttpServer {
             traffic,
             closing: closing.subscribe(),
             panics: panics.clone(),
+            origin: ClientOrigin::default(),
         };
         handle.spawn(panics.fatal("accepts HTTP connections", door.accept(listener, closed_by_all)));
         drop(inside);
@@ -181,6 +189,11 @@ async fn until_closing(closing: &mut watch::Receiver<bool>) {
     let _ = closing.wait_for(|is_closing| *is_closing).await;
 }
 
+/// A connection with or without TLS. With one type for both, the code of the HTTP library is compiled only once.
+trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> ClientStream for S {}
+
 /// What is needed to accept and serve connections. Each connection gets a clone.
 #[derive(Clone)]
 struct ConnectionHandler {
@@ -190,6 +203,7 @@ struct ConnectionHandler {
     traffic: Arc<ConnectionCounters>,
     closing: watch::Receiver<bool>,
     panics: Panics,
+    origin: ClientOrigin,
 }
 
 impl ConnectionHandler {
@@ -223,7 +237,8 @@ impl ConnectionHandler {
         };
         // Responses are small and clients wait for them, so they are sent without delay.
         let _ = stream.set_nodelay(true);
-        let (door, open) = (self.clone(), Arc::clone(open));
+        let (mut door, open) = (self.clone(), Arc::clone(open));
+        door.origin.is_loopback = stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
         tokio::spawn(async move {
             let panics = door.panics.clone();
             let stream = MinimumSpeedStream::new(stream, Arc::clone(&door.traffic.slow), Arc::clone(&connection));
@@ -236,10 +251,13 @@ impl ConnectionHandler {
         });
     }
 
-    async fn handshake(self, stream: MinimumSpeedStream<TcpStream>, connection: Arc<ClientConnection>) {
-        let Some(certificate) = &self.certificate else { return self.serve(stream, connection).await };
+    async fn handshake(mut self, stream: MinimumSpeedStream<TcpStream>, connection: Arc<ClientConnection>) {
+        let Some(certificate) = &self.certificate else { return self.serve(Box::new(stream), connection).await };
         match timeout(HANDSHAKE_TIMEOUT, certificate.acceptor().accept(stream)).await {
-            Ok(Ok(stream)) => self.serve(stream, connection).await,
+            Ok(Ok(stream)) => {
+                self.origin.has_certificate = stream.get_ref().1.peer_certificates().is_some();
+                self.serve(Box::new(stream), connection).await;
+            }
             Ok(Err(error)) => {
                 self.traffic.handshakes_failed.fetch_add(1, Ordering::Relaxed);
                 tracing::debug!(target: HTTP_LOG, %error, "a TLS handshake failed");
@@ -250,19 +268,23 @@ impl ConnectionHandler {
         }
     }
 
-    async fn serve(
-        mut self,
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-        connection: Arc<ClientConnection>,
-    ) {
-        let mut builder = http1::Builder::new();
-        builder.timer(TokioTimer::new()).header_read_timeout(HEAD_WAIT_MAX).max_buf_size(HEAD_BYTES_MAX);
-        let router = TowerToHyperService::new(self.router);
-        let service = service_fn(move |request| respond(router.clone(), request, Arc::clone(&connection)));
+    async fn serve(mut self, stream: Box<dyn ClientStream>, connection: Arc<ClientConnection>) {
+        let mut builder = auto::Builder::new(TokioExecutor::new());
+        builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_WAIT_MAX).max_buf_size(HEAD_BYTES_MAX);
+        builder.http2().timer(TokioTimer::new()).keep_alive_interval(HTTP2_PING_AFTER);
+        builder.http2().max_concurrent_streams(HTTP2_STREAMS_MAX).max_header_list_size(HEAD_BYTES_MAX as u32);
+        let (router, origin, first_request) = (TowerToHyperService::new(self.router), self.origin, Notify::new());
+        let service = service_fn(|mut request: Request<Incoming>| {
+            first_request.notify_one();
+            request.extensions_mut().insert(origin);
+            respond(router.clone(), request, Arc::clone(&connection))
+        });
         let mut serving = pin!(builder.serve_connection(TokioIo::new(stream), service));
         let ended = tokio::select! {
             biased;
             ended = serving.as_mut() => ended,
+            // The library has no time limit for the first bytes, which tell the version of HTTP.
+            Err(_) = timeout(HEAD_WAIT_MAX, first_request.notified()) => return,
             () = until_closing(&mut self.closing) => {
                 serving.as_mut().graceful_shutdown();
                 serving.await
@@ -282,17 +304,19 @@ fn respond(
     request: Request<Incoming>,
     connection: Arc<ClientConnection>,
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
-    let is_open = !request.body().is_end_stream() || connection.request_received();
-    let arriving = Arc::clone(&connection);
-    let answer = is_open.then(|| router.call(request.map(|body| TrackedRequestBody { body, connection: arriving })));
+    let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
+    let is_http2 = request.version() == Version::HTTP_2;
+    let is_open = !request.body().is_end_stream() || open.received();
+    let answer = is_open.then(|| router.call(request.map(|body| TrackedRequestBody { body, open: Arc::clone(&open) })));
     async move {
         // The connection is being evicted: its task is about to drop this future.
         let Some(answer) = answer else { return std::future::pending().await };
-        let under_way = ResponseGuard(Arc::clone(&connection));
         let answer = answer.await?;
-        if !connection.request_received() {
+        if !open.received() {
             return std::future::pending().await;
         }
+        // An HTTP/2 client can hold a complete response back by flow control. That must not keep its connection in use.
+        let under_way = (!is_http2 || answer.body().size_hint().exact().is_none()).then_some(open);
         Ok(answer.map(|body| {
             body.map_err(move |error| {
                 // This moves `under_way` into the closure, so that it is dropped together with the body.
@@ -306,7 +330,7 @@ fn respond(
 /// The body of a request. Marks the connection as in use when the body is complete.
 struct TrackedRequestBody {
     body: Incoming,
-    connection: Arc<ClientConnection>,
+    open: Arc<OpenRequest>,
 }
 
 impl Body for TrackedRequestBody {
@@ -318,7 +342,7 @@ impl Body for TrackedRequestBody {
         context: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Self::Data>, Self::Error>>> {
         let frame = ready!(Pin::new(&mut self.body).poll_frame(context));
-        if self.body.is_end_stream() && !self.connection.request_received() {
+        if self.body.is_end_stream() && !self.open.received() {
             // The connection is being evicted. The request must have no effect, because its client would get no
             // response.
             return Poll::Pending;
@@ -335,12 +359,25 @@ impl Body for TrackedRequestBody {
     }
 }
 
-/// A response that is being sent. Dropping this tells the connection that the response is complete.
-struct ResponseGuard(Arc<ClientConnection>);
+/// A request that is being served. Dropping this tells the connection that the response is complete.
+struct OpenRequest {
+    connection: Arc<ClientConnection>,
+    /// Set once the connection counts this request.
+    is_admitted: OnceLock<bool>,
+}
 
-impl Drop for ResponseGuard {
+impl OpenRequest {
+    /// Marks the connection as in use. `false` if it is being evicted.
+    fn received(&self) -> bool {
+        *self.is_admitted.get_or_init(|| self.connection.request_received())
+    }
+}
+
+impl Drop for OpenRequest {
     fn drop(&mut self) {
-        self.0.answered();
+        if self.is_admitted.get().is_some() {
+            self.connection.answered();
+        }
     }
 }
 
@@ -365,6 +402,7 @@ mod tests {
             traffic: Arc::default(),
             closing: closing.subscribe(),
             panics: Panics::without_member(),
+            origin: ClientOrigin::default(),
         };
         (door, closing)
     }
@@ -373,7 +411,7 @@ mod tests {
     async fn serve(door: ConnectionHandler, server: tokio::io::DuplexStream) -> tokio::task::JoinHandle<()> {
         let connection = Arc::new(door.connections.admit().await.expect("the first one"));
         let stream = MinimumSpeedStream::new(server, Arc::clone(&door.traffic.slow), Arc::clone(&connection));
-        tokio::spawn(door.serve(stream, connection))
+        tokio::spawn(door.serve(Box::new(stream), connection))
     }
 
     fn counted(traffic: &ConnectionCounters) -> (u64, u64) {
@@ -387,6 +425,13 @@ mod tests {
         let serving = serve(door, server).await;
         client.write_all(b"GET / HTTP/1.1\r\nhost: h\r\n\r\n").await.unwrap();
         (client, serving)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_sends_nothing_is_disconnected() {
+        let (door, _closing) = door();
+        let (_client, server) = tokio::io::duplex(4_096);
+        timeout(HEAD_WAIT_MAX * 2, serve(door, server).await).await.expect("it is disconnected").unwrap();
     }
 
     #[tokio::test(start_paused = true)]

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 use super::certificate::{CertificateReloads, ServerCertificate};
 use super::change_index::{ChangeIndexes, ScopedSubject, WatchedSubject};
-use super::config::{HttpServerConfig, ReloadableConfig};
+use super::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
 use super::connections::{CONNECTIONS_MAX, ClientConnections, ConnectionCounters, max_connections};
 use super::error_response::ErrorResponse;
 use super::query::BlockingQuery;
@@ -43,6 +43,14 @@ pub(super) struct HttpCounters {
     pub(super) streams_open: AtomicU64,
     /// Event streams refused because too many were open.
     pub(super) streams_refused: AtomicU64,
+    pub(super) grpc_calls: AtomicU64,
+    /// gRPC calls that ended with an error.
+    pub(super) grpc_errors: AtomicU64,
+    pub(super) grpc_streams_open: AtomicU64,
+    /// gRPC streams, watches, leases and subscriptions that were refused at a limit.
+    pub(super) grpc_limited: AtomicU64,
+    /// xDS responses that a client rejected, and requests for types of resources that do not exist here.
+    pub(super) xds_rejections: AtomicU64,
     /// Requests by route and status code.
     pub(super) by_route: NameCounters<u16>,
 }
@@ -65,6 +73,7 @@ pub(super) struct HttpState {
     certificate: Option<Arc<ServerCertificate>>,
     pub(super) counters: HttpCounters,
     pub(super) dns: Option<DnsCountersHandle>,
+    pub(super) apis: OptionalApis,
     pub(super) started_at: Instant,
 }
 
@@ -97,6 +106,7 @@ impl HttpState {
             certificate,
             counters: HttpCounters::default(),
             dns: config.dns,
+            apis: config.apis,
             started_at: Instant::now(),
         }
     }
@@ -151,7 +161,7 @@ impl HttpState {
     }
 
     /// The names of all metrics of the HTTP server, in the order in which [`each`](Self::each) reads them.
-    pub(super) const METRICS: [&'static str; 21] = [
+    pub(super) const METRICS: [&'static str; 26] = [
         "http_requests",
         "http_client_errors",
         "http_server_errors",
@@ -163,6 +173,11 @@ impl HttpState {
         "http_polls_open",
         "http_streams_open",
         "http_streams_refused",
+        "http_grpc_calls",
+        "http_grpc_errors",
+        "http_grpc_streams_open",
+        "http_grpc_limited",
+        "http_xds_rejections",
         "http_connections",
         "http_connections_open",
         "http_connections_refused",
@@ -195,6 +210,11 @@ impl HttpState {
             of(&figures.polls_open),
             of(&figures.streams_open),
             of(&figures.streams_refused),
+            of(&figures.grpc_calls),
+            of(&figures.grpc_errors),
+            of(&figures.grpc_streams_open),
+            of(&figures.grpc_limited),
+            of(&figures.xds_rejections),
             of(&traffic.connections),
             self.connections.open(),
             of(&traffic.refused_full),
@@ -211,10 +231,10 @@ impl HttpState {
 }
 
 /// Increments a counter, and decrements it when dropped.
-struct GaugeGuard<'a>(&'a AtomicU64);
+pub(super) struct GaugeGuard<'a>(&'a AtomicU64);
 
 impl<'a> GaugeGuard<'a> {
-    fn new(counter: &'a AtomicU64) -> Self {
+    pub(super) fn new(counter: &'a AtomicU64) -> Self {
         counter.fetch_add(1, Ordering::Relaxed);
         Self(counter)
     }

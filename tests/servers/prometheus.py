@@ -124,7 +124,7 @@ def agent(n):
     return subprocess.Popen(
         [
             TIDINGS, "node", "--name", f"node-{n}", "--cluster", "prometheus", "--insecure", "--bind", f"{HOSTS[n]}:7900",
-            "--join", f"{HOSTS[0]}:7900", "--join-policy", "background", "--http", f"{HOSTS[n]}:8500",
+            "--join", f"{HOSTS[0]}:7900", "--join-policy", "background", "--http", f"{HOSTS[n]}:8500", "--eureka",
             "--dns", DNS if n == 0 else f"{HOSTS[n]}:8600", "--output", "jsonl",
             "--service", f"name=web,addr={HOSTS[n]}:8500,tag=metrics,check=tcp:{HOSTS[n]}:8500 interval=1s",
         ],

@@ -1,10 +1,14 @@
-//! `/eureka`: the read-only part of Eureka's API, in XML and JSON. Services cannot be registered through it.
-//! `docs/eureka.md` lists the clients that work.
+//! `/eureka`: Eureka's API, in XML and JSON. `docs/eureka.md` lists the requests. The module is public only for
+//! fuzzing.
 
+mod listing;
+mod registration;
 mod shape;
+mod write;
 mod xml;
+mod xml_body;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::Router;
 use axum::extract::{Path, RawQuery, State};
@@ -12,19 +16,23 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::{get, put};
 use serde::Deserialize;
+use tokio::time::Instant;
 
+use self::listing::{EurekaListing, listed};
+pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
 use super::change_index::WatchedSubject;
 use super::content_negotiation::quality;
 use super::error_response::{ErrorResponse, json, with_type};
 use super::query::QueryString;
 use super::state::HttpState;
-use tidings_core::view::Service;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ServiceInstance};
 
-pub(super) fn router() -> Router<Arc<HttpState>> {
+pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let routes = || {
-        let app = get(app).post(not_implemented);
-        let instance = get(instance).put(not_implemented).delete(not_implemented);
+        let app = get(app).post(write::register);
+        let instance = get(instance).put(write::heartbeat).delete(write::cancel);
         Router::new()
             .route("/apps", get(apps))
             // Netflix's own client asks with a slash at the end.
@@ -32,15 +40,33 @@ pub(super) fn router() -> Router<Arc<HttpState>> {
             .route("/apps/delta", get(delta))
             .route("/apps/{app}", app)
             .route("/apps/{app}/{id}", instance)
-            .route("/apps/{app}/{id}/status", put(not_implemented).delete(not_implemented))
-            .route("/apps/{app}/{id}/metadata", put(not_implemented))
+            .route("/apps/{app}/{id}/status", put(write::set_override).delete(write::remove_override))
+            .route("/apps/{app}/{id}/metadata", put(write::change_metadata))
             .route("/instances/{id}", get(instance_alone))
-            .route("/vips/{app}", get(vip))
-            .route("/svips/{app}", get(vip))
+            .route("/vips/{app}", get(vip::<false>))
+            .route("/svips/{app}", get(vip::<true>))
     };
+    let api = Arc::new(EurekaApi { http: Arc::clone(http), listing: Mutex::default() });
     // Clients append paths to their configured address, so that address cannot end with a query string. Instead, the
     // parameters can be a part of its path.
-    Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes())
+    Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes()).with_state(api)
+}
+
+/// What all requests share.
+struct EurekaApi {
+    http: Arc<HttpState>,
+    listing: Mutex<EurekaListing>,
+}
+
+impl EurekaApi {
+    /// The instances of a scope, and their recent changes.
+    fn list(&self, scope: &LookupScope) -> (Vec<ServiceInstance>, Vec<listing::ListingChange>) {
+        let mut listing = self.listing.lock().unwrap_or_else(PoisonError::into_inner);
+        listing.update(&self.http.reader.services(), Instant::now());
+        let instances = listing.instances().filter(|one| scope.takes_instance(&one.instance));
+        let changes = listing.changes().filter(|change| scope.takes_instance(&change.instance.instance));
+        (instances.cloned().collect(), changes.cloned().collect())
+    }
 }
 
 /// The variable parts of a request's path. Those that the route does not have are empty.
@@ -53,10 +79,15 @@ struct EurekaPath {
 }
 
 impl EurekaPath {
-    /// The services in the requested scope. Namespace and group can be in the path or in the query string.
-    fn services(&self, http: &HttpState, query: Option<&str>) -> Result<Vec<Arc<Service>>, ErrorResponse> {
+    /// The scope that a request reads.
+    fn scope(&self, http: &HttpState, query: Option<&str>) -> Result<LookupScope, ErrorResponse> {
         http.require_current()?;
-        let known = |name: &str| ["", "namespace", "group"].contains(&name);
+        Ok(self.parameters(query)?.scope("namespace"))
+    }
+
+    /// The parameters in the path and in the query string. Netflix's own server has `v2` in its path.
+    fn parameters(&self, query: Option<&str>) -> Result<QueryString, ErrorResponse> {
+        let known = |name: &str| ["", "v2", "namespace", "group"].contains(&name);
         let names = self.parameters.split('&').map(|parameter| parameter.split('=').next().unwrap_or_default());
         if let Some(unknown) = names.into_iter().find(|name| !known(name)) {
             return Err(ErrorResponse::bad_request(format!(
@@ -64,7 +95,7 @@ impl EurekaPath {
             )));
         }
         let text = format!("{}&{}", self.parameters, query.unwrap_or_default());
-        Ok(http.within(&QueryString::parse(Some(&text))?.scope("namespace")).services())
+        Ok(QueryString::parse(Some(&text))?)
     }
 
     /// Keeps those of the services that belong to the requested application, and counts the request. Eureka ignores the
@@ -97,6 +128,7 @@ impl EurekaFormat {
 }
 
 /// The content of a response.
+#[expect(clippy::large_enum_variant, reason = "a request has only one")]
 enum EurekaResponse<'a> {
     Apps(EurekaApplications<'a>),
     /// An application, with its name and its instances.
@@ -118,35 +150,40 @@ impl EurekaResponse<'_> {
 }
 
 async fn apps(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let services = named.services(&http, query.as_deref())?;
-    Ok(EurekaResponse::Apps(EurekaApplications::of(&http, &services)).to_response(EurekaFormat::of(&headers)))
+    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let apps = EurekaApplications::of(shape::instances(&api.http, &all));
+    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
 }
 
-/// Returns the recent changes, according to Eureka's API. This agent does not track what each client knows, so it
-/// returns all instances as added. Clients merge them into their data. If an instance is gone, their hash code differs
-/// from that in the response, and they fetch everything.
+/// Returns the recent changes, with the hash code of all instances.
 async fn delta(
-    state: State<Arc<HttpState>>,
-    named: Path<EurekaPath>,
-    query: RawQuery,
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    apps(state, named, query, headers).await
+    let (all, changes) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let mut changed = shape::instances(&api.http, changes.iter().map(|change| &change.instance));
+    changed.iter_mut().zip(&changes).for_each(|(info, change)| info.action = change.action);
+    let hash_code = shape::hash_code(all.iter().map(shape::status_word));
+    let apps = EurekaApplications { hash_code, ..EurekaApplications::of(changed) };
+    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
 }
 
 async fn app(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let services = named.of_app(&http, named.services(&http, query.as_deref())?);
-    let instances = shape::instances(&http, &services);
+    let http = &api.http;
+    let all = listed(&named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services()));
+    let instances = shape::instances(http, all.values());
     if instances.is_empty() {
         return Err(ErrorResponse::not_found(format!("no application {:?} is known", named.app)));
     }
@@ -155,21 +192,19 @@ async fn app(
 
 /// Returns an instance by application and id. Its namespace and group do not matter.
 async fn instance(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    http.require_current()?;
-    instance_response(&http, &named.of_app(&http, http.reader.services()), &named.id, &headers)
+    instance_response(&api.http, &named.of_app(&api.http, api.http.reader.services()), &named.id, &headers)
 }
 
 async fn instance_alone(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    http.require_current()?;
-    instance_response(&http, &http.reader.services(), &named.id, &headers)
+    instance_response(&api.http, &api.http.reader.services(), &named.id, &headers)
 }
 
 /// Returns the instance with this id, if it belongs to one of the services.
@@ -179,30 +214,32 @@ fn instance_response(
     id: &str,
     headers: &HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let found = shape::instances(http, among).into_iter().find(|info| info.id == id);
+    http.require_current()?;
+    let all = listed(among);
+    let found = shape::instances(http, all.values()).into_iter().find(|info| info.details.id == id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("no instance {id:?} is known here")))?;
     Ok(EurekaResponse::Instance(found).to_response(EurekaFormat::of(headers)))
 }
 
-/// Returns the applications with a virtual address (VIP). The virtual address of a service is its name.
-async fn vip(
-    State(http): State<Arc<HttpState>>,
+/// Returns the applications with a virtual address (VIP). An instance can have several, separated by commas.
+async fn vip<const IS_SECURE: bool>(
+    State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let services = named.of_app(&http, named.services(&http, query.as_deref())?);
-    let apps = EurekaApplications::of(&http, &services);
-    if apps.is_empty() {
+    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    api.http.note_discovery(WatchedSubject::Service(&named.app));
+    let mut found = shape::instances(&api.http, &all);
+    found.retain(|info| {
+        let vips = if IS_SECURE { &info.details.secure_vip } else { &info.details.vip };
+        vips.split(',').any(|vip| vip.eq_ignore_ascii_case(&named.app))
+    });
+    let apps = EurekaApplications::of(found);
+    if apps.by_name.is_empty() {
         return Err(ErrorResponse::not_found(format!("no application at {:?} is known", named.app)));
     }
     Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
-}
-
-async fn not_implemented() -> ErrorResponse {
-    let text = "not implemented: Eureka's interface can only be read here; register at /v1/agent/service/register or \
-                /v2/registrations, or embed the crate: then nothing has to be renewed";
-    ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text)
 }
 
 #[cfg(test)]

@@ -2,42 +2,37 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use serde_json::{Value, json};
 
 use super::EurekaResponse;
-use crate::http::prometheus::is_expected;
+use super::registration::{DETAILS, EurekaDetails};
 use crate::http::state::HttpState;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings::net::driver::unix_ms;
 use tidings_core::records::{Host, Instance, InstanceStatus};
-use tidings_core::view::{Service, ServiceInstance};
+use tidings_core::view::ServiceInstance;
 
 /// The Java class by which Eureka marks instances outside of Amazon's cloud.
 pub(super) const DATA_CENTER: &str = "com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo";
 
-/// The interval in seconds at which clients of Eureka normally renew their registration. It is only reported, because
-/// no client registers at this agent over Eureka's API.
+/// Eureka's defaults for the time between two renewals of a lease, and for its duration, in seconds.
 pub(super) const RENEWAL_S: u64 = 30;
 pub(super) const DURATION_S: u64 = 90;
 
 /// An instance in Eureka's terms.
 #[derive(Debug)]
 pub(super) struct EurekaInstance<'a> {
-    /// The id of the instance. It begins with the member's name, because Eureka's ids must be unique in the
-    /// application.
-    pub(super) id: String,
+    pub(super) details: EurekaDetails,
     pub(super) app: String,
-    pub(super) host: String,
     /// The IP address; empty if only a host name is known.
     pub(super) ip: String,
     pub(super) status: &'static str,
     pub(super) port: EurekaPort,
     pub(super) secure_port: EurekaPort,
     pub(super) metadata: BTreeMap<&'a str, Cow<'a, str>>,
-    pub(super) home: String,
-    pub(super) vip: &'a str,
+    /// What a delta says has happened to the instance.
+    pub(super) action: &'static str,
     pub(super) registered_ms: u64,
     pub(super) renewed_ms: u64,
 }
@@ -51,16 +46,23 @@ pub(super) struct EurekaPort {
 
 /// The instances of each application, by its name.
 #[derive(Debug)]
-pub(super) struct EurekaApplications<'a>(pub(super) BTreeMap<String, Vec<EurekaInstance<'a>>>);
+pub(super) struct EurekaApplications<'a> {
+    pub(super) by_name: BTreeMap<String, Vec<EurekaInstance<'a>>>,
+    pub(super) hash_code: String,
+    /// Differs in each response. Some clients skip a delta that has the version and hash code of the last one.
+    pub(super) version: String,
+}
 
 /// The name of the application for a service. Eureka writes it in upper case.
 pub(super) fn app(service: &str) -> String {
     service.to_uppercase()
 }
 
-/// The instances that responses list, sorted by application and id.
-pub(super) fn instances<'a>(http: &HttpState, services: &'a [Arc<Service>]) -> Vec<EurekaInstance<'a>> {
-    let there = |service: &'a Arc<Service>| service.all().iter().filter(|offered| is_expected(offered));
+/// The instances in Eureka's terms.
+pub(super) fn instances<'a>(
+    http: &HttpState,
+    all: impl IntoIterator<Item = &'a ServiceInstance>,
+) -> Vec<EurekaInstance<'a>> {
     let now = unix_ms();
     let info = |offered: &'a ServiceInstance| {
         // `age` is the time since the member was last heard from. It counts as 0 for this agent's own member.
@@ -68,13 +70,12 @@ pub(super) fn instances<'a>(http: &HttpState, services: &'a [Arc<Service>]) -> V
         let is_own = offered.member.peer.id == http.registry.id();
         EurekaInstance::of(offered, now.saturating_sub(if is_own { 0 } else { age }))
     };
-    let mut all: Vec<_> = services.iter().flat_map(there).map(info).collect();
-    all.sort_by(|a, b| (&a.app, &a.id).cmp(&(&b.app, &b.id)));
-    all
+    all.into_iter().map(info).collect()
 }
 
-const fn status_word(status: &InstanceStatus) -> &'static str {
-    match status {
+pub(super) fn status_word(offered: &ServiceInstance) -> &'static str {
+    match offered.instance.status {
+        _ if offered.is_kept() => "UP",
         InstanceStatus::Passing | InstanceStatus::Warning => "UP",
         InstanceStatus::Starting => "STARTING",
         InstanceStatus::Critical => "DOWN",
@@ -101,17 +102,27 @@ impl<'a> EurekaInstance<'a> {
             Some("https") if number != 0 => format!("https://{}/", instance.address),
             _ => String::new(),
         };
-        Self {
+        let details = EurekaDetails::of(instance).unwrap_or_else(|| EurekaDetails {
+            // Eureka's ids must be unique in the application, and those of tidings are unique only in their member.
             id: format!("{}:{}", offered.member.name, instance.id),
-            app: app(&instance.service),
             host,
+            vip: instance.service.to_string(),
+            secure_vip: instance.service.to_string(),
+            home_url: home,
+            renewal_s: RENEWAL_S,
+            duration_s: DURATION_S,
+            dirty_ms: instance.registered_at,
+            ..EurekaDetails::default()
+        });
+        Self {
+            details,
+            app: app(&instance.service),
             ip,
-            status: status_word(&instance.status),
+            status: status_word(offered),
             port: EurekaPort { number, is_enabled: number != 0 && !is_secure },
             secure_port,
             metadata: metadata(offered, instance),
-            home,
-            vip: &instance.service,
+            action: "ADDED",
             registered_ms: instance.registered_at,
             renewed_ms,
         }
@@ -120,34 +131,34 @@ impl<'a> EurekaInstance<'a> {
     pub(super) fn as_json(&self) -> Value {
         let port = |port: &EurekaPort| json!({ "$": port.number, "@enabled": port.is_enabled.to_string() });
         json!({
-            "instanceId": self.id,
-            "hostName": self.host,
+            "instanceId": self.details.id,
+            "hostName": self.details.host,
             "app": self.app,
             "ipAddr": self.ip,
             "status": self.status,
-            "overriddenStatus": "UNKNOWN",
+            "overriddenStatus": self.details.overridden,
             "port": port(&self.port),
             "securePort": port(&self.secure_port),
             "countryId": 1,
             "dataCenterInfo": { "@class": DATA_CENTER, "name": "MyOwn" },
             "leaseInfo": {
-                "renewalIntervalInSecs": RENEWAL_S,
-                "durationInSecs": DURATION_S,
+                "renewalIntervalInSecs": self.details.renewal_s,
+                "durationInSecs": self.details.duration_s,
                 "registrationTimestamp": self.registered_ms,
                 "lastRenewalTimestamp": self.renewed_ms,
                 "evictionTimestamp": 0,
                 "serviceUpTimestamp": self.registered_ms,
             },
             "metadata": self.metadata,
-            "homePageUrl": self.home,
-            "statusPageUrl": "",
-            "healthCheckUrl": "",
-            "vipAddress": self.vip,
-            "secureVipAddress": self.vip,
+            "homePageUrl": self.details.home_url,
+            "statusPageUrl": self.details.status_url,
+            "healthCheckUrl": self.details.health_url,
+            "vipAddress": self.details.vip,
+            "secureVipAddress": self.details.secure_vip,
             "isCoordinatingDiscoveryServer": "false",
             "lastUpdatedTimestamp": self.registered_ms.to_string(),
-            "lastDirtyTimestamp": self.registered_ms.to_string(),
-            "actionType": "ADDED",
+            "lastDirtyTimestamp": self.details.dirty_ms.to_string(),
+            "actionType": self.action,
         })
     }
 }
@@ -157,7 +168,7 @@ impl<'a> EurekaInstance<'a> {
 fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMap<&'a str, Cow<'a, str>> {
     let mut all: BTreeMap<&str, Cow<'_, str>> =
         instance.meta.iter().map(|(key, value)| (&**key, Cow::Borrowed(&**value))).collect();
-    for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
+    for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID, DETAILS] {
         all.remove(mark);
     }
     // Clients look for the zone in the metadata.
@@ -180,26 +191,22 @@ fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMa
 }
 
 impl<'a> EurekaApplications<'a> {
-    pub(super) fn of(http: &HttpState, services: &'a [Arc<Service>]) -> Self {
-        let mut apps: BTreeMap<String, Vec<EurekaInstance<'a>>> = BTreeMap::new();
-        for info in instances(http, services) {
-            apps.entry(info.app.clone()).or_default().push(info);
+    pub(super) fn of(mut instances: Vec<EurekaInstance<'a>>) -> Self {
+        instances.sort_by(|a, b| a.details.id.cmp(&b.details.id));
+        let hash_code = hash_code(instances.iter().map(|info| info.status));
+        let mut by_name: BTreeMap<String, Vec<EurekaInstance<'a>>> = BTreeMap::new();
+        for info in instances {
+            by_name.entry(info.app.clone()).or_default().push(info);
         }
-        Self(apps)
+        Self { by_name, hash_code, version: unix_ms().to_string() }
     }
+}
 
-    pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
-    /// Eureka's hash code: the number of instances with each status. Clients compare it with that of their own data.
-    pub(super) fn hash_code(&self) -> String {
-        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-        for info in self.0.values().flatten() {
-            *counts.entry(info.status).or_default() += 1;
-        }
-        counts.into_iter().map(|(status, count)| format!("{status}_{count}_")).collect()
-    }
+/// Eureka's hash code: the number of instances with each status. Clients compare it with that of their own data.
+pub(super) fn hash_code(statuses: impl Iterator<Item = &'static str>) -> String {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    statuses.for_each(|status| *counts.entry(status).or_default() += 1);
+    counts.into_iter().map(|(status, count)| format!("{status}_{count}_")).collect()
 }
 
 impl EurekaResponse<'_> {
@@ -210,8 +217,9 @@ impl EurekaResponse<'_> {
         };
         match self {
             Self::Apps(apps) => {
-                let all: Vec<_> = apps.0.iter().map(|(name, all)| app(name, all)).collect();
-                let inner = json!({ "versions__delta": "1", "apps__hashcode": apps.hash_code(), "application": all });
+                let all: Vec<_> = apps.by_name.iter().map(|(name, all)| app(name, all)).collect();
+                let inner =
+                    json!({ "versions__delta": apps.version, "apps__hashcode": apps.hash_code, "application": all });
                 json!({ "applications": inner })
             }
             Self::App(name, all) => json!({ "application": app(name, all) }),
@@ -223,6 +231,7 @@ impl EurekaResponse<'_> {
 #[cfg(test)]
 pub(super) mod tests {
     use std::net::SocketAddr;
+    use std::sync::Arc;
 
     use super::*;
     use tidings::select::discovery::{Discovery as _, InMemory};
@@ -259,9 +268,9 @@ pub(super) mod tests {
     fn the_hash_code_counts_instances_by_status_in_order() {
         let (up, down) = (offered(web()), offered(web().with_status(InstanceStatus::Critical)));
         let all = vec![EurekaInstance::of(&up, 0), EurekaInstance::of(&down, 0), EurekaInstance::of(&up, 0)];
-        let apps = EurekaApplications(BTreeMap::from([("WEB".to_owned(), all)]));
-        assert_eq!(apps.hash_code(), "DOWN_1_UP_2_");
-        assert_eq!(EurekaApplications(BTreeMap::new()).hash_code(), "");
+        let apps = EurekaApplications::of(all);
+        assert_eq!(apps.hash_code, "DOWN_1_UP_2_");
+        assert_eq!(EurekaApplications::of(Vec::new()).hash_code, "");
     }
 
     #[test]

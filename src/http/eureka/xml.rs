@@ -7,7 +7,7 @@ use quick_xml::Writer;
 use quick_xml::events::{BytesEnd, BytesStart, BytesText, Event};
 
 use super::EurekaResponse;
-use super::shape::{DATA_CENTER, DURATION_S, EurekaApplications, EurekaInstance, EurekaPort, RENEWAL_S};
+use super::shape::{DATA_CENTER, EurekaApplications, EurekaInstance, EurekaPort};
 
 /// Writes a response as XML.
 pub(super) fn to_xml(answer: &EurekaResponse<'_>) -> Vec<u8> {
@@ -47,9 +47,9 @@ impl XmlWriter {
 
     fn apps(&mut self, apps: &EurekaApplications<'_>) -> io::Result<()> {
         self.open("applications", &[])?;
-        self.leaf("versions__delta", "1")?;
-        self.leaf("apps__hashcode", &apps.hash_code())?;
-        for (name, all) in &apps.0 {
+        self.leaf("versions__delta", &apps.version)?;
+        self.leaf("apps__hashcode", &apps.hash_code)?;
+        for (name, all) in &apps.by_name {
             self.app(name, all)?;
         }
         self.close("applications")
@@ -66,12 +66,12 @@ impl XmlWriter {
 
     fn instance(&mut self, info: &EurekaInstance<'_>) -> io::Result<()> {
         self.open("instance", &[])?;
-        self.leaf("instanceId", &info.id)?;
-        self.leaf("hostName", &info.host)?;
+        self.leaf("instanceId", &info.details.id)?;
+        self.leaf("hostName", &info.details.host)?;
         self.leaf("app", &info.app)?;
         self.leaf("ipAddr", &info.ip)?;
         self.leaf("status", info.status)?;
-        self.leaf("overriddenstatus", "UNKNOWN")?;
+        self.leaf("overriddenstatus", info.details.overridden.as_str())?;
         self.port("port", info.port)?;
         self.port("securePort", info.secure_port)?;
         self.leaf("countryId", "1")?;
@@ -80,16 +80,16 @@ impl XmlWriter {
         self.close("dataCenterInfo")?;
         self.lease(info)?;
         self.metadata(info)?;
-        self.leaf("homePageUrl", &info.home)?;
-        self.leaf("statusPageUrl", "")?;
-        self.leaf("healthCheckUrl", "")?;
-        self.leaf("vipAddress", info.vip)?;
-        self.leaf("secureVipAddress", info.vip)?;
+        self.leaf("homePageUrl", &info.details.home_url)?;
+        self.leaf("statusPageUrl", &info.details.status_url)?;
+        self.leaf("healthCheckUrl", &info.details.health_url)?;
+        self.leaf("vipAddress", &info.details.vip)?;
+        self.leaf("secureVipAddress", &info.details.secure_vip)?;
         self.leaf("isCoordinatingDiscoveryServer", "false")?;
         let registered = info.registered_ms.to_string();
         self.leaf("lastUpdatedTimestamp", &registered)?;
-        self.leaf("lastDirtyTimestamp", &registered)?;
-        self.leaf("actionType", "ADDED")?;
+        self.leaf("lastDirtyTimestamp", &info.details.dirty_ms.to_string())?;
+        self.leaf("actionType", info.action)?;
         self.close("instance")
     }
 
@@ -101,8 +101,8 @@ impl XmlWriter {
     fn lease(&mut self, info: &EurekaInstance<'_>) -> io::Result<()> {
         self.open("leaseInfo", &[])?;
         for (name, value) in [
-            ("renewalIntervalInSecs", RENEWAL_S),
-            ("durationInSecs", DURATION_S),
+            ("renewalIntervalInSecs", info.details.renewal_s),
+            ("durationInSecs", info.details.duration_s),
             ("registrationTimestamp", info.registered_ms),
             ("lastRenewalTimestamp", info.renewed_ms),
             ("evictionTimestamp", 0),

@@ -369,6 +369,10 @@ pub(super) const DISPLAYED: &[DisplayedCounters] = &[
     // The HTTP server.
     gauge("tidings_http_polls_open", "HTTP requests that are waiting for a change."),
     gauge("tidings_http_streams_open", "Streams of events that are open."),
+    counter("tidings_http_grpc_calls", "gRPC calls of etcd and xDS clients."),
+    counter("tidings_http_grpc_errors", "gRPC calls that ended with an error."),
+    gauge("tidings_http_grpc_streams_open", "gRPC streams that are open."),
+    counter("tidings_http_xds_rejections", "xDS responses that clients rejected, and unknown types."),
     gauge("tidings_http_connections_open", "HTTP connections that are open."),
     counter("tidings_http_connections", "HTTP connections that clients opened."),
     counter("tidings_http_connections_evicted", "Idle HTTP connections that were closed to make room for others."),
@@ -513,6 +517,7 @@ pub(super) const DISPLAYED: &[DisplayedCounters] = &[
             ("http_connections_refused", "http_connections"),
             ("http_bodies_limited", "http_bodies"),
             ("http_streams_refused", "http_streams"),
+            ("http_grpc_limited", "grpc"),
             ("dns_connections_refused", "dns_connections"),
             ("dns_connections_refused_network", "dns_connections_of_one_network"),
             ("dns_names_forgotten", "dns_names"),

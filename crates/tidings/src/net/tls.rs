@@ -396,21 +396,34 @@ pub struct Https {
     pub chain: Vec<CertificateDer<'static>>,
 }
 
-/// Reads the configuration of an HTTPS server from its certificate and key files.
+/// Reads the configuration of an HTTPS server from its certificate and key files. With `client_authority`, a client may
+/// present a certificate, which must be of that authority.
 ///
 /// # Errors
 /// See [`PemError`], which names the file.
-pub fn https(certificate: &Path, key: &Path) -> Result<Https, PemError> {
+pub fn https(certificate: &Path, key: &Path, client_authority: Option<&Path>) -> Result<Https, PemError> {
     let chain = certificates(certificate, "certificate")?;
     let private = PrivateKeyDer::from_pem_file(key).map_err(|error| file_error(key, "private key")(&error))?;
     let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_provider::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsError::from)?
-        .with_no_client_auth()
+        .with_client_cert_verifier(client_verifier(client_authority)?)
         .with_single_cert(chain.clone(), private)
         .map_err(|error| file_error(key, "private key")(&error))?;
-    server.alpn_protocols = vec![b"http/1.1".to_vec()];
+    // HTTP/2 is for gRPC, whose clients offer nothing else.
+    server.alpn_protocols = vec![b"http/1.1".to_vec(), b"h2".to_vec()];
     Ok(Https { config: Arc::new(server), chain })
+}
+
+fn client_verifier(authority: Option<&Path>) -> Result<Arc<dyn ClientCertVerifier>, PemError> {
+    let Some(path) = authority else { return Ok(WebPkiClientVerifier::no_client_auth()) };
+    let failed = file_error(path, "certificate authority");
+    let mut roots = RootCertStore::empty();
+    for certificate in certificates(path, "certificate authority")? {
+        roots.add(certificate).map_err(|error| failed(&error))?;
+    }
+    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), ring_provider::default_provider().into());
+    builder.allow_unauthenticated().build().map_err(|error| failed(&error))
 }
 
 impl fmt::Debug for ClusterTls {

@@ -1,0 +1,152 @@
+//! Turns a key and its value into a service instance, and back.
+
+use serde_json::Value;
+
+use crate::http::body::JsonBody;
+use tidings_core::records::{Endpoint, Instance, limits};
+
+/// Maximum size of a value, in bytes.
+const ETCD_VALUE_BYTES_MAX: usize = 15 * 1024;
+
+/// The metadata key with the value as the client wrote it.
+const VALUE: &str = "tidings-etcd-value";
+/// The metadata key with the lease: its id in hexadecimal, a slash, and its TTL in seconds.
+const LEASE: &str = "tidings-etcd-lease";
+
+/// A key with its value and its lease.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct EtcdEntry<'a> {
+    pub key: &'a str,
+    pub value: &'a str,
+    pub lease: i64,
+    pub ttl_s: u32,
+}
+
+impl<'a> EtcdEntry<'a> {
+    /// The entry of an instance; `None` if no etcd client has registered the instance.
+    pub fn of(instance: &'a Instance) -> Option<Self> {
+        let (lease, ttl_s) = instance.meta.get(LEASE)?.split_once('/')?;
+        let (lease, ttl_s) = (u64::from_str_radix(lease, 16).ok()?.cast_signed(), ttl_s.parse().ok()?);
+        let key = Some(instance.id.as_str()).filter(|key| service_of(key) == Some(&instance.service))?;
+        Some(Self { key, value: instance.meta.get(VALUE)?, lease, ttl_s })
+    }
+
+    /// The instance that this entry describes. Its id is the key.
+    ///
+    /// # Errors
+    /// The error says why the entry describes no instance.
+    pub fn to_instance(&self) -> Result<Instance, String> {
+        let service = service_of(self.key).ok_or("it must end in SERVICE/INSTANCE, such as /services/web/1")?;
+        if self.value.len() > ETCD_VALUE_BYTES_MAX {
+            return Err(format!("its value has {} bytes, the limit is {ETCD_VALUE_BYTES_MAX}", self.value.len()));
+        }
+        let instance = match serde_json::from_str::<Value>(self.value) {
+            Ok(json) => from_json(service, &json),
+            Err(_) => from_address(service, self.value),
+        };
+        let instance = instance.ok_or(
+            "its value holds no address, and tidings stores only service instances; write HOST:PORT, or JSON with \
+             \"endpoints\", \"Addr\", or \"address\" and \"port\"",
+        )?;
+        let lease = format!("{:x}/{}", self.lease, self.ttl_s);
+        let instance = instance.with_id(self.key).with_meta(VALUE, self.value).with_meta(LEASE, lease);
+        instance.check().map_err(|error| error.to_string())?;
+        Ok(instance)
+    }
+}
+
+fn service_of(key: &str) -> Option<&str> {
+    let mut parts = key.rsplit('/');
+    let (instance, service) = (parts.next()?, parts.next()?);
+    (!instance.is_empty() && tidings_core::records::check_name("service", service).is_ok()).then_some(service)
+}
+
+/// Reads `HOST:PORT`, as go-zero writes it, or a URL with a port.
+fn from_address(service: &str, text: &str) -> Option<Instance> {
+    let (scheme, rest) = text.trim().split_once("://").unwrap_or(("", text.trim()));
+    let address: Endpoint = rest.split(['/', '?']).next()?.parse().ok()?;
+    let instance = Instance::new(service, address).ok()?;
+    Some(if scheme.is_empty() { instance } else { instance.with_protocol(scheme) })
+}
+
+fn from_json(service: &str, json: &Value) -> Option<Instance> {
+    let fields = JsonBody::of(json).ok()?;
+    let mut instance = from_endpoints(service, &fields).or_else(|| from_host_and_port(service, &fields))?;
+    instance.version = fields.text("version").ok().flatten().filter(|version| !version.is_empty()).map(Into::into);
+    for (key, value) in fields.entries("metadata").unwrap_or_default() {
+        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        match key {
+            "weight" => instance.weight = text.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
+            "zone" if !text.is_empty() => instance.zone = Some(text.as_str().into()),
+            _ => {}
+        }
+        instance = instance.with_meta(key, text);
+    }
+    Some(instance)
+}
+
+/// Reads a list of URLs, as go-kratos writes it. That for gRPC is the address, and each gives a named port.
+fn from_endpoints(service: &str, fields: &JsonBody<'_>) -> Option<Instance> {
+    let all: Vec<_> = fields.texts("endpoints").ok()?.iter().filter_map(|url| from_address(service, url)).collect();
+    let grpc = all.iter().find(|one| matches!(one.protocol.as_deref(), Some("grpc" | "grpcs")));
+    let mut instance = grpc.or(all.first())?.clone();
+    instance.ports = all.into_iter().filter_map(|one| Some((one.protocol?, one.address.port))).collect();
+    Some(instance)
+}
+
+/// Reads `Addr`, as etcd's endpoints manager writes it, or a host with a separate port.
+fn from_host_and_port(service: &str, fields: &JsonBody<'_>) -> Option<Instance> {
+    let host = ["addr", "address", "host", "ip"].into_iter().find_map(|name| fields.text(name).ok().flatten())?;
+    from_address(service, host).or_else(|| {
+        let port = fields.number("port", u16::MAX.into()).ok()??;
+        from_address(service, &if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn entry<'a>(key: &'a str, value: &'a str) -> EtcdEntry<'a> {
+        EtcdEntry { key, value, lease: -7, ttl_s: 10 }
+    }
+
+    #[test]
+    fn the_values_of_known_clients_are_understood() {
+        for (key, value, service, address) in [
+            ("user.rpc/7587863", "10.0.0.1:8080", "user.rpc", "10.0.0.1:8080"),
+            ("a/web/h:1", r#"{"Op":0,"Addr":"h:1","Metadata":null}"#, "web", "h:1"),
+            ("/services/order/o-1", r#"{"address":"::1","port":9100}"#, "order", "[::1]:9100"),
+            ("/m/hello/1", r#"{"endpoints":["http://h:80","grpc://h:90?isSecure=false"]}"#, "hello", "h:90"),
+        ] {
+            let instance = entry(key, value).to_instance().expect(value);
+            assert_eq!((&*instance.service, &*instance.address.to_string()), (service, address));
+        }
+    }
+
+    #[test]
+    fn version_weight_and_ports_become_those_of_the_instance() {
+        let value = r#"{"version":"v1","metadata":{"weight":"30"},"endpoints":["http://h:80","grpc://h:90"]}"#;
+        let instance = entry("a/1", value).to_instance().unwrap();
+        assert_eq!((instance.version.as_deref(), instance.weight, instance.ports["http"]), (Some("v1"), 30, 80));
+    }
+
+    #[test]
+    fn configuration_is_refused() {
+        for (key, value) in [("web", "h:1"), ("web/", "h:1"), ("a/b", ""), ("a/b", "30"), ("a/b", r#"{"port":1}"#)] {
+            assert!(entry(key, value).to_instance().is_err(), "{key} {value}");
+        }
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn an_entry_is_refused_or_comes_back_unchanged(
+            key in r"(.{0,6}/){0,2}\w{0,6}/.{0,6}",
+            value in r#" ?(\w{0,4}://)?[a-z.:]{0,4}:[0-9]{1,5}.?|\{"Addr":"h:1","metadata":\{".?":".?"\}\}|.*"#,
+        ) {
+            if let Ok(instance) = entry(&key, &value).to_instance() {
+                proptest::prop_assert_eq!(EtcdEntry::of(&instance), Some(entry(&key, &value)));
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+//! The calls that read and write keys.
+
+use axum::http::HeaderMap;
+use prost::Message as _;
+use tonic::Status;
+
+use super::entry::EtcdEntry;
+use super::keyspace::{KeyRange, StoredKey};
+use super::messages::{
+    DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
+    ResponseOp, TxnRequest, TxnResponse,
+};
+use super::{EtcdApi, needs_consensus};
+use crate::http::auth::TokenScope;
+use tidings_core::records::{Instance, Key};
+
+/// Maximum number of operations in a transaction, as in etcd.
+const TXN_OPERATIONS_MAX: usize = 128;
+
+pub(super) fn range(api: &EtcdApi, request: &RangeRequest) -> Result<RangeResponse, Status> {
+    let (keyspace, range) = (api.keyspace.read(), KeyRange::new(&request.key, &request.range_end));
+    if request.revision > 0 && keyspace.changed_after(request.revision, &range).next().is_some() {
+        let text = format!("keys changed after revision {}, and tidings keeps only the latest", request.revision);
+        return Err(Status::failed_precondition(text));
+    }
+    let mut found: Vec<&KeyValue> = keyspace.range(&range).map(|stored| &stored.kv).collect();
+    let count = found.len() as i64;
+    let is_within = |revision, min, max| revision >= min && (max == 0 || revision <= max);
+    found.retain(|kv| {
+        !request.count_only
+            && is_within(kv.mod_revision, request.min_mod_revision, request.max_mod_revision)
+            && is_within(kv.create_revision, request.min_create_revision, request.max_create_revision)
+    });
+    sort(&mut found, request);
+    let limit = usize::try_from(request.limit).ok().filter(|limit| *limit > 0).unwrap_or(usize::MAX);
+    let mut kvs: Vec<_> = found.iter().copied().take(limit).cloned().collect();
+    if request.keys_only {
+        kvs.iter_mut().for_each(|kv| kv.value.clear());
+    }
+    Ok(RangeResponse { header: keyspace.header(), kvs, more: found.len() > limit, count })
+}
+
+fn sort(found: &mut [&KeyValue], request: &RangeRequest) {
+    found.sort_by(|a, b| match request.sort_target {
+        1 => a.version.cmp(&b.version),
+        2 => a.create_revision.cmp(&b.create_revision),
+        3 => a.mod_revision.cmp(&b.mod_revision),
+        4 => a.value.cmp(&b.value),
+        _ => a.key.cmp(&b.key),
+    });
+    if request.sort_order == 2 {
+        found.reverse();
+    }
+}
+
+pub(super) async fn put(api: &EtcdApi, request: &PutRequest) -> Result<PutResponse, Status> {
+    let (instance, previous) = check_put(api, request)?;
+    api.leases.register(instance).await?;
+    Ok(PutResponse { header: api.keyspace.read().header(), prev_kv: previous.filter(|_| request.prev_kv) })
+}
+
+/// Returns the instance that a put registers, and the key that it replaces.
+fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<KeyValue>), Status> {
+    let previous = match api.keyspace.read().range(&KeyRange::new(&request.key, &[])).next() {
+        // A client that has moved here shows by its lease that the key is its own.
+        Some(stored) if stored.kv.lease == request.lease => Some(stored.kv.clone()),
+        Some(stored) => Some(check_owner(api, stored)?.clone()),
+        None => None,
+    };
+    let existing = || previous.as_ref().ok_or_else(|| Status::invalid_argument("etcdserver: key not found"));
+    let lease = if request.ignore_lease { existing()?.lease } else { request.lease };
+    let value = if request.ignore_value { &existing()?.value } else { &request.value };
+    let refused = |why: &str| Status::invalid_argument(format!("cannot put the key {}: {why}", quoted(&request.key)));
+    let (Ok(key), Ok(value)) = (str::from_utf8(&request.key), str::from_utf8(value)) else {
+        return Err(refused("key and value must be UTF-8"));
+    };
+    let ttl_s = if lease == 0 { 0 } else { api.leases.ttl_s(lease)? };
+    let instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
+    if lease == 0 {
+        return Err(refused("it needs a lease, so that the instance ends with its program"));
+    }
+    Ok((instance, previous))
+}
+
+pub(super) async fn delete_range(api: &EtcdApi, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Status> {
+    let mut prev_kvs = check_delete(api, request)?;
+    // The keyspace lacks instances that are expired or in maintenance. They must not come back either.
+    let range = KeyRange::new(&request.key, &request.range_end);
+    for local in api.http.services.instances() {
+        if EtcdEntry::of(&local.instance).is_some_and(|entry| range.contains(entry.key.as_bytes())) {
+            api.leases.deregister(&local.instance.id).await?;
+        }
+    }
+    let deleted = prev_kvs.len() as i64;
+    prev_kvs.retain(|_| request.prev_kv);
+    Ok(DeleteRangeResponse { header: api.keyspace.read().header(), deleted, prev_kvs })
+}
+
+/// Returns the keys that a request deletes.
+fn check_delete(api: &EtcdApi, request: &DeleteRangeRequest) -> Result<Vec<KeyValue>, Status> {
+    let range = KeyRange::new(&request.key, &request.range_end);
+    api.keyspace.read().range(&range).map(|stored| check_owner(api, stored).cloned()).collect()
+}
+
+/// Refuses a change of a key that a running program has registered at another agent.
+fn check_owner<'k>(api: &EtcdApi, stored: &'k StoredKey) -> Result<&'k KeyValue, Status> {
+    let is_here = |id: &Key| api.http.services.instance(id).is_some_and(|local| local.instance.status.is_serving());
+    match &stored.source {
+        Some(source) if source.is_healthy() && !is_here(&source.instance.id) => {
+            let (key, owner) = (quoted(&stored.kv.key), &source.member.name);
+            let text = format!("the key {key} belongs to the agent {owner}; change it there, or after its lease ends");
+            Err(Status::failed_precondition(text))
+        }
+        _ => Ok(&stored.kv),
+    }
+}
+
+/// Checks all operations of a transaction, and then runs one after the other.
+pub(super) async fn txn(api: &EtcdApi, request: &TxnRequest, headers: &HeaderMap) -> Result<TxnResponse, Status> {
+    if !request.compare.is_empty() {
+        return Err(needs_consensus("comparisons, and so locks and elections,"));
+    }
+    if request.success.len() > TXN_OPERATIONS_MAX {
+        let count = request.success.len();
+        return Err(Status::invalid_argument(format!("{count} operations, the limit is {TXN_OPERATIONS_MAX}")));
+    }
+    let checked = request.success.iter().map(|bytes| check_operation(api, bytes, headers));
+    let mut responses = Vec::new();
+    for operation in checked.collect::<Result<Vec<_>, _>>()? {
+        let mut response = ResponseOp::default();
+        if let Some(request) = &operation.range {
+            response.range = Some(range(api, request)?);
+        } else if let Some(request) = &operation.put {
+            response.put = Some(put(api, request).await?);
+        } else if let Some(request) = &operation.delete_range {
+            response.delete_range = Some(delete_range(api, request).await?);
+        }
+        responses.push(response);
+    }
+    Ok(TxnResponse { header: api.keyspace.read().header(), succeeded: true, responses })
+}
+
+fn check_operation(api: &EtcdApi, bytes: &[u8], headers: &HeaderMap) -> Result<RequestOp, Status> {
+    let operation = RequestOp::decode(bytes).map_err(|error| Status::invalid_argument(error.to_string()))?;
+    if operation.range.is_none() {
+        api.authorize(headers, TokenScope::Write)?;
+    }
+    match (&operation.range, &operation.put, &operation.delete_range) {
+        (Some(_), None, None) => {}
+        (None, Some(request), None) => drop(check_put(api, request)?),
+        (None, None, Some(request)) => drop(check_delete(api, request)?),
+        _ => return Err(Status::unimplemented("an operation of a transaction must be a get, a put or a delete")),
+    }
+    Ok(operation)
+}
+
+/// The beginning of a key, for an error message.
+fn quoted(key: &[u8]) -> String {
+    format!("{:?}", String::from_utf8_lossy(&key[..key.len().min(128)]))
+}

@@ -1,0 +1,190 @@
+//! Builds the resources of xDS from the view. The listener, routes, cluster and endpoints of a service have one name.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use prost::Message;
+
+use super::messages::{
+    AnyMessage, ApiListener, ClusterLoadAssignment, CommonLbConfig, ConfigSource, EdsClusterConfig,
+    HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint, Listener, LocalityLbEndpoints, Rds, Route,
+    RouteAction, RouteConfiguration, RouteMatch, UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster,
+    XdsEndpoint, XdsLocality, XdsSocketAddress,
+};
+use tidings_core::records::{Host, InstanceStatus, check_name};
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ViewReader};
+
+/// The name of the route configuration that has a virtual host for each service. No service can have this name.
+const ALL_ROUTES: &str = "/services";
+
+/// Tells a client to fetch a resource over the same stream.
+const ADS: Option<ConfigSource> = Some(ConfigSource { ads: Some(()), resource_api_version: 2 });
+
+/// The types of resources, in the order in which xDS wants changes sent: a cluster before the route to it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum ResourceType {
+    Cluster,
+    Endpoints,
+    Listener,
+    Routes,
+}
+
+impl ResourceType {
+    pub const ALL: [Self; 4] = [Self::Cluster, Self::Endpoints, Self::Listener, Self::Routes];
+
+    pub const fn url(self) -> &'static str {
+        match self {
+            Self::Cluster => "type.googleapis.com/envoy.config.cluster.v3.Cluster",
+            Self::Endpoints => "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment",
+            Self::Listener => "type.googleapis.com/envoy.config.listener.v3.Listener",
+            Self::Routes => "type.googleapis.com/envoy.config.route.v3.RouteConfiguration",
+        }
+    }
+
+    /// The names to which a wildcard subscribes. There are no listeners among them: those are only for gRPC clients.
+    pub(super) fn wildcard_names(self, reader: &ViewReader) -> Vec<Arc<str>> {
+        if self == Self::Cluster { service_names(reader) } else { Vec::new() }
+    }
+
+    /// What the resource with this name is built from; `None` if there is no such resource.
+    ///
+    /// A service without instances has resources too. A client that starts before its servers then calls them as soon
+    /// as they register.
+    pub(super) fn source(self, name: &str, reader: &ViewReader) -> Option<ResourceSource> {
+        if self == Self::Routes && name == ALL_ROUTES {
+            return Some(ResourceSource::ServiceNames(service_names(reader)));
+        }
+        let (service, scope) = parse_name(name)?;
+        let instances = (self == Self::Endpoints).then(|| reader.scoped(scope).service(service)).flatten();
+        Some(instances.map_or(ResourceSource::Name, ResourceSource::Instances))
+    }
+
+    pub(super) fn build(self, name: &str, source: &ResourceSource) -> AnyMessage {
+        let value = match (self, source) {
+            (_, ResourceSource::ServiceNames(names)) => all_routes(names).encode_to_vec(),
+            (_, ResourceSource::Instances(service)) => endpoints(name, service).encode_to_vec(),
+            (Self::Endpoints, _) => endpoints(name, &Service::empty(name)).encode_to_vec(),
+            (Self::Cluster, _) => cluster(name).encode_to_vec(),
+            (Self::Listener, _) => listener(name).encode_to_vec(),
+            (Self::Routes, _) => {
+                let virtual_hosts = vec![virtual_host(name, vec!["*".to_owned()])];
+                RouteConfiguration { name: name.to_owned(), virtual_hosts }.encode_to_vec()
+            }
+        };
+        AnyMessage { type_url: self.url().to_owned(), value }
+    }
+}
+
+/// What a resource depends on. While that stays the same, the resource is not built again.
+#[derive(Debug)]
+pub(super) enum ResourceSource {
+    /// Only its own name.
+    Name,
+    ServiceNames(Vec<Arc<str>>),
+    Instances(Arc<Service>),
+}
+
+impl ResourceSource {
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Name, Self::Name) => true,
+            (Self::ServiceNames(a), Self::ServiceNames(b)) => a == b,
+            (Self::Instances(a), Self::Instances(b)) => Arc::ptr_eq(a, b),
+            _ => false,
+        }
+    }
+}
+
+/// Reads `SERVICE[/NAMESPACE[/GROUP]]`. The names for which gRPC servers ask contain a `?`, and are not served.
+fn parse_name(name: &str) -> Option<(&str, LookupScope)> {
+    let mut parts = name.splitn(3, '/');
+    let service = parts.next().filter(|service| check_name("service", service).is_ok() && !name.contains('?'))?;
+    Some((service, LookupScope::of(parts.next(), parts.next())))
+}
+
+/// The services without a namespace and group whose names can be host names. Envoy rejects a whole response for one
+/// name that it cannot use.
+fn service_names(reader: &ViewReader) -> Vec<Arc<str>> {
+    let is_host = |name: &&Arc<str>| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
+    let services = reader.scoped(LookupScope::new()).services();
+    services.iter().map(|service| service.name()).filter(is_host).cloned().collect()
+}
+
+fn listener(name: &str) -> Listener {
+    let router = extension("envoy.extensions.filters.http.router.v3.Router", &());
+    let manager = HttpConnectionManager {
+        rds: Some(Rds { config_source: ADS, route_config_name: name.to_owned() }),
+        http_filters: vec![HttpFilter { name: "router".to_owned(), typed_config: Some(router) }],
+    };
+    let manager =
+        extension("envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager", &manager);
+    Listener { name: name.to_owned(), api_listener: Some(ApiListener { api_listener: Some(manager) }) }
+}
+
+fn all_routes(services: &[Arc<str>]) -> RouteConfiguration {
+    // Domains must be unique, whatever their case.
+    let hosts: BTreeMap<String, &str> = services.iter().map(|name| (name.to_ascii_lowercase(), &**name)).collect();
+    let hosts = hosts.into_iter().map(|(host, name)| virtual_host(name, vec![format!("{host}:*"), host]));
+    RouteConfiguration { name: ALL_ROUTES.to_owned(), virtual_hosts: hosts.collect() }
+}
+
+fn virtual_host(cluster: &str, domains: Vec<String>) -> VirtualHost {
+    let matches = Some(RouteMatch { prefix: Some(String::new()) });
+    let route = Route { matches, route: Some(RouteAction { cluster: cluster.to_owned() }) };
+    VirtualHost { name: cluster.to_owned(), domains, routes: vec![route] }
+}
+
+fn cluster(name: &str) -> XdsCluster {
+    const OPTIONS: &str = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
+    let both = UseDownstreamHttpConfig { http_protocol_options: Some(()), http2_protocol_options: Some(()) };
+    let options = extension(OPTIONS, &HttpProtocolOptions { use_downstream_protocol_config: Some(both) });
+    XdsCluster {
+        name: name.to_owned(),
+        discovery_type: 3,
+        eds_cluster_config: Some(EdsClusterConfig { eds_config: ADS }),
+        // By default Envoy calls unhealthy instances too once they are more than half.
+        common_lb_config: Some(CommonLbConfig { healthy_panic_threshold: Some(()) }),
+        typed_extension_protocol_options: BTreeMap::from([(OPTIONS.to_owned(), options)]),
+    }
+}
+
+fn endpoints(name: &str, service: &Service) -> ClusterLoadAssignment {
+    let mut instances: Vec<_> = service.all().iter().collect();
+    instances.sort_by_key(|one| !service.is_usable(one));
+    let (mut zones, mut listed) = (BTreeMap::<&str, LocalityLbEndpoints>::new(), BTreeSet::new());
+    for one in instances {
+        // Clients reject all endpoints if one has a host name, no weight, or the address of another.
+        let instance = &one.instance;
+        let Host::Ip(ip) = instance.address.host else { continue };
+        let addr = SocketAddr::new(ip.to_canonical(), instance.address.port);
+        if instance.weight == 0 || addr.port() == 0 || !listed.insert(addr) {
+            continue;
+        }
+        let zone = instance.zone.as_deref().unwrap_or(&one.member.zone);
+        let locality = zones.entry(zone).or_default();
+        locality.locality.get_or_insert_with(|| XdsLocality { zone: zone.to_owned() });
+        let health_status = match instance.status {
+            _ if service.is_usable(one) => 1,
+            InstanceStatus::Draining => 3,
+            _ => 2,
+        };
+        if service.is_usable(one) {
+            let sum = locality.load_balancing_weight.get_or_insert(0);
+            *sum = sum.saturating_add(instance.weight);
+        }
+        let socket_address = Some(XdsSocketAddress { address: addr.ip().to_string(), port_value: addr.port().into() });
+        let endpoint = Some(XdsEndpoint { address: Some(XdsAddress { socket_address }) });
+        locality.lb_endpoints.push(LbEndpoint {
+            endpoint,
+            health_status,
+            load_balancing_weight: Some(instance.weight),
+        });
+    }
+    ClusterLoadAssignment { cluster_name: name.to_owned(), endpoints: zones.into_values().collect() }
+}
+
+fn extension(type_name: &str, message: &impl Message) -> AnyMessage {
+    AnyMessage { type_url: format!("type.googleapis.com/{type_name}"), value: message.encode_to_vec() }
+}

@@ -1,0 +1,361 @@
+//! The APIs of etcd and Eureka, and xDS, over real sockets. `tests/clients/registries.sh` uses them with real clients.
+
+pub mod support;
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use prost::Message;
+use serde_json::{Value, json};
+use support::members::{member, soon, until};
+use tidings::registry::{Registry, Service};
+use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::etcd::messages::*;
+use tidings_agent::http::server::{HttpServer, HttpServerConfig};
+use tidings_agent::http::xds::messages::{ClusterLoadAssignment, DiscoveryRequest, DiscoveryResponse};
+use tidings_agent::http::xds::session::ResourceType;
+use tidings_agent::services::LocalServices;
+use tokio_stream::{Stream, StreamExt as _};
+use tonic::transport::Channel;
+use tonic::{Code, Status, Streaming};
+
+const ADS: &str = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources";
+const KEEP_ALIVE: &str = "/etcdserverpb.Lease/LeaseKeepAlive";
+
+/// An agent with all APIs open, and a client for it.
+struct Agent {
+    registry: Registry,
+    services: LocalServices,
+    http: HttpServer,
+    channel: Channel,
+    token: &'static str,
+}
+
+async fn agent(name: &str, join: &[&Registry]) -> Agent {
+    open(LocalServices::start(member(name, join).await, None).await.unwrap(), |_| {}).await
+}
+
+async fn agent_with(configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
+    open(LocalServices::start(member("a", &[]).await, None).await.unwrap(), configure).await
+}
+
+async fn open(services: LocalServices, configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
+    let mut config = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), "test");
+    (config.apis.etcd, config.apis.eureka, config.apis.xds) = (true, true, true);
+    configure(&mut config);
+    let http = HttpServer::open(services.clone(), config).unwrap();
+    let channel = Channel::from_shared(http.url()).unwrap().connect_lazy();
+    Agent { registry: services.registry().clone(), services, http, channel, token: "" }
+}
+
+impl Agent {
+    async fn stream<Q: Message + 'static, R: Message + Default + 'static>(
+        &self,
+        path: &str,
+        requests: impl Stream<Item = Q> + Send + 'static,
+    ) -> Result<Streaming<R>, Status> {
+        let (mut client, mut request) = (tonic::client::Grpc::new(self.channel.clone()), tonic::Request::new(requests));
+        if !self.token.is_empty() {
+            request.metadata_mut().insert("token", self.token.parse().unwrap());
+        }
+        client.ready().await.unwrap();
+        Ok(soon(client.streaming(request, path.parse().unwrap(), tonic_prost::ProstCodec::default()))
+            .await?
+            .into_inner())
+    }
+
+    async fn etcd<R: Message + Default + 'static>(
+        &self,
+        method: &str,
+        request: impl Message + 'static,
+    ) -> Result<R, Status> {
+        Ok(next(&mut self.stream(&format!("/etcdserverpb.{method}"), tokio_stream::once(request)).await?).await)
+    }
+
+    async fn grant(&self, ttl: i64) -> i64 {
+        self.etcd::<LeaseResponse>("Lease/LeaseGrant", LeaseGrantRequest { ttl, id: 0 }).await.unwrap().id
+    }
+
+    async fn keep_alive(&self, id: i64) -> i64 {
+        self.etcd::<LeaseResponse>("Lease/LeaseKeepAlive", IdMessage { id }).await.unwrap().ttl
+    }
+
+    /// Returns the revision.
+    async fn put(&self, key: &str, value: &str, lease: i64) -> Result<i64, Status> {
+        Ok(self.etcd::<PutResponse>("KV/Put", put(key, value, lease)).await?.header.unwrap().revision)
+    }
+
+    async fn delete(&self, key: &str) -> Result<DeleteRangeResponse, Status> {
+        self.etcd("KV/DeleteRange", DeleteRangeRequest { key: key.into(), ..Default::default() }).await
+    }
+
+    async fn keys(&self) -> Vec<String> {
+        let all: RangeResponse = self.etcd("KV/Range", every_key()).await.unwrap();
+        all.kvs.iter().map(as_text).collect()
+    }
+
+    async fn watch(&self, start_revision: i64) -> Streaming<WatchResponse> {
+        let create =
+            WatchCreateRequest { key: "web/".into(), range_end: "web0".into(), start_revision, ..Default::default() };
+        let request = tokio_stream::once(WatchRequest { create: Some(create), ..Default::default() });
+        let mut responses = self.stream::<_, WatchResponse>("/etcdserverpb.Watch/Watch", request).await.unwrap();
+        assert!(next(&mut responses).await.created);
+        responses
+    }
+
+    async fn until_web(&self, is_such: impl Fn(&Service) -> bool) {
+        until(&mut self.registry.watch("web"), is_such).await;
+    }
+
+    fn eureka(&self, method: &str, path: &str, body: &Value) -> (u16, String) {
+        support::request::request(&self.http.addr().to_string(), method, &format!("/eureka/{path}"), "", body).unwrap()
+    }
+
+    fn register_in_eureka(&self, status: &str) {
+        let instance =
+            json!({ "instanceId": "i", "hostName": "h", "port": 80, "status": status, "lastDirtyTimestamp": "5" });
+        assert_eq!(self.eureka("POST", "apps/WEB", &json!({ "instance": instance })).0, 204);
+    }
+
+    /// One field of each instance in a list of Eureka.
+    fn in_eureka(&self, path: &str, field: &str) -> Vec<Value> {
+        let apps: Value = serde_json::from_str(&self.eureka("GET", path, &Value::Null).1).unwrap();
+        let all = apps["applications"]["application"][0]["instance"].as_array();
+        all.into_iter().flatten().map(|instance| instance[field].clone()).collect()
+    }
+}
+
+fn put(key: &str, value: &str, lease: i64) -> PutRequest {
+    PutRequest { key: key.into(), value: value.into(), lease, ..Default::default() }
+}
+
+fn txn(puts: impl IntoIterator<Item = PutRequest>) -> TxnRequest {
+    let success = puts.into_iter().map(|put| RequestOp { put: Some(put), ..Default::default() }.encode_to_vec());
+    TxnRequest { compare: Vec::new(), success: success.collect() }
+}
+
+fn every_key() -> RangeRequest {
+    RangeRequest { key: vec![0], range_end: vec![0], ..Default::default() }
+}
+
+/// `KEY=VALUE`; a deleted key has no value.
+fn as_text(kv: &KeyValue) -> String {
+    format!("{}={}", String::from_utf8_lossy(&kv.key), String::from_utf8_lossy(&kv.value))
+}
+
+async fn next<R>(responses: &mut Streaming<R>) -> R {
+    soon(responses.message()).await.unwrap().expect("the stream goes on")
+}
+
+async fn events(watch: &mut Streaming<WatchResponse>) -> Vec<String> {
+    next(watch).await.events.iter().flat_map(|event| &event.kv).map(as_text).collect()
+}
+
+#[track_caller]
+fn assert_refused<T>(result: Result<T, Status>, why: &str) {
+    let error = result.err().expect("it is refused");
+    assert!(error.message().contains(why), "{error}");
+}
+
+#[tokio::test]
+async fn a_key_is_an_instance_at_another_agent_until_its_lease_is_revoked() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let (mut watch, id) = (b.watch(0).await, a.grant(60).await);
+    a.put("web/1", " 10.0.0.1:80\n", id).await.unwrap();
+    assert_eq!(a.keys().await, ["web/1= 10.0.0.1:80\n"]);
+    assert_eq!(events(&mut watch).await, a.keys().await);
+    assert_eq!(b.registry.lookup("web").unwrap().healthy()[0].instance.address.port, 80);
+    assert_refused(b.put("web/1", "h:1", b.grant(60).await).await, "belongs to the agent a");
+    assert_refused(b.delete("web/1").await, "belongs to the agent a");
+    a.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await.unwrap();
+    assert_eq!(events(&mut watch).await, ["web/1="]);
+    assert_refused(a.put("web/1", "h:1", id).await, "lease not found");
+    assert_eq!((a.keep_alive(id).await, b.keep_alive(id).await), (0, 0));
+}
+
+#[tokio::test]
+async fn an_expired_instance_is_critical_and_returns_with_its_client_or_is_withdrawn() {
+    let a = agent_with(|config| config.apis.deregister_after = Duration::from_secs(2)).await;
+    let id = a.grant(2).await;
+    a.put("web/1", "h:1", id).await.unwrap();
+    let mut watch = a.watch(0).await;
+    assert_eq!(events(&mut watch).await, ["web/1="]);
+    assert_eq!(a.services.instances()[0].instance.status.as_str(), "critical");
+    assert_eq!(a.keep_alive(id).await, 2);
+    assert_eq!(events(&mut watch).await, ["web/1=h:1"]);
+    a.until_web(|web| web.all().is_empty()).await;
+    assert_eq!(a.keep_alive(id).await, 0);
+}
+
+#[tokio::test]
+async fn self_preservation_keeps_a_service_whose_leases_all_run_out() {
+    let a = agent("a", &[]).await;
+    let id = a.grant(60).await;
+    a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", id), put("web/2", "h:2", id)])).await.unwrap();
+    for key in ["web/1", "web/2"] {
+        a.services.expire_lease(&key.into()).await.unwrap();
+    }
+    assert_eq!(a.keys().await, ["web/1=h:1", "web/2=h:2"]);
+    assert_eq!(a.registry.last_known("web").unwrap().stale().count(), 2);
+    a.put("web/3", "h:3", a.grant(60).await).await.unwrap();
+    assert_eq!(a.keys().await, ["web/3=h:3"]);
+}
+
+#[tokio::test]
+async fn a_lease_ends_with_the_connection_that_renews_it_but_not_with_the_call() {
+    let mut a = agent("a", &[]).await;
+    let (listener, addr) = (tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap(), a.http.addr());
+    a.channel = Channel::from_shared(format!("http://{}", listener.local_addr().unwrap())).unwrap().connect_lazy();
+    let connection = tokio::spawn(async move {
+        let mut agent = tokio::net::TcpStream::connect(addr).await?;
+        tokio::io::copy_bidirectional(&mut listener.accept().await?.0, &mut agent).await
+    });
+    let mut open = Vec::new();
+    for (key, renewals, stays_open) in [("web/ended", 2, false), ("web/once", 1, true), ("web/bound", 2, true)] {
+        let id = a.grant(600).await;
+        a.put(key, "h:1", id).await.unwrap();
+        let rest = tokio_stream::pending().take(usize::from(stays_open));
+        let requests = tokio_stream::iter(vec![IdMessage { id }; renewals]).chain(rest);
+        let mut responses = a.stream::<_, ()>(KEEP_ALIVE, requests).await.unwrap();
+        for _ in 0..renewals {
+            next(&mut responses).await;
+        }
+        open.push(responses);
+    }
+    connection.abort();
+    a.until_web(|web| web.unhealthy().iter().any(|one| one.instance.id.as_str() == "web/bound")).await;
+    assert_eq!(a.registry.lookup("web").unwrap().healthy().len(), 2);
+}
+
+#[tokio::test]
+async fn a_watch_resumes_exactly_at_its_agent_and_with_overlap_at_another() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let (id, mut at_b, mut revision) = (a.grant(60).await, b.watch(0).await, 0);
+    for key in ["web/1", "web/2"] {
+        revision = a.put(key, "h:1", id).await.unwrap();
+        events(&mut at_b).await;
+    }
+    a.delete("web/2").await.unwrap();
+    events(&mut at_b).await;
+    assert_eq!(events(&mut a.watch(revision + 1).await).await, ["web/2="]);
+    for foreign in [1, i64::MAX] {
+        assert_eq!(events(&mut b.watch(foreign).await).await, ["web/1=h:1", "web/2="]);
+    }
+}
+
+#[tokio::test]
+async fn a_lease_follows_its_client_to_another_agent_and_over_a_restart() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let id = b.grant(60).await;
+    let before = a.put("web/1", "h:1", id).await.unwrap();
+    b.until_web(|web| !web.all().is_empty()).await;
+    assert_eq!((b.keep_alive(id).await, b.services.instances().len()), (60, 1));
+    let a = open(a.services, |_| {}).await;
+    assert_eq!(a.keep_alive(id).await, 60);
+    assert!(a.put("web/2", "h:2", id).await.unwrap() > before);
+}
+
+#[tokio::test]
+async fn a_range_is_sorted_and_limited() {
+    let a = agent("a", &[]).await;
+    let id = a.grant(60).await;
+    a.etcd::<()>("KV/Txn", txn(["web/2", "web/3", "web/1"].map(|key| put(key, "h:1", id)))).await.unwrap();
+    let newest = RangeRequest { sort_target: 3, sort_order: 2, limit: 1, keys_only: true, ..every_key() };
+    let found: RangeResponse = a.etcd("KV/Range", newest).await.unwrap();
+    assert_eq!((as_text(&found.kvs[0]), found.kvs.len(), found.count, found.more), ("web/1=".into(), 1, 3, true));
+    assert_refused(a.etcd::<()>("KV/Range", RangeRequest { revision: 1, ..every_key() }).await, "only the latest");
+}
+
+#[tokio::test]
+async fn what_is_no_registration_is_refused_with_its_reason() {
+    let a = agent("a", &[]).await;
+    let id = a.grant(60).await;
+    assert_refused(a.put("web", "h:1", id).await, "SERVICE/INSTANCE");
+    assert_refused(a.put("web/1", "h:1", 0).await, "needs a lease");
+    assert_refused(a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", id), put("a/b", "on", id)])).await, "no address");
+    assert_refused(a.etcd::<()>("KV/Txn", TxnRequest { compare: vec![()], ..txn([]) }).await, "consensus");
+    assert_refused(a.stream::<_, ()>("/v3lockpb.Lock/Lock", tokio_stream::once(())).await, "consensus");
+    assert_refused(a.etcd::<()>("KV/Compact", ()).await, "no KV/Compact");
+    assert!(a.keys().await.is_empty());
+}
+
+#[tokio::test]
+async fn a_token_allows_only_its_scope() {
+    let mut a = agent_with(|config| config.tokens = Tokens::parse("reader-0123456789 read").ok()).await;
+    assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "scope read");
+    assert_refused(a.etcd::<()>("Auth/Authenticate", AuthenticateRequest { password: "x".into() }).await, "failed");
+    a.token = "wrong";
+    assert_eq!(a.etcd::<()>("Watch/Watch", ()).await.unwrap_err().code(), Code::Unauthenticated);
+    a.token = "reader-0123456789";
+    assert!(a.keys().await.is_empty());
+    for method in ["KV/Put", "KV/DeleteRange", "Lease/LeaseGrant", "Lease/LeaseRevoke", "Lease/LeaseKeepAlive"] {
+        assert_refused(a.etcd::<()>(method, ()).await, "scope write");
+    }
+    assert_refused(a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", 1)])).await, "scope write");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_closed_api_names_its_flag() {
+    let a = agent_with(|config| config.apis = Default::default()).await;
+    assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "--etcd");
+    assert_refused(a.stream::<_, ()>(ADS, tokio_stream::once(())).await, "--xds");
+    assert!(a.eureka("GET", "apps", &Value::Null).1.contains("--eureka"));
+}
+
+#[tokio::test]
+async fn xds_pushes_a_new_instance_and_ends_with_the_agent() {
+    let a = agent("a", &[]).await;
+    let (type_url, resource_names) = (ResourceType::Endpoints.url().into(), vec!["web".into()]);
+    let request = tokio_stream::once(DiscoveryRequest { type_url, resource_names, ..Default::default() });
+    let mut responses = a.stream::<_, DiscoveryResponse>(ADS, request.chain(tokio_stream::pending())).await.unwrap();
+    for zones in [0, 1] {
+        let assignment = ClusterLoadAssignment::decode(&*next(&mut responses).await.resources[0].value).unwrap();
+        assert_eq!(assignment.endpoints.len(), zones);
+        a.put("web/1", "10.0.0.1:80", a.grant(60).await).await.unwrap();
+    }
+    a.http.close().await;
+    assert_refused(soon(responses.message()).await, "ending");
+}
+
+#[tokio::test]
+async fn xds_with_an_authority_refuses_even_a_local_client_without_a_certificate() {
+    let a = agent_with(|config| config.apis.xds_client_authority = Some("ca.pem".into())).await;
+    assert_refused(a.stream::<_, ()>(ADS, tokio_stream::once(())).await, "client certificate");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_eureka_client_registers_renews_and_cancels() {
+    let a = agent("a", &[]).await;
+    let status = |method, path| a.eureka(method, path, &Value::Null).0;
+    assert_eq!(status("PUT", "apps/WEB/i"), 404);
+    a.register_in_eureka("STARTING");
+    assert_eq!(status("PUT", "apps/WEB/i?lastDirtyTimestamp=5"), 200);
+    assert!(a.registry.lookup("web").is_err(), "a heartbeat does not end the start");
+    assert_eq!(status("PUT", "apps/WEB/i?lastDirtyTimestamp=6"), 404);
+    a.register_in_eureka("UP");
+    assert_eq!(status("PUT", "apps/WEB/i/metadata?weight=7&token=secret"), 200);
+    assert_eq!(a.in_eureka("apps", "metadata"), [json!({ "weight": "7", "tidings-weight": "7" })]);
+    a.services.expire_lease(&"web/i".into()).await.unwrap();
+    assert_eq!(a.in_eureka("apps/delta", "actionType"), ["DELETED"]);
+    assert_eq!(status("PUT", "apps/WEB/i"), 200);
+    assert_eq!(a.in_eureka("apps", "status"), ["UP"]);
+    assert_eq!(status("DELETE", "apps/WEB/i"), 200);
+    assert!(a.services.instances().is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_eureka_instance_that_moves_is_listed_once_and_keeps_its_override() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    a.register_in_eureka("UP");
+    assert_eq!(a.eureka("PUT", "apps/WEB/i/status?value=OUT_OF_SERVICE", &Value::Null).0, 200);
+    b.until_web(|web| web.unhealthy().len() == 1).await;
+    assert_eq!(["PUT", "DELETE"].map(|method| b.eureka(method, "apps/WEB/i", &Value::Null).0), [404, 409]);
+    b.register_in_eureka("UP");
+    assert_eq!(b.in_eureka("apps", "status"), ["OUT_OF_SERVICE"]);
+    assert_eq!(b.eureka("DELETE", "apps/WEB/i/status", &Value::Null).0, 200);
+    assert_eq!(b.in_eureka("apps", "status"), ["UP"]);
+}
