@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use prost::Message;
 use serde_json::{Value, json};
-use support::members::{member, soon, until};
-use tidings::registry::{Registry, Service};
+use support::members::{builder, member, soon, until};
+use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::etcd::messages::*;
 use tidings_agent::http::server::{HttpServer, HttpServerConfig};
@@ -259,6 +259,45 @@ async fn a_lease_follows_its_client_to_another_agent_and_over_a_restart() {
 }
 
 #[tokio::test]
+async fn a_client_that_moves_leaves_nothing_behind_and_can_return() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let id = a.grant(2).await;
+    a.put("web/1", "h:1", id).await.unwrap();
+    b.until_web(|web| !web.all().is_empty()).await;
+    assert_refused(b.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await, "belong to the agent a");
+    soon(async {
+        let mut renewals = tokio::time::interval(Duration::from_millis(100));
+        while !a.services.instances().is_empty() {
+            renewals.tick().await;
+            b.keep_alive(id).await;
+        }
+    })
+    .await;
+    assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (2, 1));
+}
+
+#[tokio::test]
+async fn a_put_does_not_undo_a_drain() {
+    let a = agent("a", &[]).await;
+    let id = a.grant(60).await;
+    a.put("web/1", "h:1", id).await.unwrap();
+    a.services.update(&"web/1".into(), |instance| instance.status = "draining".parse().unwrap()).await.unwrap();
+    a.put("web/1", "h:1", id).await.unwrap();
+    assert!(a.keys().await.is_empty());
+}
+
+#[tokio::test]
+async fn an_agent_that_has_not_joined_renews_leases_but_lists_nothing() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let joining =
+        builder("a", &[]).join([silent.local_addr().unwrap().to_string()]).join_policy(JoinPolicy::Background);
+    let a = open(LocalServices::start(joining.start().await.unwrap(), None).await.unwrap(), |_| {}).await;
+    assert_eq!(a.keep_alive(a.grant(60).await).await, 60);
+    assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "not joined");
+}
+
+#[tokio::test]
 async fn a_range_is_sorted_and_limited() {
     let a = agent("a", &[]).await;
     let id = a.grant(60).await;
@@ -336,6 +375,8 @@ async fn a_eureka_client_registers_renews_and_cancels() {
     assert!(a.registry.lookup("web").is_err(), "a heartbeat does not end the start");
     assert_eq!(status("PUT", "apps/WEB/i?lastDirtyTimestamp=6"), 404);
     a.register_in_eureka("UP");
+    let same_id = json!({ "instance": { "hostName": "i" } });
+    assert_eq!(a.eureka("POST", "namespace=test/apps/WEB", &same_id).0, 409);
     assert_eq!(status("PUT", "apps/WEB/i/metadata?weight=7&token=secret"), 200);
     assert_eq!(a.in_eureka("apps", "metadata"), [json!({ "weight": "7", "tidings-weight": "7" })]);
     a.services.expire_lease(&"web/i".into()).await.unwrap();

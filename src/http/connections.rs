@@ -50,6 +50,8 @@ pub(super) struct ConnectionCounters {
     pub(super) accept_failed: AtomicU64,
     pub(super) handshakes_failed: AtomicU64,
     pub(super) broken: AtomicU64,
+    /// HTTP/2 responses that were refused because the client has not read earlier ones.
+    pub(super) responses_limited: AtomicU64,
     /// Connections closed because the client read too slowly. `broken` counts them as well.
     pub(super) slow: Arc<AtomicU64>,
 }

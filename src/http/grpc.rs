@@ -18,7 +18,6 @@ use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, En
 use tonic::{Status, Streaming};
 
 use super::error_response::with_type;
-use super::request_json::BODY_BYTES_MAX;
 use super::state::{GaugeGuard, HttpState};
 
 /// Maximum number of open gRPC streams.
@@ -32,25 +31,40 @@ const NOTIFY_EVERY: Duration = Duration::from_millis(5);
 pub(super) fn reply(message: &impl Message) -> Response {
     let (sender, receiver) = mpsc::channel(1);
     sender.try_send(Ok(message.encode_to_vec())).expect("the channel is new");
-    response(receiver)
+    let mut response = response(receiver);
+    response.extensions_mut().insert(super::unsent::CompleteResponse { bytes: message.encoded_len() as u64 });
+    response
 }
 
 /// Reads the request of a call that has only one.
 #[cfg(feature = "etcd")]
 pub(super) async fn request<M: Message + Default>(http: &HttpState, body: Body) -> Result<M, Status> {
     let bytes = super::request_json::read_in_time(body, &http.counters).await?;
-    let message = messages(Body::from(bytes)).message().await?;
+    let message = messages(Body::from(bytes), super::BODY_BYTES_MAX).message().await?;
     decode(message.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
+}
+
+/// Reads the only request of a call that needs no token. Such callers must not use up the bytes that all bodies share.
+#[cfg(feature = "etcd")]
+pub(super) async fn anonymous_request<M: Message + Default>(body: Body) -> Result<M, Status> {
+    let message = tokio::time::timeout(super::request_json::BODY_WAIT_MAX, messages(body, 1_024).message()).await;
+    decode(message.unwrap_or(Ok(None))?.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
 }
 
 /// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, or the server
 /// closes.
-pub(super) fn stream<F>(http: &Arc<HttpState>, body: Body, serve: impl FnOnce(GrpcStream) -> F) -> Response
+pub(super) fn stream<F>(
+    http: &Arc<HttpState>,
+    body: Body,
+    request_bytes_max: usize,
+    serve: impl FnOnce(GrpcStream) -> F,
+) -> Response
 where
     F: Future<Output = Result<(), Status>> + Send + 'static,
 {
     let (responses, receiver) = mpsc::channel(1);
-    let serving = Box::pin(serve(GrpcStream { requests: messages(body), responses: responses.clone() }));
+    let serving =
+        Box::pin(serve(GrpcStream { requests: messages(body, request_bytes_max), responses: responses.clone() }));
     let (http, panics) = (Arc::clone(http), http.registry.panics().clone());
     tokio::spawn(panics.contained("serves a gRPC stream", async move {
         if let Err(status) = run_stream(&http, serving).await {
@@ -128,8 +142,8 @@ impl GrpcStream {
 /// The error is boxed, because each channel reserves room for 32 of these.
 type EncodedResponse = Result<Vec<u8>, Box<Status>>;
 
-fn messages(body: Body) -> Streaming<Bytes> {
-    Streaming::new_request(BytesCodec, body, None, Some(BODY_BYTES_MAX))
+fn messages(body: Body, bytes_max: usize) -> Streaming<Bytes> {
+    Streaming::new_request(BytesCodec, body, None, Some(bytes_max))
 }
 
 fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {

@@ -38,6 +38,7 @@ pub mod server;
 mod slow_clients;
 mod state;
 mod ui;
+mod unsent;
 mod v2;
 #[cfg(feature = "xds")]
 #[doc(hidden)]

@@ -21,7 +21,7 @@ pub const BODY_BYTES_MAX: usize = 512 * 1024;
 pub const BODIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// Longest time for receiving a request body.
-const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
+pub(super) const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// A request body parsed as JSON, whatever its content type. An empty body counts as an empty object.
 pub(super) struct RequestJson(pub(super) Value);

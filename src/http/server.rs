@@ -32,13 +32,14 @@ pub use super::connections::CONNECTIONS_MAX;
 use super::connections::{ClientConnection, ClientConnections, ClientOrigin, ConnectionCounters};
 use super::slow_clients::MinimumSpeedStream;
 use super::state::HttpState;
+use super::unsent::UnsentResponses;
 use crate::services::LocalServices;
 use tidings::net::panics::Panics;
 
 /// Maximum number of connections that wait in the operating system's queue until they are accepted.
 const BACKLOG: u32 = 4_096;
 
-/// Longest time for receiving the head of a request. An idle connection is closed after the same time.
+/// Longest time for receiving the head of a request. An idle HTTP/1.1 connection is closed after the same time.
 pub const HEAD_WAIT_MAX: Duration = Duration::from_secs(60);
 
 /// Maximum size of the head of a request, in bytes. Heads are read before the client is authenticated.
@@ -274,10 +275,11 @@ impl ConnectionHandler {
         builder.http2().timer(TokioTimer::new()).keep_alive_interval(HTTP2_PING_AFTER);
         builder.http2().max_concurrent_streams(HTTP2_STREAMS_MAX).max_header_list_size(HEAD_BYTES_MAX as u32);
         let (router, origin, first_request) = (TowerToHyperService::new(self.router), self.origin, Notify::new());
+        let unsent = UnsentResponses::new(Arc::clone(&self.traffic));
         let service = service_fn(|mut request: Request<Incoming>| {
             first_request.notify_one();
             request.extensions_mut().insert(origin);
-            respond(router.clone(), request, Arc::clone(&connection))
+            respond(router.clone(), request, Arc::clone(&connection), unsent.clone())
         });
         let mut serving = pin!(builder.serve_connection(TokioIo::new(stream), service));
         let ended = tokio::select! {
@@ -303,6 +305,7 @@ fn respond(
     router: TowerToHyperService<Router>,
     request: Request<Incoming>,
     connection: Arc<ClientConnection>,
+    unsent: UnsentResponses,
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
     let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
     let is_http2 = request.version() == Version::HTTP_2;
@@ -316,7 +319,10 @@ fn respond(
             return std::future::pending().await;
         }
         // An HTTP/2 client can hold a complete response back by flow control. That must not keep its connection in use.
-        let under_way = (!is_http2 || answer.body().size_hint().exact().is_none()).then_some(open);
+        let (answer, under_way) = match UnsentResponses::size(&answer).filter(|_| is_http2) {
+            Some(bytes) => (unsent.admit(answer, bytes), None),
+            None => (answer, Some(open)),
+        };
         Ok(answer.map(|body| {
             body.map_err(move |error| {
                 // This moves `under_way` into the closure, so that it is dropped together with the body.

@@ -161,7 +161,7 @@ impl HttpState {
     }
 
     /// The names of all metrics of the HTTP server, in the order in which [`each`](Self::each) reads them.
-    pub(super) const METRICS: [&'static str; 26] = [
+    pub(super) const METRICS: [&'static str; 27] = [
         "http_requests",
         "http_client_errors",
         "http_server_errors",
@@ -178,6 +178,7 @@ impl HttpState {
         "http_grpc_streams_open",
         "http_grpc_limited",
         "http_xds_rejections",
+        "http_responses_limited",
         "http_connections",
         "http_connections_open",
         "http_connections_refused",
@@ -215,6 +216,7 @@ impl HttpState {
             of(&figures.grpc_streams_open),
             of(&figures.grpc_limited),
             of(&figures.xds_rejections),
+            of(&traffic.responses_limited),
             of(&traffic.connections),
             self.connections.open(),
             of(&traffic.refused_full),

@@ -38,6 +38,9 @@ const DUE_WORK_WAIT_MIN: Duration = Duration::from_millis(1);
 /// Longest wait of the task that handles expired checks, retries and saving.
 const DUE_WORK_WAIT_MAX: Duration = Duration::from_secs(60);
 
+/// While a lease has run out, the agent looks this often whether its client has moved to another agent.
+const LOOK_FOR_MOVES_EVERY: Duration = Duration::from_secs(1);
+
 /// The state that all handles of `LocalServices` share. Tasks hold only weak references to it, so that it is dropped
 /// with the last handle.
 #[derive(Debug)]
@@ -405,7 +408,7 @@ impl LocalServicesInner {
             let id = state.add_check(of.as_ref(), check, origin, now, unix_ms())?;
             Ok::<_, LocalServiceError>((id, state.affected_instances(of.as_ref())))
         })?;
-        // A new level never makes the record of an instance larger, so the member does not refuse it. Other failures
+        // The record of an instance always has room for a new level, so the member does not refuse it. Other failures
         // are logged.
         let _ = self.publish_locked(&mut guards, &ids).await;
         drop(guards);
@@ -446,7 +449,7 @@ impl LocalServicesInner {
             self.changes.send_replace(state.revision);
             state.affected_instances(heard.of.as_ref())
         };
-        // A new level never makes the record of an instance larger, so the member does not refuse it. Other failures
+        // The record of an instance always has room for a new level, so the member does not refuse it. Other failures
         // are logged.
         let _ = self.publish_or_retry(&ids).await;
     }
@@ -472,15 +475,31 @@ impl LocalServicesInner {
         for id in &due.deregister {
             self.withdraw_overdue(id).await;
         }
+        let has_moved = self.withdraw_moved().await;
         // Failures to publish are logged, and the other work continues.
         let _ = self.publish_or_retry(&due.publish).await;
-        if let Some(me) = self.me.upgrade().filter(|_| due.save || !due.deregister.is_empty()) {
+        if let Some(me) = self.me.upgrade().filter(|_| due.save || has_moved || !due.deregister.is_empty()) {
             // The services are saved in a separate task, so that a slow disk delays no check. A failure is counted, and
             // saving is tried again.
             let panics = self.registry.panics().clone();
             self.runtime.spawn(panics.contained("saves registered services", async move { me.save().await.is_ok() }));
         }
-        self.state().next_due(self.clock.now(), unix_ms())
+        let mut state = self.state();
+        let look_again = state.expired_leases().next().map(|_| now + LOOK_FOR_MOVES_EVERY);
+        state.next_due(self.clock.now(), unix_ms()).into_iter().chain(look_again).min()
+    }
+
+    /// Withdraws the instances whose lease has run out here because their client has moved to another agent. They would
+    /// count as lost, and self-preservation would bring them back. Returns whether there were any.
+    async fn withdraw_moved(&self) -> bool {
+        let mut guards = self.registrations.lock().await;
+        let has_moved = |instance: &&Instance| lease::is_held_elsewhere(&self.registry, instance);
+        let moved: Vec<Key> = self.state().expired_leases().filter(has_moved).map(|one| one.id.clone()).collect();
+        for id in &moved {
+            // A withdrawal does not fail.
+            let _ = self.withdraw(&mut guards, id).await;
+        }
+        !moved.is_empty()
     }
 }
 

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use crate::checks::{Check, CheckOutcome, Level};
+use tidings::Registry;
+use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, Key};
+use tidings_core::view::scope::LookupScope;
 
 /// Maximum size of the metadata of an instance with a lease, in bytes. The record must keep room for
 /// [`Instance::LEASE_EXPIRED`].
@@ -31,6 +34,11 @@ impl LocalServices {
         instance.meta.remove(Instance::LEASE_EXPIRED);
         check_room(&instance)?;
         let id = instance.id.clone();
+        let may_replace = self.instance(&id).is_some_and(|local| local.maintenance.is_none());
+        if may_replace && is_held_elsewhere(self.registry(), &instance) {
+            // Of two copies the later one counts, and only a new registration gets a new time.
+            let _ = self.deregister(&id).await;
+        }
         let mut check = Check::ttl(lease.ttl).with_id(&check_id(&id)).with_name("lease").with_initial(Level::Passing);
         (check.is_lease, check.deregister_critical_after) = (true, Some(lease.deregister_after));
         let definition = ServiceDefinition::new(instance, Origin::Client).with_check(check);
@@ -56,6 +64,18 @@ impl LocalServices {
     pub async fn expire_lease(&self, id: &Key) -> Result<(), LocalServiceError> {
         self.report(&check_id(id), CheckOutcome::new(Level::Critical, "the connection of the client has ended")).await
     }
+}
+
+/// Whether another member has the same instance, and its lease there has not run out.
+pub(super) fn is_held_elsewhere(registry: &Registry, instance: &Instance) -> bool {
+    let scope = LookupScope::of(instance.namespace.as_deref(), instance.group.as_deref());
+    let Some(service) = registry.reader().scoped(scope).service(&instance.service) else { return false };
+    service.all().iter().any(|other| {
+        other.instance.id == instance.id
+            && other.member.peer.id != registry.id()
+            && other.member.state == MemberState::Reachable
+            && !other.instance.meta.contains_key(Instance::LEASE_EXPIRED)
+    })
 }
 
 /// Checks that the record of an instance can still be published when its lease runs out.

@@ -45,6 +45,10 @@ impl RegisteredInstance {
         self.has_started |= self.health_checks().next().is_some() && self.worst_level(members) != Level::Critical;
     }
 
+    pub(super) fn is_lease_expired(&self) -> bool {
+        self.checks.values().any(|state| state.check.is_lease && state.level() == Level::Critical)
+    }
+
     /// Whether one of its checks has been critical for too long.
     pub(super) fn is_critical_too_long(&self, now: Time) -> bool {
         self.deregister_at().is_some_and(|at| at <= now)
@@ -60,7 +64,7 @@ impl RegisteredInstance {
     pub(super) fn effective(&self, maintenance: Option<&Maintenance>, members: Level) -> Instance {
         let mut instance = self.stated.clone();
         instance.status = self.status(maintenance, members);
-        if self.checks.values().any(|state| state.check.is_lease && state.level() == Level::Critical) {
+        if self.is_lease_expired() {
             let otherwise = std::mem::replace(&mut instance.status, InstanceStatus::Critical);
             return instance.with_meta(Instance::LEASE_EXPIRED, otherwise.as_str());
         }

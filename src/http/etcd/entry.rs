@@ -76,6 +76,7 @@ fn from_json(service: &str, json: &Value) -> Option<Instance> {
     for (key, value) in fields.entries("metadata").unwrap_or_default() {
         let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
         match key {
+            _ if key.starts_with("tidings-") => continue,
             "weight" => instance.weight = text.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
             "zone" if !text.is_empty() => instance.zone = Some(text.as_str().into()),
             _ => {}

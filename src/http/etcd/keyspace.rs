@@ -130,6 +130,12 @@ impl Keyspace {
     }
 
     fn update_service(&mut self, before: Option<&Service>, service: &Service) {
+        for one in service.unhealthy().iter().filter(|one| EtcdEntry::of(&one.instance).is_some()) {
+            // A deletion must have a previous value, even if this agent has never listed the key.
+            if !self.keys.contains_key(one.instance.id.as_str().as_bytes()) {
+                self.set(one.instance.id.as_str().as_bytes(), Some(one));
+            }
+        }
         let known = before.into_iter().chain([service]).flat_map(Service::all);
         let mut sources: BTreeMap<&str, Option<&ServiceInstance>> =
             known.filter_map(|one| Some((EtcdEntry::of(&one.instance)?.key, None))).collect();

@@ -10,14 +10,22 @@ use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
     ResponseOp, TxnRequest, TxnResponse,
 };
-use super::{EtcdApi, needs_consensus};
+use super::{EtcdApi, needs_consensus, not_joined};
 use crate::http::auth::TokenScope;
-use tidings_core::records::{Instance, Key};
+use crate::http::grpc::is_joining;
+use tidings_core::records::Instance;
+use tidings_core::view::ServiceInstance;
 
 /// Maximum number of operations in a transaction, as in etcd.
 const TXN_OPERATIONS_MAX: usize = 128;
 
+/// A transaction reads no further range once its response has this size.
+const TXN_RESPONSE_BYTES_MAX: usize = 4 * 1024 * 1024;
+
 pub(super) fn range(api: &EtcdApi, request: &RangeRequest) -> Result<RangeResponse, Status> {
+    if is_joining(&api.http) {
+        return Err(not_joined());
+    }
     let (keyspace, range) = (api.keyspace.read(), KeyRange::new(&request.key, &request.range_end));
     if request.revision > 0 && keyspace.changed_after(request.revision, &range).next().is_some() {
         let text = format!("keys changed after revision {}, and tidings keeps only the latest", request.revision);
@@ -64,6 +72,8 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
     let previous = match api.keyspace.read().range(&KeyRange::new(&request.key, &[])).next() {
         // A client that has moved here shows by its lease that the key is its own.
         Some(stored) if stored.kv.lease == request.lease => Some(stored.kv.clone()),
+        // A key that only self-preservation keeps has no running program.
+        Some(stored) if stored.source.as_ref().is_some_and(ServiceInstance::is_kept) => Some(stored.kv.clone()),
         Some(stored) => Some(check_owner(api, stored)?.clone()),
         None => None,
     };
@@ -102,11 +112,10 @@ fn check_delete(api: &EtcdApi, request: &DeleteRangeRequest) -> Result<Vec<KeyVa
     api.keyspace.read().range(&range).map(|stored| check_owner(api, stored).cloned()).collect()
 }
 
-/// Refuses a change of a key that a running program has registered at another agent.
+/// Refuses a change of a key that only another agent has.
 fn check_owner<'k>(api: &EtcdApi, stored: &'k StoredKey) -> Result<&'k KeyValue, Status> {
-    let is_here = |id: &Key| api.http.services.instance(id).is_some_and(|local| local.instance.status.is_serving());
     match &stored.source {
-        Some(source) if source.is_healthy() && !is_here(&source.instance.id) => {
+        Some(source) if api.http.services.instance(&source.instance.id).is_none() => {
             let (key, owner) = (quoted(&stored.kv.key), &source.member.name);
             let text = format!("the key {key} belongs to the agent {owner}; change it there, or after its lease ends");
             Err(Status::failed_precondition(text))
@@ -129,6 +138,10 @@ pub(super) async fn txn(api: &EtcdApi, request: &TxnRequest, headers: &HeaderMap
     for operation in checked.collect::<Result<Vec<_>, _>>()? {
         let mut response = ResponseOp::default();
         if let Some(request) = &operation.range {
+            if responses.iter().map(ResponseOp::encoded_len).sum::<usize>() > TXN_RESPONSE_BYTES_MAX {
+                let text = format!("the response exceeds {TXN_RESPONSE_BYTES_MAX} bytes; read the ranges one by one");
+                return Err(Status::resource_exhausted(text));
+            }
             response.range = Some(range(api, request)?);
         } else if let Some(request) = &operation.put {
             response.put = Some(put(api, request).await?);

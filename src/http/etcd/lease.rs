@@ -15,13 +15,17 @@ use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseRe
 use crate::checks::CHECK_SPAN_MAX;
 use crate::http::connections::ClientOrigin;
 use crate::http::error_response::ErrorResponse;
-use crate::http::grpc::{GrpcStream, limited};
+use crate::http::grpc::{GrpcStream, is_joining, limited};
 use crate::http::state::HttpState;
 use crate::services::{Lease, LocalServiceError};
 use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::view::ServiceInstance;
 
 /// Maximum number of leases at one agent.
 const ETCD_LEASES_MAX: usize = 16_384;
+
+/// A lease with this many keys forgets those that it no longer holds.
+const KEYS_CLEANED_FROM: usize = 16;
 
 /// A shorter TTL is raised to this, as etcd does with its default settings.
 const TTL_MIN_S: i64 = 2;
@@ -43,26 +47,20 @@ pub(super) struct EtcdLeases {
 
 struct EtcdLease {
     ttl_s: u32,
-    renewed_at: Instant,
+    /// `None` if the lease has ended with its connection.
+    renewed_at: Option<Instant>,
     /// The keys that were put with this lease. Some may have been deleted since, or put with another lease.
     keys: BTreeSet<Key>,
-    /// Whether no key was put with this lease at this agent yet.
-    is_unused: bool,
     is_revoked: bool,
 }
 
 impl EtcdLease {
     fn new(ttl_s: u32) -> Self {
-        Self { ttl_s, renewed_at: Instant::now(), keys: BTreeSet::new(), is_unused: true, is_revoked: false }
-    }
-
-    fn add(&mut self, key: Key) {
-        self.keys.insert(key);
-        self.is_unused = false;
+        Self { ttl_s, renewed_at: Some(Instant::now()), keys: BTreeSet::new(), is_revoked: false }
     }
 
     fn remaining(&self) -> Option<Duration> {
-        Duration::from_secs(self.ttl_s.into()).checked_sub(self.renewed_at.elapsed()).filter(|_| !self.is_revoked)
+        Duration::from_secs(self.ttl_s.into()).checked_sub(self.renewed_at?.elapsed()).filter(|_| !self.is_revoked)
     }
 }
 
@@ -72,7 +70,11 @@ impl EtcdLeases {
         let mut table = BTreeMap::new();
         for local in http.services.instances() {
             if let Some(entry) = EtcdEntry::of(&local.instance) {
-                table.entry(entry.lease).or_insert_with(|| EtcdLease::new(entry.ttl_s)).add(local.instance.id.clone());
+                table
+                    .entry(entry.lease)
+                    .or_insert_with(|| EtcdLease::new(entry.ttl_s))
+                    .keys
+                    .insert(local.instance.id.clone());
             }
         }
         Self { http, keyspace, table: Mutex::new(table) }
@@ -100,23 +102,39 @@ impl EtcdLeases {
             Some(lease) => self.is_valid(id, lease).then_some(lease.ttl_s),
             None => (id & ID_MARK_MASK == ID_MARK).then_some((id & ID_TTL_MASK) as u32),
         };
-        ttl_s.ok_or_else(not_found)
+        ttl_s.filter(|ttl_s| *ttl_s > 0).ok_or_else(not_found)
     }
 
     /// Registers the instance of an [`EtcdEntry`].
     pub(super) async fn register(&self, instance: Instance) -> Result<(), Status> {
         let EtcdEntry { lease: id, ttl_s, .. } = EtcdEntry::of(&instance).expect("callers pass only such instances");
         let key = instance.id.clone();
-        if self.http.services.instance(&key).is_some_and(|local| EtcdEntry::of(&local.instance).is_none()) {
-            return Err(failed(LocalServiceError::IdInUse { id: key.to_string() }));
+        if let Some(local) = self.http.services.instance(&key) {
+            let in_use = || failed(LocalServiceError::IdInUse { id: key.to_string() });
+            // go-zero puts its key again when it sees the deletion. That must not undo a drain.
+            if EtcdEntry::of(&local.instance).ok_or_else(in_use)?.lease == id
+                && local.instance.status == InstanceStatus::Draining
+            {
+                return Ok(());
+            }
         }
-        self.table_with_room(id)?.entry(id).or_insert_with(|| EtcdLease::new(ttl_s));
+        // The key is added first, because the registration goes on even if the client cancels this call.
+        self.add_key(id, ttl_s, &key)?;
         let lease = Lease { ttl: Duration::from_secs(ttl_s.into()), deregister_after: self.http.apis.deregister_after };
         self.http.services.register_leased(instance, lease).await.map_err(failed)?;
-        if let Some(lease) = self.table().get_mut(&id) {
-            lease.keys.retain(|key| self.holds(id, key));
-            lease.add(key);
+        if self.table().get(&id).is_some_and(|lease| lease.is_revoked) {
+            self.deregister(&key).await?;
         }
+        self.add_key(id, ttl_s, &key)
+    }
+
+    fn add_key(&self, id: i64, ttl_s: u32, key: &Key) -> Result<(), Status> {
+        let mut table = self.table_with_room(id)?;
+        let lease = table.entry(id).or_insert_with(|| EtcdLease::new(ttl_s));
+        if lease.keys.len() >= KEYS_CLEANED_FROM {
+            lease.keys.retain(|key| self.holds(id, key));
+        }
+        lease.keys.insert(key.clone());
         Ok(())
     }
 
@@ -129,6 +147,10 @@ impl EtcdLeases {
 
     pub(super) async fn revoke(&self, request: IdMessage) -> Result<LeaseResponse, Status> {
         let id = request.id;
+        if let Some(other) = self.held_elsewhere(id).iter().find(|one| one.is_healthy() && self.keys(id).is_empty()) {
+            let text = format!("the keys of this lease belong to the agent {}; revoke it there", other.member.name);
+            return Err(Status::failed_precondition(text));
+        }
         self.table().get_mut(&id).filter(|lease| self.is_valid(id, lease)).ok_or_else(not_found)?.is_revoked = true;
         for key in self.keys(id) {
             self.deregister(&key).await?;
@@ -163,6 +185,10 @@ impl EtcdLeases {
                 Err(error) if origin.is_loopback && error.source().is_some() => break error,
                 ended => return ended.map(drop),
             };
+            // A key that was put at another agent just now may be unknown here at the first renewal.
+            if repeated.get(&id).is_none_or(Option::is_none) {
+                self.take_over(id).await?;
+            }
             let ttl_s = self.renew(id).await?;
             if repeated.len() < ETCD_LEASES_MAX {
                 repeated.entry(id).and_modify(|at| *at = Some(Instant::now())).or_default();
@@ -170,26 +196,33 @@ impl EtcdLeases {
             stream.send(&self.response(id, ttl_s.into())).await?;
         };
         // A lease that was renewed elsewhere in the meantime does not depend on this connection.
-        repeated.retain(|id, at| self.table().get(id).is_some_and(|lease| Some(lease.renewed_at) <= *at));
-        for key in repeated.into_keys().flat_map(|id| self.keys(id)).collect::<Vec<_>>() {
-            // This fails only if the key was deleted just now.
-            let _ = self.http.services.expire_lease(&key).await;
+        repeated.retain(|id, at| self.table().get(id).is_some_and(|lease| lease.renewed_at <= *at));
+        for id in repeated.into_keys() {
+            self.expire(id).await;
         }
         Err(broken)
     }
 
+    async fn expire(&self, id: i64) {
+        self.table().entry(id).and_modify(|lease| lease.renewed_at = None);
+        for key in self.keys(id) {
+            // This fails only if the key was deleted just now.
+            let _ = self.http.services.expire_lease(&key).await;
+        }
+    }
+
     /// Renews a lease and returns its TTL; 0 tells the client that the lease is gone.
     async fn renew(&self, id: i64) -> Result<u32, Status> {
-        self.take_over(id).await?;
         if !self.table().contains_key(&id) {
             tokio::time::sleep(GOSSIP_WAIT).await;
             self.take_over(id).await?;
         }
         let ttl_s = match self.table().get_mut(&id).filter(|lease| self.is_valid(id, lease)) {
             Some(lease) => {
-                lease.renewed_at = Instant::now();
+                lease.renewed_at = Some(Instant::now());
                 lease.ttl_s
             }
+            None if is_joining(&self.http) => return Err(super::not_joined()),
             None => return Ok(0),
         };
         for key in self.keys(id) {
@@ -201,19 +234,26 @@ impl EtcdLeases {
 
     /// Registers the keys that other agents have with this lease, because their client now renews the lease here.
     async fn take_over(&self, id: i64) -> Result<(), Status> {
-        if self.table().get(&id).is_some_and(|lease| !lease.is_unused || lease.is_revoked) {
-            return Ok(());
-        }
-        let services = self.http.reader.services();
-        let all = services.iter().flat_map(|service| service.all()).map(|one| &one.instance);
-        let mut found: Vec<_> = all.filter(|one| EtcdEntry::of(one).is_some_and(|entry| entry.lease == id)).collect();
-        found.sort_by_key(|one| std::cmp::Reverse(one.registered_at));
-        for one in found {
-            if self.http.services.instance(&one.id).is_none_or(|local| !local.instance.status.is_serving()) {
-                self.register(Instance::clone(one).with_status(InstanceStatus::Passing)).await?;
+        for ServiceInstance { instance, .. } in self.held_elsewhere(id) {
+            // A running lease that has had the key here has deleted it, or still holds it.
+            let is_settled = |lease: &EtcdLease| {
+                lease.is_revoked || (lease.keys.contains(&instance.id) && lease.remaining().is_some())
+            };
+            if !self.table().get(&id).is_some_and(is_settled) && self.http.services.instance(&instance.id).is_none() {
+                self.register(Instance::clone(&instance).with_status(InstanceStatus::Passing)).await?;
             }
         }
         Ok(())
+    }
+
+    /// The instances that other agents have with this lease, the latest first.
+    fn held_elsewhere(&self, id: i64) -> Vec<ServiceInstance> {
+        let (services, me) = (self.http.reader.services(), self.http.registry.id());
+        let others = services.iter().flat_map(|service| service.all()).filter(|one| one.member.peer.id != me);
+        let has_lease = |one: &&ServiceInstance| EtcdEntry::of(&one.instance).is_some_and(|entry| entry.lease == id);
+        let mut found: Vec<_> = others.filter(has_lease).cloned().collect();
+        found.sort_by_key(|one| std::cmp::Reverse(one.instance.registered_at));
+        found
     }
 
     /// Whether a lease can be used. One that has run out can, until its instances are withdrawn.

@@ -31,6 +31,9 @@ use super::state::HttpState;
 /// The version of etcd whose API this agent follows. Some clients refuse servers with an old one.
 const ETCD_VERSION: &str = "3.5.0";
 
+/// Maximum size of a request on a stream of watches or keep-alives.
+const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
+
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let keyspace = SharedKeyspace::start(http);
     let leases = EtcdLeases::restore(Arc::clone(http), Arc::clone(&keyspace));
@@ -56,27 +59,30 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
     let (head, body) = call.into_parts();
     let (http, method) = (&Arc::clone(&api.http), head.uri.path().trim_start_matches("/etcdserverpb."));
     match method {
-        "Auth/Authenticate" => return Ok(reply(&api.authenticate(request(http, body).await?)?)),
+        "Auth/Authenticate" => return Ok(reply(&api.authenticate(grpc::anonymous_request(body).await?)?)),
         "KV/Put" | "KV/DeleteRange" | "Lease/LeaseGrant" | "Lease/LeaseRevoke" | "Lease/LeaseKeepAlive" => {
             api.authorize(&head.headers, TokenScope::Write)?;
         }
         _ => api.authorize(&head.headers, TokenScope::Read)?,
     }
-    if grpc::is_joining(http) {
-        return Err(Status::unavailable("the agent has not joined its cluster yet; try again"));
+    // Writes do not wait for the join. A client whose keep-alives fail for a whole TTL gives its lease up.
+    if method == "Watch/Watch" && grpc::is_joining(http) {
+        return Err(not_joined());
     }
     Ok(match method {
         "KV/Range" => reply(&kv::range(&api, &request(http, body).await?)?),
         "KV/Put" => reply(&kv::put(&api, &request(http, body).await?).await?),
         "KV/DeleteRange" => reply(&kv::delete_range(&api, &request(http, body).await?).await?),
         "KV/Txn" => reply(&kv::txn(&api, &request(http, body).await?, &head.headers).await?),
-        "Watch/Watch" => grpc::stream(http, body, |stream| watch::serve(api, stream)),
+        "Watch/Watch" => grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream)),
         "Lease/LeaseGrant" => reply(&api.leases.grant(&request(http, body).await?)?),
         "Lease/LeaseRevoke" => reply(&api.leases.revoke(request(http, body).await?).await?),
         "Lease/LeaseTimeToLive" => reply(&api.leases.time_to_live(&request(http, body).await?)),
         "Lease/LeaseKeepAlive" => {
             let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
-            grpc::stream(http, body, |stream| async move { api.leases.keep_alive(stream, origin).await })
+            grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| async move {
+                api.leases.keep_alive(stream, origin).await
+            })
         }
         "Lease/LeaseLeases" => request(http, body).await.map(|()| reply(&api.leases.list()))?,
         "Maintenance/Status" => request(http, body).await.map(|()| reply(&api.status()))?,
@@ -140,4 +146,8 @@ impl EtcdApi {
 
 fn needs_consensus(what: &str) -> Status {
     Status::unimplemented(format!("{what} need consensus, and tidings is eventually consistent; keep etcd for them"))
+}
+
+fn not_joined() -> Status {
+    Status::unavailable("the agent has not joined its cluster yet; try again")
 }

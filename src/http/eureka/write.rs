@@ -25,7 +25,11 @@ pub(super) async fn register(
     let (http, parameters) = (&api.http, named.parameters(query.as_deref())?);
     let mut instance = parse_registration(&named.app, &read_in_time(body, &http.counters).await?)?;
     [instance.namespace, instance.group] = ["namespace", "group"].map(|name| parameters.text(name).map(Arc::from));
-    if http.services.instance(&instance.id).is_some_and(|local| EurekaDetails::of(&local.instance).is_none()) {
+    let is_another = |old: &Instance| {
+        let is_of_other_scope = (&old.namespace, &old.group) != (&instance.namespace, &instance.group);
+        EurekaDetails::of(old).is_none() || (is_of_other_scope && !old.meta.contains_key(Instance::LEASE_EXPIRED))
+    };
+    if http.services.instance(&instance.id).is_some_and(|local| is_another(&local.instance)) {
         return Err(LocalServiceError::IdInUse { id: instance.id.to_string() }.into());
     }
     let mut details = EurekaDetails::of(&instance).expect("the parser has written them");

@@ -518,6 +518,7 @@ pub(super) const DISPLAYED: &[DisplayedCounters] = &[
             ("http_bodies_limited", "http_bodies"),
             ("http_streams_refused", "http_streams"),
             ("http_grpc_limited", "grpc"),
+            ("http_responses_limited", "http_responses"),
             ("dns_connections_refused", "dns_connections"),
             ("dns_connections_refused_network", "dns_connections_of_one_network"),
             ("dns_names_forgotten", "dns_names"),

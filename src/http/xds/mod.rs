@@ -42,7 +42,9 @@ async fn call<R: XdsRequest>(State(api): State<XdsApi>, origin: Extension<Client
     let refusal = match api.http.apis.xds_client_authority {
         Some(_) if !origin.has_certificate => "xDS needs a client certificate of the authority in --xds-client-ca",
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
-        _ => return grpc::stream(&Arc::clone(&api.http), body, |stream| serve::<R>(api, stream)),
+        _ => {
+            return grpc::stream(&Arc::clone(&api.http), body, super::BODY_BYTES_MAX, |stream| serve::<R>(api, stream));
+        }
     };
     api.http.counters.forbidden.fetch_add(1, Ordering::Relaxed);
     Status::permission_denied(refusal).into_http()

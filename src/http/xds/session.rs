@@ -59,9 +59,19 @@ impl XdsSession {
 
     /// The responses that bring the client up to date.
     pub fn responses<R: XdsRequest>(&mut self, reader: &ViewReader) -> Vec<R::Response> {
-        let mut responses = Vec::new();
-        for (kind, subscription) in self.subscriptions.iter_mut().filter(|(_, subscription)| !subscription.is_paused) {
+        let (mut responses, mut new_clusters) = (Vec::new(), Vec::new());
+        for (kind, subscription) in self.subscriptions.iter_mut() {
+            if *kind == ResourceType::Endpoints {
+                // Envoy uses a new cluster only when its endpoints follow, even if they were sent before.
+                new_clusters.iter().for_each(|name| drop(subscription.sent.remove(name)));
+            }
+            if subscription.is_paused {
+                continue;
+            }
             let changes = subscription.update(*kind, reader);
+            if *kind == ResourceType::Cluster {
+                new_clusters = changes.changed.iter().map(|cluster| cluster.name.clone()).collect();
+            }
             // A client waits for the first response, even if it is empty.
             if subscription.nonce == 0 || !changes.changed.is_empty() || !changes.removed.is_empty() {
                 subscription.nonce += 1;
@@ -312,7 +322,7 @@ mod tests {
             for (kind, names) in steps {
                 let (resource_names_subscribe, kind) = (names.clone(), ResourceType::ALL[kind]);
                 session.handle(DeltaDiscoveryRequest { resource_names_subscribe, ..delta(kind) }).unwrap();
-                let response = session.responses::<DeltaDiscoveryRequest>(&view).pop().unwrap_or_default();
+                let response = session.responses::<DeltaDiscoveryRequest>(&view).into_iter().next().unwrap_or_default();
                 for name in names {
                     let is_sent = response.resources.iter().any(|resource| resource.name == name);
                     proptest::prop_assert_ne!(is_sent, response.removed_resources.contains(&name));
