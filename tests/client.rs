@@ -469,18 +469,17 @@ fn explain_rtt_and_stats_print_readable_text() {
     let explanation = json!({
         "schema_version": 1, "member": member("b", "unreachable"), "finding": "silent", "incarnation": 1,
         "by": "000000000000000c", "by_member": "c", "confirmations": 3, "confirmed_by": ["a", "d", "e"], "rtt_us": 350,
-        "history": history,
+        "history": history, "told_by": "c", "reason": "c got no answer",
     });
-    let mut by_one = explanation.clone();
-    by_one["confirmations"] = json!(1);
-    by_one["confirmed_by"] = json!(["a"]);
+    let web = json!({ "member_id": "b", "healthy": false, "record": { "id": "w/1", "service": "web" } });
     let rtts = json!({ "schema_version": 1, "from": "a", "members": [
         { "member": "b", "member_id": "b", "state": "reachable", "rtt_us": 350, "deviation_us": 20 },
         { "member": "c", "member_id": "c", "state": "reachable" },
     ] });
     let agent = Agent::new(&[
         ("GET /v2/members/b/explain", 200, explanation),
-        ("GET /v2/members/one/explain", 200, by_one),
+        ("GET /v2/instances", 200, json!({ "instances": [web] })),
+        ("GET /v2/members/b/instances/w%2F1/explain", 200, json!({ "missing": "b is gone" })),
         ("GET /v2/members", 200, members(&[member("beta", "reachable")])),
         ("GET /v2/rtt", 200, rtts),
         (
@@ -489,12 +488,9 @@ fn explain_rtt_and_stats_print_readable_text() {
             json!({ "schema_version": 1, "stats": { "asks": 2, "lost": 0 }, "http": { "http_open": 1 } }),
         ),
     ]);
-    let text = agent.shows(&["explain", "one"]);
-    assert!(text.contains("reported silent by c and 1 other (a)"), "{text}");
-    let text = agent.shows(&["explain", "b"]);
-    let line = "b at 127.0.0.1:7900 is unreachable, last heard 1.2 s ago; reported silent by c and 3 others (a, d, e)";
-    assert!(text.starts_with(line), "{text}");
-    assert!(text.ends_with("2.0 s  did not answer\n"), "{text}");
+    assert!(agent.shows(&["explain", "web"]).ends_with("gets no calls\nNote: b is gone\n"));
+    let text = "b at 127.0.0.1:7900 is unreachable\nWhy: c got no answer\nAs c saw it:\n   2.0 s ago  did not answer\n";
+    assert_eq!(agent.shows(&["explain", "b"]), text);
     assert!(agent.fails(3, &["explain", "bet"]).contains("did you mean beta?"));
     let text = agent.shows(&["rtt"]);
     assert!(text.contains("0.35 ms") && text.contains("not probed from here"), "{text}");

@@ -166,7 +166,7 @@ until_true 'tidings get web | grep member_unreachable'
 {
 $(block first-cluster 'Kill one' 2) || true
 } | grep 'unreachable: '
-tidings explain \$(uname -n)-8080 | grep 'reported .* by'
+tidings explain \$(uname -n)-8080 | grep '^Why: '
 $(block first-cluster 'End it')
 wait"
 

@@ -833,6 +833,22 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("GET", "/v2/members/{member}", &format!("/v2/members/{of_a}"), None, 200),
         ("GET", "/v2/members/{member}", "/v2/members/none", None, 404),
         ("GET", "/v2/members/{member}/explain", &format!("/v2/members/{of_b}/explain"), None, 200),
+        (
+            "GET",
+            "/v2/members/{member}/instances/{instance}/explain",
+            "/v2/members/a/instances/web-1/explain",
+            None,
+            200,
+        ),
+        (
+            "GET",
+            "/v2/members/{member}/instances/{instance}/explain",
+            "/v2/members/b/instances/web-1/explain",
+            None,
+            404,
+        ),
+        ("GET", "/v2/history", "/v2/history?after=1", None, 200),
+        ("GET", "/v2/history", "/v2/history?after=x", None, 400),
         ("POST", "/v2/members/{member}/forget", "/v2/members/b/forget", None, 409),
         ("GET", "/v2/rtt", "/v2/rtt", None, 200),
         ("GET", "/v2/services", "/v2/services?namespace=*", None, 200),
@@ -1050,4 +1066,74 @@ async fn https_is_served_with_a_certificate_from_files_which_can_be_replaced() {
     let mut missing = plan();
     missing.https = Some(HttpsFiles { key: dir.path().join("none.pem"), ..files });
     assert!(HttpServer::open(a.offers.clone(), missing).unwrap_err().to_string().contains("none.pem"));
+}
+
+impl Caller {
+    /// Waits until the agent has kept this many events of the service `web`, and returns them.
+    async fn history_of_web(&self, count: usize) -> Vec<Value> {
+        let mut attempts = tokio::time::interval(Duration::from_millis(10));
+        soon(async {
+            loop {
+                attempts.tick().await;
+                match self.get("/v2/history?service=web").await.json()["events"].take() {
+                    Value::Array(events) if events.len() >= count => return events,
+                    _ => {}
+                }
+            }
+        })
+        .await
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_agent_tells_the_story_of_the_reporter_until_that_is_gone() {
+    let mut agents = vec![agent("0", &[]).await];
+    for name in ["1", "2", "3", "4", "5"] {
+        agents.push(agent(name, &[&agents[0]]).await);
+    }
+    let lost = member("lost", &[&agents[0].registry]).await;
+    lost.register(web(80)).await.unwrap().keep();
+    for agent in &agents {
+        agent.history_of_web(2).await;
+    }
+    drop(lost);
+    let mut stories = Vec::new();
+    for agent in &agents {
+        let events = agent.history_of_web(4).await;
+        assert_eq!(events[3]["event"], "service_lost");
+        assert!(events[2]["text"].as_str().unwrap().contains("its member is unreachable: "), "{events:?}");
+        stories.push(agent.get("/v2/members/lost/explain").await.json());
+    }
+    let teller = |story: &Value| story["told_by"].as_str().unwrap().parse::<usize>().unwrap();
+    let other = (0..agents.len()).find(|n| teller(&stories[*n]) != *n).expect("not all have reported it");
+    let reporter = teller(&stories[other]);
+    assert!(stories[other]["history"].to_string().contains(&format!("{reporter} told all members")));
+    agents[reporter].registry.leave().await.unwrap();
+    let story = agents[other].get("/v2/members/lost/explain").await.json();
+    assert!(teller(&story) == other && story["missing"].as_str().unwrap().contains("has the details, but"), "{story}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_agent_shows_the_output_of_a_failed_check() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a]).await;
+    a.put("/v1/agent/service/register", json!({"Name": "web", "Port": 80, "Check": {"TTL": "1m"}})).await;
+    a.put("/v1/agent/check/update/service:web", json!({"Status": "critical", "Output": "disk\nfull"})).await;
+    b.history_of_web(1).await;
+    let story = b.get("/v2/members/a/instances/web/explain").await.json();
+    assert_eq!(story["reason"], "its health is critical");
+    assert!(story["history"][0]["what"].as_str().unwrap().ends_with("turned critical: disk full"), "{story}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_history_tells_a_drain_from_a_withdrawal() {
+    let a = agent("a", &[]).await;
+    let b = member("b", &[&a.registry]).await;
+    let (first, _second) = (b.register(web(1)).await.unwrap(), b.register(web(2)).await.unwrap());
+    a.history_of_web(3).await;
+    first.withdraw().await.unwrap();
+    a.history_of_web(4).await;
+    b.drain(PATIENCE).await.unwrap();
+    let events: Vec<_> = a.history_of_web(7).await.iter().map(|event| event["event"].clone()).collect();
+    assert_eq!(events[3..], ["instance_not_drained", "instance_draining", "service_lost", "instance_drained"]);
 }

@@ -1,7 +1,7 @@
 //! Health checks of service instances: what can be checked, how often, and how many results it takes to change the
 //! level of a check. Only the member where an instance is registered runs its checks.
 //!
-//! Other members learn only of a change of the [`Level`]. The output of a check stays at the member that ran it.
+//! Other members learn only of a change of the [`Level`]. They can ask for the output of a failed check.
 
 mod error;
 mod http_check;

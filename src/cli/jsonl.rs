@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Serialize;
-use tidings::registry::{Drained, Explanation, ExplanationEntry};
+use tidings::registry::{Drained, Explanation, StoryStep};
 use tidings_agent::services::LocalCheck;
 use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
@@ -342,11 +342,6 @@ pub(super) fn estimate(estimate: &Estimate) -> String {
 /// Formats the answer to the command `explain`.
 pub(super) fn explanation(explanation: &Explanation) -> String {
     #[derive(Serialize)]
-    struct Step {
-        ago_ms: u64,
-        what: String,
-    }
-    #[derive(Serialize)]
     struct Answer<'a> {
         ts: String,
         event: &'static str,
@@ -363,10 +358,14 @@ pub(super) fn explanation(explanation: &Explanation) -> String {
         confirmed_by: Vec<String>,
         #[serde(skip_serializing_if = "Option::is_none")]
         rtt_us: Option<u64>,
-        history: Vec<Step>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        reason: Option<&'a str>,
+        told_by: &'a str,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        missing: Option<String>,
+        history: &'a [StoryStep],
     }
-    let Explanation { member, standing, rtt, history, .. } = explanation;
-    let step = |step: &ExplanationEntry| Step { ago_ms: step.ago.as_millis() as u64, what: explanation.describe(step) };
+    let Explanation { member, standing, rtt, story, .. } = explanation;
     text(&Answer {
         ts: now(),
         event: "explanation",
@@ -377,11 +376,14 @@ pub(super) fn explanation(explanation: &Explanation) -> String {
         finding: standing.finding.as_str(),
         incarnation: standing.incarnation,
         by: standing.by.to_string(),
-        by_member: explanation.name(standing.by),
+        by_member: explanation.published_by.clone(),
         confirmations: standing.confirmations,
-        confirmed_by: explanation.confirmations().into_iter().map(|id| explanation.name(id)).collect(),
+        confirmed_by: story.confirmed_by.clone(),
         rtt_us: rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
-        history: history.iter().map(step).collect(),
+        reason: explanation.reason.as_deref(),
+        told_by: &explanation.told_by,
+        missing: explanation.missing.as_ref().map(ToString::to_string),
+        history: &story.steps,
     })
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::{Notify, watch};
 
 use super::check_tasks::CheckTasks;
 use super::error::LocalServiceError;
-use super::local_instance::{LocalCheck, LocalInstance};
+use super::local_instance::{LocalCheck, LocalInstance, failed_checks};
 use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
@@ -21,7 +21,7 @@ use super::{SERVICES_LOG, external_node, lease, saved};
 use crate::checks::{Check, CheckOutcome};
 use tidings::net::driver::{MemberClock, unix_ms};
 use tidings::net::stats::STALL;
-use tidings::registry::{DrainedInstance, Registration, Registry};
+use tidings::registry::{DrainedInstance, Registration, Registry, Story};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view;
@@ -49,7 +49,7 @@ pub(super) struct LocalServicesInner {
     pub(super) registry: Registry,
     pub(super) clock: MemberClock,
     /// The registrations as requested. The member publishes them afterwards. Never locked across an `await`.
-    state: Mutex<LocalServicesState>,
+    state: Arc<Mutex<LocalServicesState>>,
     /// The registrations at the member, by instance id. Locked for a whole change, so that changes do not interleave.
     pub(super) registrations: tokio::sync::Mutex<MemberRegistrations>,
     pub(super) changes: watch::Sender<u64>,
@@ -95,7 +95,7 @@ impl LocalServicesInner {
             clock: registry.clock(),
             registry,
             output_revision: Arc::clone(&state.output_revision),
-            state: Mutex::new(state),
+            state: Arc::new(Mutex::new(state)),
             registrations: tokio::sync::Mutex::new(BTreeMap::new()),
             runs: Mutex::default(),
             saver: data_dir.map(|dir| ServicesSaver { dir, saved: tokio::sync::Mutex::new(0) }),
@@ -103,6 +103,13 @@ impl LocalServicesInner {
             changes: watch::Sender::new(0),
             wake: Arc::default(),
             runtime: Handle::current(),
+        });
+        let (state, clock) = (Arc::downgrade(&shared.state), shared.clock);
+        shared.registry.tell_failed_checks(move |id| {
+            let Some(state) = state.upgrade() else { return Story::default() };
+            let state = state.lock().unwrap_or_else(PoisonError::into_inner);
+            let own = state.local(&Key::from(id), clock.now()).map(|local| local.checks.clone());
+            failed_checks(own.into_iter().flatten().chain(state.member_checks(clock.now())), unix_ms())
         });
         // The log names each instance that the member refused. The others are published.
         let _ = shared.publish_or_retry(&ids).await;

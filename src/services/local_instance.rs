@@ -7,6 +7,7 @@ use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use super::service_definition::Origin;
 use crate::checks::{Check, Level};
+use tidings::registry::{Story, StoryStep};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// A service instance registered at this agent, with its checks and maintenance.
@@ -47,7 +48,7 @@ pub struct LocalCheck {
     pub origin: Origin,
     /// The current level: passing, warning or critical.
     pub level: Level,
-    /// The text of the last result. It is not published to other members.
+    /// The text of the last result. Other members get it only on request, and only while the check fails.
     pub output: Arc<str>,
     /// When the check reached its current level, in milliseconds since the Unix epoch.
     pub since_ms: u64,
@@ -56,4 +57,19 @@ pub struct LocalCheck {
     /// How much longer the check must keep passing before it leaves the critical level. Set while the check is held
     /// down because it failed too often.
     pub held_down_for: Option<Duration>,
+}
+
+/// The checks that do not pass, each with its output and since when it has its level.
+pub(super) fn failed_checks(checks: impl Iterator<Item = Arc<LocalCheck>>, now_ms: u64) -> Story {
+    let step = |local: Arc<LocalCheck>| {
+        let (check, output) = (&local.check, local.output.split_whitespace().collect::<Vec<_>>().join(" "));
+        let name = if check.name.is_empty() { check.kind.as_str() } else { &check.name };
+        let output = if local.checked_ms.is_none() && output.is_empty() { "it has no result yet" } else { &output };
+        let held = local.held_down_for.map(|span| format!("; it failed often, and must pass for {span:.0?} more"));
+        let what = format!("its check {name:?} turned {}: {output}{}", local.level, held.unwrap_or_default());
+        StoryStep { ago_ms: now_ms.saturating_sub(local.since_ms), what }
+    };
+    let mut steps: Vec<_> = checks.filter(|local| local.level != Level::Passing).map(step).collect();
+    steps.sort_by_key(|step| std::cmp::Reverse(step.ago_ms));
+    Story { steps, confirmed_by: Vec::new() }
 }

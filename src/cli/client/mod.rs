@@ -2,6 +2,7 @@
 
 mod diff;
 mod doctor;
+mod explain;
 mod http;
 mod keys;
 mod read;
@@ -28,7 +29,8 @@ pub(super) enum ClientCommand {
     Get(read::GetArgs),
     Services(read::ServicesArgs),
     Members(read::MembersArgs),
-    Explain(read::ExplainArgs),
+    Explain(explain::ExplainArgs),
+    History(explain::HistoryArgs),
     Doctor(doctor::DoctorArgs),
     Top(top::TopArgs),
     Watch(watch::WatchArgs),
@@ -62,7 +64,8 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         ClientCommand::Get(args) => read::get(args, output).await,
         ClientCommand::Watch(args) => watch::watch(args, output).await,
         ClientCommand::Registrations(args) => read::registrations(args, output).await,
-        ClientCommand::Explain(args) => read::explain(args, output).await,
+        ClientCommand::Explain(args) => explain::explain(args, output).await,
+        ClientCommand::History(args) => explain::history(args, output).await,
         ClientCommand::Events(args) => read::events(args, output).await,
         ClientCommand::Rtt(args) => read::rtt(args, output).await,
         ClientCommand::Stats(args) => read::stats(args, output).await,

@@ -88,16 +88,6 @@ pub(in crate::cli) struct RegistrationsArgs {
     common: Common,
 }
 
-/// Explain why a member is in its current state.
-#[derive(Debug, clap::Args)]
-pub(in crate::cli) struct ExplainArgs {
-    #[command(flatten)]
-    common: Common,
-
-    /// The member's name or id
-    member: String,
-}
-
 /// Print events as they happen.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct EventsArgs {
@@ -221,9 +211,6 @@ const REGISTERED_COLUMNS: &[Column] = &[
         (rows(row, "/checks").iter().map(output).collect::<Vec<_>>().join(" | "), "")
     }),
 ];
-
-const HISTORY_COLUMNS: &[Column] =
-    &[column("AGO", |row| age(row, "/ago_ms")), column("WHAT", |row| plain(row, "/what"))];
 
 const RTTS: &[Column] = &[
     column("MEMBER", |row| bold(row, "/member")),
@@ -402,43 +389,6 @@ pub(super) async fn member_result(
         }
         other => other,
     }
-}
-
-pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), CliFailure> {
-    let (api, screen) = args.common.open(output)?;
-    let asked = api.get(&format!("/v2/members/{}/explain", percent_encoded(&args.member))).await;
-    let whole = member_result(&api, &args.member, asked).await?;
-    let rows = rows(&whole, "/history");
-    if screen.is_table() {
-        let member = &whole["member"];
-        let heard = match age(member, "/evidence_ms").0 {
-            age if age.is_empty() => String::new(),
-            age => format!(", last heard {age} ago"),
-        };
-        let by = match text(&whole, "/by_member") {
-            // Older agents send only the id, not the name, of the member that published the state.
-            name if name.is_empty() => text(&whole, "/by"),
-            name => name,
-        };
-        let names: Vec<String> = super::show::rows(&whole, "/confirmed_by").iter().map(|name| text(name, "")).collect();
-        let confirmed = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
-        let by = match &whole["confirmations"] {
-            _ if by.is_empty() || whole["finding"] == "clear" => String::new(),
-            confirmations => {
-                let word = if *confirmations == 1 { "other" } else { "others" };
-                format!("; reported {} by {by} and {confirmations} {word}{confirmed}", text(&whole, "/finding"))
-            }
-        };
-        let (name, now) = (text(member, "/member"), text(member, "/state"));
-        let rtt = match micros(&whole, "/rtt_us").0 {
-            rtt if rtt.is_empty() || now != "reachable" => String::new(),
-            rtt => format!("; {rtt} away"),
-        };
-        let line = format!("{name} at {} is {now}{heard}{by}{rtt}", text(member, "/addr"));
-        screen.line(format!("{}{}\x1b[0m", table::BOLD, table::printable(&line))).await;
-    }
-    let nothing = "nothing else is known about this member";
-    screen.show(&Sheet { whole: &whole, rows, columns: HISTORY_COLUMNS, nothing, notice: None }).await.map(drop)
 }
 
 pub(super) async fn events(args: EventsArgs, output: &Output) -> Result<(), CliFailure> {

@@ -1,7 +1,10 @@
 //! `/v2`, the native API. `src/http/openapi.json` describes it.
 
 mod events;
+mod explain;
+mod history;
 mod json;
+mod past_events;
 mod query;
 mod read;
 mod write;
@@ -98,6 +101,7 @@ pub(super) struct V2Api {
     indexes: Arc<ChangeIndexes>,
     /// The last response with the whole view. Locked while a new one is made, so that concurrent requests share it.
     shared_view: Arc<Mutex<Option<SharedView>>>,
+    kept_events: history::KeptEvents,
 }
 
 impl FromRef<V2Api> for Arc<HttpState> {
@@ -111,7 +115,12 @@ impl V2Api {
         let reader = http.reader.clone();
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&reader, subject));
         let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none());
-        Self { http, indexes: Arc::new(indexes), shared_view: Arc::default() }
+        Self {
+            kept_events: history::KeptEvents::start(&http),
+            http,
+            indexes: Arc::new(indexes),
+            shared_view: Arc::default(),
+        }
     }
 
     pub(super) fn indexes(&self) -> Arc<ChangeIndexes> {
@@ -136,7 +145,9 @@ pub(super) fn router(api: V2Api) -> Router<Arc<HttpState>> {
         .route("/v2/stats", get(read::stats))
         .route("/v2/members", get(read::members))
         .route("/v2/members/{member}", get(read::member))
-        .route("/v2/members/{member}/explain", get(read::explain))
+        .route("/v2/members/{member}/explain", get(explain::member))
+        .route("/v2/members/{member}/instances/{instance}/explain", get(explain::instance))
+        .route("/v2/history", get(history::history))
         .route("/v2/members/{member}/forget", post(write::forget))
         .route("/v2/rtt", get(read::rtt))
         .route("/v2/services", get(read::services))

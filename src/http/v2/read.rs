@@ -20,7 +20,6 @@ use super::{V2Api, member as find, metrics};
 use crate::http::change_index::WatchedSubject;
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, check_service, json as answer, with_type};
 use crate::http::state::HttpState;
-use tidings::registry::ExplanationEntry;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
@@ -123,34 +122,6 @@ pub(super) async fn member(
     let member = find(&http, &asked)?;
     let stale = http.why_outdated().is_some();
     Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "stale": stale, "member": MemberJson::of(&http, &member) })))
-}
-
-pub(super) async fn explain(
-    State(http): State<Arc<HttpState>>,
-    Path(asked): Path<String>,
-) -> Result<Response, ErrorResponse> {
-    let member = find(&http, &asked)?;
-    let explanation = http.registry.explain(member.peer.id).await?;
-    let explanation = explanation.ok_or_else(|| ErrorResponse::not_found(format!("no member {asked:?} is known")))?;
-    let step = |told: &ExplanationEntry| json!({ "ago_ms": millis(told.ago), "what": explanation.describe(told) });
-    let mut told = json!({
-        "schema_version": SCHEMA_VERSION,
-        "member": MemberJson::of(&http, &explanation.member),
-        "finding": explanation.standing.finding.as_str(),
-        "incarnation": explanation.standing.incarnation,
-        "by": explanation.standing.by.to_string(),
-        "by_member": explanation.name(explanation.standing.by),
-        "confirmations": explanation.standing.confirmations,
-        "history": explanation.history.iter().map(step).collect::<Vec<_>>(),
-    });
-    let confirmed_by = explanation.confirmations();
-    if !confirmed_by.is_empty() {
-        told["confirmed_by"] = confirmed_by.into_iter().map(|id| explanation.name(id)).collect();
-    }
-    if let Some(rtt) = &explanation.rtt {
-        told["rtt_us"] = Value::from(rtt.smoothed.as_micros() as u64);
-    }
-    Ok(ok(&told))
 }
 
 pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

@@ -2,7 +2,6 @@
 //! received about their reachability, and keeps only the latest events.
 
 use std::collections::VecDeque;
-use std::fmt;
 use std::time::Duration;
 
 use crate::membership::NodeId;
@@ -138,57 +137,60 @@ impl Observation {
         }
     }
 
-    /// The text of the event, as `Display` gives it, but with `name` in place of the id of the member that reported it.
-    pub fn describe(&self, name: impl FnOnce(NodeId) -> String) -> String {
+    /// The event as a sentence. `me` is the name of the member that noted it, and `name` gives those of others.
+    pub fn describe(&self, me: &str, name: impl FnOnce(NodeId) -> String) -> String {
         let by = self.by().map(name).unwrap_or_default();
         match *self {
-            Self::HeartbeatMissed => "its heartbeat did not arrive".to_owned(),
+            Self::HeartbeatMissed => format!("{me} missed its heartbeat"),
             Self::Unanswered { probes, timeout } => {
-                format!("{} unanswered for {timeout:.0?} each", counted(probes.into(), "probe", "probes"))
-            }
-            Self::PortClosed => "its host says that no process has the port".to_owned(),
-            Self::Answered { rtt } => format!("answered again after {rtt:.1?}"),
-            Self::HelpersAsked { helpers: witnesses, is_final: false } => {
-                format!("asked {} to probe it", members(witnesses))
-            }
-            Self::HelpersAsked { helpers: witnesses, is_final: true } => {
-                format!("asked {} to probe it once more, before it is declared down", members(witnesses))
-            }
-            Self::HelperReported { sent, answered, control_sent, control_answered, .. } => format!(
-                "{by} got {answered} of {sent} answers from it; {control_answered} of {control_sent} from this member"
-            ),
-            Self::HelperRefused { .. } => format!("the host of the suspect told {by} that no process has the port"),
-            Self::Cleared { by: Some(_) } => format!("cleared: {by} reaches it"),
-            Self::Cleared { by: None } => "cleared: others reach it".to_owned(),
-            Self::Restarted => {
-                "it answered some probes: asked all again, to tell a silence that ended from a lossy link".to_owned()
-            }
-            Self::Undecided { reports: witnesses } => format!("undecided: {} reported in time", members(witnesses)),
-            Self::FailurePublished { finding, confirmations: witnesses } => {
-                format!("published: {}, {}", finding.as_str(), confirmations(witnesses))
-            }
-            Self::UpdateApplied { finding, incarnation: turn, confirmations: witnesses, .. } => {
-                format!("{by} published: {}, {}, incarnation {turn}", finding.as_str(), confirmations(witnesses))
-            }
-            Self::UpdateDisputed { finding, confirmations: witnesses, .. } => {
                 format!(
-                    "{by} published: {}, {}; ignored: this member reaches it",
-                    finding.as_str(),
-                    confirmations(witnesses)
+                    "{me} sent {} and got no answer within {timeout:.0?}",
+                    counted(probes.into(), "probe", "probes")
                 )
             }
+            Self::PortClosed => format!("its host told {me} that no process has the port"),
+            Self::Answered { rtt } => format!("it answered {me} again, within {rtt:.1?}"),
+            Self::HelpersAsked { helpers, is_final: false } => format!("{me} asked {} to probe it", members(helpers)),
+            Self::HelpersAsked { helpers, is_final: true } => {
+                format!("{me} asked {} to probe it once more, before it is declared down", members(helpers))
+            }
+            Self::HelperReported { sent, answered, control_sent: 0, .. } => {
+                format!("{by} got {answered} of {sent} answers from it")
+            }
+            Self::HelperReported { sent, answered, control_sent, control_answered, .. } => {
+                format!(
+                    "{by} got {answered} of {sent} answers from it, and {control_answered} of {control_sent} from {me}"
+                )
+            }
+            Self::HelperRefused { .. } => format!("its host told {by} that no process has the port"),
+            Self::Cleared { by: Some(_) } => format!("{by} reaches it, so {me} did not report it"),
+            Self::Cleared { by: None } => format!("others reach it, so {me} did not report it"),
+            Self::Restarted => {
+                format!("it answered some probes, so {me} asked all again: a pause looks like lost packets")
+            }
+            Self::Undecided { reports } => format!("{me} could not decide: {} reported in time", members(reports)),
+            Self::FailurePublished { finding, confirmations } => {
+                format!("{me} told all members: {}", finding.describe(me, confirmations))
+            }
+            Self::UpdateApplied { finding, confirmations, .. } => {
+                format!("{me} heard: {}", finding.describe(&by, confirmations))
+            }
+            Self::UpdateDisputed { finding, confirmations, .. } => {
+                format!("{me} heard, but wanted to check itself: {}", finding.describe(&by, confirmations))
+            }
             Self::RecoveryPublished { sent, answered } => {
-                format!("published: reachable; {answered} of {sent} probes answered")
+                format!("{me} told all members that it is reachable again: it answered {answered} of {sent} probes")
             }
-            Self::Refuted { incarnation: turn } => {
-                format!("reported as unreachable, and refuted that with incarnation {turn}")
+            Self::Refuted { .. } => format!("{me} was reported as unreachable, and told all members that it runs"),
+            Self::NotRefuted { finding: Finding::Lossy, .. } => {
+                format!("{me} was reported for lost packets, and waits until others reach it well")
             }
-            Self::NotRefuted { finding, incarnation: turn } => {
-                format!("reported as unreachable ({}, incarnation {turn}); may not refute that yet", finding.as_str())
+            Self::NotRefuted { .. } => {
+                format!("{me} was unreachable too often lately, and stays out for up to a minute")
             }
-            Self::ForgetRequested => "an operator declared it gone: checking that".to_owned(),
-            Self::CutOff => "no other member answers: cut off, so no other member is suspected".to_owned(),
-            Self::Reconnected => "another member answers again".to_owned(),
+            Self::ForgetRequested => format!("an operator declared it gone, and {me} checks that"),
+            Self::CutOff => format!("no member answers {me}, so it takes itself to be cut off and reports nobody"),
+            Self::Reconnected => format!("another member answers {me} again"),
         }
     }
 }
@@ -197,18 +199,8 @@ fn members(count: usize) -> String {
     counted(count, "member", "members")
 }
 
-fn confirmations(witnesses: u8) -> String {
-    counted(witnesses.into(), "confirmation", "confirmations")
-}
-
 fn counted(count: usize, one: &str, several: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { several })
-}
-
-impl fmt::Display for Observation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.describe(|id| id.to_string()))
-    }
 }
 
 /// An event in the history, with its time and its subject.
@@ -250,20 +242,14 @@ mod tests {
     fn the_reporting_member_is_named() {
         let seen =
             Observation::HelperReported { by: NodeId(7), sent: 9, answered: 0, control_sent: 4, control_answered: 4 };
-        assert_eq!(seen.describe(|_| "b".to_owned()), "b got 0 of 9 answers from it; 4 of 4 from this member");
-        assert_eq!(seen.to_string(), "0000000000000007 got 0 of 9 answers from it; 4 of 4 from this member");
-        let cleared = Observation::Cleared { by: Some(NodeId(7)) };
-        assert_eq!(cleared.describe(|_| "b".to_owned()), "cleared: b reaches it");
+        assert_eq!(seen.describe("a", |_| "b".to_owned()), "b got 0 of 9 answers from it, and 4 of 4 from a");
     }
 
     #[test]
     fn counts_have_a_singular_and_a_plural() {
-        let asked = |witnesses| Observation::HelpersAsked { helpers: witnesses, is_final: false }.to_string();
-        assert_eq!((asked(1), asked(2)), ("asked 1 member to probe it".into(), "asked 2 members to probe it".into()));
-        let told = |witnesses| {
-            Observation::FailurePublished { finding: Finding::Silent, confirmations: witnesses }.to_string()
-        };
-        assert_eq!([told(1), told(2)], ["published: silent, 1 confirmation", "published: silent, 2 confirmations"]);
+        let asked = |helpers| Observation::HelpersAsked { helpers, is_final: false }.describe("a", |_| String::new());
+        assert_eq!([asked(1), asked(2)], ["a asked 1 member to probe it", "a asked 2 members to probe it"]);
+        assert_eq!(Finding::Silent.describe("a", 1), "a and 1 other member probed it and got no answer");
     }
 
     #[test]

@@ -53,6 +53,23 @@ pub enum Finding {
 }
 
 impl Finding {
+    /// The finding in words, if the member `by` has made it and `confirmations` others agreed.
+    pub fn describe(self, by: &str, confirmations: u8) -> String {
+        let who = match confirmations {
+            0 => by.to_owned(),
+            1 => format!("{by} and 1 other member"),
+            _ => format!("{by} and {confirmations} other members"),
+        };
+        match self {
+            Self::Clear => format!("{by} says that it is reachable again"),
+            Self::Silent => format!("{who} probed it and got no answer"),
+            Self::Refused => format!("its process seems to have ended; {who} found its port closed"),
+            Self::Lossy => format!("its link loses packets; {who} got answers to only a few probes"),
+            Self::Down => format!("it is down; {who} got no answer in a last check"),
+            Self::Forgotten => format!("an operator removed it at {by}"),
+        }
+    }
+
     /// The finding as a word, the same in every output.
     pub const fn as_str(self) -> &'static str {
         match self {

@@ -174,9 +174,10 @@ mod tests {
         nodes.run(Duration::from_secs(6));
         assert_eq!(outcomes(&nodes, 1), [Ok(())]);
         assert_eq!(states(&nodes, &[1, 2, 3, 5, 6, 7], 4), [MemberState::Down; 6]);
-        let told: Vec<String> = nodes.node(1).history(NodeId(4)).map(|line| line.observation.to_string()).collect();
+        let told: Vec<String> =
+            nodes.node(1).history(NodeId(4)).map(|line| line.observation.describe("a", |id| id.to_string())).collect();
         assert!(told.iter().any(|line| line.contains("an operator")), "{told:?}");
-        assert!(told.last().is_some_and(|line| line.contains("forgotten")), "{told:?}");
+        assert!(told.last().is_some_and(|line| line.contains("removed it")), "{told:?}");
         let refused = forget(&mut nodes, 2, 4).expect_err("it is down").to_string();
         assert_eq!(refused, "it is down already");
     }

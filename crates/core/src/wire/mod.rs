@@ -25,6 +25,7 @@ mod record;
 mod record_content;
 mod recording;
 mod section;
+mod story;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -54,6 +55,7 @@ pub(crate) use recording::{
     encode_recorded, recorded_head,
 };
 pub(crate) use section::{CanaryMessage, DatagramRefusal, Fingerprints, Hello, RefusalReason, Section, Sections};
+pub use story::{Story, StoryStep, StorySubject};
 
 /// The oldest wire version that this program reads. Messages to members whose versions are not known yet are written in
 /// this version.

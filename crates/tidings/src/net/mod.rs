@@ -9,6 +9,7 @@ pub mod data_dir;
 #[cfg(feature = "srv")]
 mod dns;
 pub mod driver;
+pub(crate) mod explanation;
 pub mod gate;
 mod hub;
 mod icmp;

@@ -1,7 +1,5 @@
 //! The metrics of a member in one list: those of its node, socket, streams, driver and view.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::NODE_LOG;
@@ -11,11 +9,7 @@ use super::seal::SealStats;
 use super::socket::{SocketStats, Traffic};
 use super::streams::StreamStats;
 use tidings_core::counters::Counters;
-use tidings_core::detector::Rtt;
 use tidings_core::histogram::Histogram;
-use tidings_core::membership::history::Observation;
-use tidings_core::membership::status_update::{Finding, MemberStatus};
-use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::{Node, QueueLengths};
 use tidings_core::view::Sizes;
 
@@ -150,64 +144,6 @@ impl WorkStats {
     pub(crate) fn of(gate: &Gate) -> Self {
         Self { draining: gate.is_closed().into(), calls: gate.calls(), tasks: gate.tasks(), refused: gate.refused() }
     }
-}
-
-/// Why a member is believed to be in its current state.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Explanation {
-    /// The explained member, as the view shows it.
-    pub member: Arc<Member>,
-    /// The last status update about the explained member that the local member has accepted.
-    pub standing: MemberStatus,
-    /// The round-trip time from the local member to the explained one, if it was probed.
-    pub rtt: Option<Rtt>,
-    /// What the local member observed itself, or received from others, about the explained member. The oldest entry
-    /// comes first. Only the last entries are kept.
-    pub history: Vec<ExplanationEntry>,
-    /// The names of the members that the explanation mentions, if the local member knows them.
-    pub(crate) names: BTreeMap<NodeId, Arc<str>>,
-}
-
-impl Explanation {
-    /// The name of a member that the explanation mentions, or its id if the name is unknown.
-    pub fn name(&self, id: NodeId) -> String {
-        self.names.get(&id).map_or_else(|| id.to_string(), ToString::to_string)
-    }
-
-    /// Describes an entry of the history in words, with the names of members.
-    pub fn describe(&self, told: &ExplanationEntry) -> String {
-        told.seen.describe(|id| self.name(id))
-    }
-
-    /// The helpers that confirmed the suspicion in the last round of indirect probes. Helpers report only to the member
-    /// that asked them, so this is empty for a suspicion that another member began.
-    pub fn confirmations(&self) -> Vec<NodeId> {
-        let finding = self.standing.finding;
-        if !finding.is_failure() {
-            return Vec::new();
-        }
-        let is_asked =
-            |told: &ExplanationEntry| matches!(told.seen, Observation::HelpersAsked { .. } | Observation::Restarted);
-        let asked = self.history.iter().rposition(is_asked).unwrap_or_default();
-        let mut found = BTreeMap::new();
-        for told in &self.history[asked..] {
-            if let Observation::HelperReported { by, sent, answered, .. } = told.seen {
-                // Only the last report of each helper counts.
-                found.insert(by, answered == 0 || (finding == Finding::Lossy && answered < sent));
-            }
-        }
-        found.into_iter().filter_map(|(by, agrees)| agrees.then_some(by)).collect()
-    }
-}
-
-/// An entry in the history of a member.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ExplanationEntry {
-    /// How long ago the event happened.
-    pub ago: Duration,
-    /// What happened.
-    pub seen: Observation,
 }
 
 /// All metrics of a member: what it has counted since its start, and what it holds now.

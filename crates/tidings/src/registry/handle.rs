@@ -20,7 +20,7 @@ use crate::net::name_counters::ServiceCounters;
 use crate::net::panics::Panics;
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
 use crate::net::saved_view::SavedView;
-use crate::net::stats::{Explanation, Stats};
+use crate::net::stats::Stats;
 use crate::select::ServiceClient;
 use crate::select::run::Clients;
 use tidings_core::detector::Rtt;
@@ -269,15 +269,6 @@ impl Registry {
     /// The member stopped.
     pub async fn stats(&self) -> Result<Stats, StopReason> {
         self.driver.request(DriverCommand::Stats).await
-    }
-
-    /// Explains the state of a member: which member suspected it, which ones confirmed that, when, and how the
-    /// suspected member responded. `None` if no member has this id.
-    ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn explain(&self, id: NodeId) -> Result<Option<Explanation>, StopReason> {
-        self.driver.request(|done| DriverCommand::Explain(id, done)).await
     }
 
     /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster

@@ -4,6 +4,7 @@ mod agreement;
 mod builder;
 mod discover;
 mod drain;
+mod explain;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod handle;
@@ -23,6 +24,7 @@ pub use self::watch::{EventStream, Lagged, ServiceWatch};
 pub use crate::net::advertise::{Advertise, AdvertiseError};
 pub use crate::net::data_dir::DataDirError;
 pub use crate::net::driver::DriverStartError;
+pub use crate::net::explanation::{Explanation, MissingStory};
 pub use crate::net::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
 pub use crate::net::keys::{ClusterKey, KeyError, KeyId, KeyInfo, Keyring, KeyringError};
 #[doc(hidden)]
@@ -32,7 +34,7 @@ pub use crate::net::rotate::{KeysError, KeysStatus, MemberKeys, PemFiles};
 pub use crate::net::saved_view::SavedView;
 pub use crate::net::seal::{Plaintext, SealStats};
 pub use crate::net::socket::BindError;
-pub use crate::net::stats::{DriverStats, Explanation, ExplanationEntry, HealthStats, Stats};
+pub use crate::net::stats::{DriverStats, HealthStats, Stats};
 pub use crate::net::target::{Target, TargetError};
 pub use crate::net::tls::MEMBER_NAME;
 pub use tidings_core::detector::{DetectorSettings, Rtt};
@@ -46,3 +48,4 @@ pub use tidings_core::view::{
     Diff, Instances, KeepReason, LookupError, Members, Service, ServiceInstance, Sizes, Status, StopReason,
     UnhealthyReason, ViewReader,
 };
+pub use tidings_core::wire::{Story, StoryStep};

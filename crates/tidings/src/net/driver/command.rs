@@ -7,13 +7,15 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
+use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
-use crate::net::stats::{Explanation, Stats};
+use crate::net::stats::Stats;
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, InputError};
-use tidings_core::membership::NodeId;
+use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, Key};
+use tidings_core::wire::{Story, StorySubject};
 
 /// What handles ask the driver to do.
 #[derive(Debug)]
@@ -51,6 +53,8 @@ pub(crate) enum DriverCommand {
     Stats(oneshot::Sender<Stats>),
     /// Report why a member is believed to be in its current state.
     Explain(NodeId, oneshot::Sender<Option<Explanation>>),
+    /// Fetch a story from another member.
+    Story(Arc<Member>, StorySubject, oneshot::Sender<Result<Story, MissingStory>>),
     /// Report the round-trip times to the members that were probed.
     Rtts(oneshot::Sender<BTreeMap<NodeId, Rtt>>),
     /// Forget a member that is unreachable.

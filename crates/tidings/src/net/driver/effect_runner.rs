@@ -1,7 +1,7 @@
 //! Runs the effects that a node asks for: it sends datagrams, requests and responses, updates the view, and notifies
 //! listeners. The driver decides when the node runs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,6 +14,7 @@ use super::event_publisher::EventPublisher;
 use super::key_exchange::KeyExchange;
 use super::shared_state::SharedDriverState;
 use crate::net::NODE_LOG;
+use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::icmp::DatagramError;
 use crate::net::keys::Keyring;
 use crate::net::random::salt;
@@ -23,18 +24,18 @@ use crate::net::seal::{OpenError, Opened, Seal};
 use crate::net::seeds::ResolvedSeeds;
 use crate::net::sent_datagrams::SentDatagrams;
 use crate::net::socket::Socket;
-use crate::net::stats::{DriverStats, Explanation, ExplanationEntry, HealthStats, Stats, WorkStats};
+use crate::net::stats::{DriverStats, HealthStats, Stats, WorkStats};
 use crate::net::streams::{InboundRequest, Streams};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{
     DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, StreamFailure, StreamReply, StreamRequest, Warning,
 };
-use tidings_core::membership::{NodeId, Peer};
+use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::node::{Agreement, Node};
 use tidings_core::rate_limit::WarningLimiter;
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
-use tidings_core::wire::is_about_keys;
+use tidings_core::wire::{Story, StorySubject, is_about_keys};
 
 /// Limit on outgoing requests that are open at a time. More fail as refused.
 const REQUESTS_OPEN_MAX: usize = 64;
@@ -276,6 +277,14 @@ impl EffectRunner {
             let _ = answer.send(self.keys.answer(&request, &mut self.seal));
             return;
         }
+        if let Some(subject) = StorySubject::decode(&request) {
+            let story = match subject {
+                StorySubject::Member(id) => self.explain(id).map(|explanation| explanation.story),
+                StorySubject::Instance(id) => Some(self.shared.stories.of_instance(&id)),
+            };
+            let _ = answer.send(story.map(Story::encode));
+            return;
+        }
         if self.inbound_requests.len() >= INBOUND_OPEN_MAX {
             self.inbound_requests.retain(|_, answer| !answer.is_closed());
         }
@@ -395,20 +404,21 @@ impl EffectRunner {
         }
     }
 
-    pub(super) fn explain(&self, now: Time, id: NodeId) -> Option<Explanation> {
-        let member = self.shared.reader.members().iter().find(|member| member.peer.id == id).cloned()?;
-        let (standing, rtt) = match self.node.reachability(id) {
-            Some(known) => (known.status, known.rtt),
-            None => (self.node.own_status(), None),
-        };
-        let story =
-            self.node.history(id).map(|line| ExplanationEntry { ago: now.since(line.at), seen: line.observation });
-        let story: Vec<ExplanationEntry> = story.collect();
-        let told: BTreeSet<NodeId> = story.iter().filter_map(|told| told.seen.by()).chain([standing.by]).collect();
-        let members = self.shared.reader.members();
-        let told = members.iter().filter(|member| told.contains(&member.peer.id));
-        let names = told.map(|member| (member.peer.id, Arc::clone(&member.name))).collect();
-        Some(Explanation { member, standing, rtt, history: story, names })
+    pub(super) fn explain(&self, id: NodeId) -> Option<Explanation> {
+        Explanation::local(&self.node, &self.shared.reader.members(), self.shared.clock.now(), id)
+    }
+
+    pub(super) fn fetch_story(
+        &self,
+        from: Arc<Member>,
+        subject: StorySubject,
+        done: oneshot::Sender<Result<Story, MissingStory>>,
+    ) {
+        let (shared, streams) = (Arc::clone(&self.shared), Arc::clone(&self.streams));
+        tokio::spawn(self.shared.panics.clone().contained("fetches a story", async move {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(shared.stories.fetch(&streams, &from, &subject).await);
+        }));
     }
 
     pub(super) fn rtts(&self) -> BTreeMap<NodeId, Rtt> {

@@ -31,6 +31,7 @@ use self::instance_owners::{InstanceOwners, Withdrawal};
 pub(crate) use self::shared_state::SharedDriverState;
 use super::advertise::{Advertise, AdvertiseError};
 use super::data_dir::DataDirError;
+use super::explanation::Stories;
 use super::gate::{CALL_IN_FLIGHT_MAX, Gate};
 use super::hub::Hub;
 use super::name_counters::ServiceCounters;
@@ -224,6 +225,7 @@ impl Driver {
             local,
             reader: view.reader(),
             hub: Hub::new(),
+            stories: Stories::new(),
             gate: Gate::new(),
             survey_answered: Notify::new(),
             keyring: watch::Sender::new(plan.trust.ring.clone()),
@@ -485,8 +487,9 @@ impl Driver {
                 let _ = done.send(stats);
             }
             DriverCommand::Explain(id, done) => {
-                let _ = done.send(self.effects.explain(self.shared.clock.now(), id));
+                let _ = done.send(self.effects.explain(id));
             }
+            DriverCommand::Story(from, subject, done) => self.effects.fetch_story(from, subject, done),
             DriverCommand::Rtts(done) => {
                 let _ = done.send(self.effects.rtts());
             }

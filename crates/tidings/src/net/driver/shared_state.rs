@@ -8,6 +8,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
 
 use super::clock::MemberClock;
+use crate::net::explanation::Stories;
 use crate::net::gate::Gate;
 use crate::net::hub::Hub;
 use crate::net::keys::Keyring;
@@ -27,6 +28,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) local: SocketAddr,
     pub(crate) reader: ViewReader,
     pub(crate) hub: Hub,
+    pub(crate) stories: Stories,
     /// The view that an earlier start saved in the data directory.
     pub(crate) saved: Option<SavedView>,
     /// Counts the program's calls and tasks, and admits no new ones once the member drains.
