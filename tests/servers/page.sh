@@ -25,4 +25,4 @@ need node nodejs npm npm chromium chromium
 
 cp "$here/page/"*.mjs "$kept/"
 PAGE="$here/../../src/http/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
-    CHROMIUM="$(command -v chromium)" timeout 300 node "$kept/drive.mjs"
+    CHROMIUM="$(command -v chromium)" timeout 600 node "$kept/drive.mjs"

@@ -21,7 +21,12 @@ const SAY_EVERY = 10000;
 /** Maximum length of one event in characters. A record in it has up to 64 KiB. */
 const EVENT_CHARS_MAX = 1 << 20;
 /** Maximum number of events in the list. Older ones are dropped. */
-const EVENTS_MAX = 500;
+const EVENTS_MAX = 2000;
+/** After this time without a word from the agent, the page no longer calls itself live. */
+const SILENT_AFTER = MEMBERS_EVERY + 1000;
+/** Maximum number of services in trouble that are described above the list. */
+const TROUBLES_MAX = 3;
+const MINUTE = 60000;
 /** Maximum number of rows in a list. Browsers cannot draw higher pages. */
 const ROWS_MAX = 200000;
 /** Number of rows drawn above and below the screen, so that scrolling shows no gap. */
@@ -115,7 +120,9 @@ const known = {
   stopped: null,
   /** When the members were read, for the time since each was last heard from; null before the first response. */
   readAt: null,
+  /** The events that the agent has kept, the newest first. Their times are by the clock of the browser. */
   events: [],
+  completeSince: Infinity,
   eventsSeen: 0,
 };
 
@@ -130,24 +137,29 @@ function takeMember(member) {
     zone: shown(member.zone),
     addr: shown(member.addr),
     software: shown(member.software),
-    generation: shown(member.generation),
     isSelf: member.is_self === true,
     heard: typeof member.evidence_ms === 'number' ? member.evidence_ms : null,
     state,
   });
 }
 
+/** Instances with a namespace or a group are displayed as a service of their own. */
+function serviceOf(record) {
+  const named = ['namespace', 'group'].filter((word) => record[word]).map((word) => `${word}=${record[word]}`);
+  return shown([record.service, ...named].join(' '));
+}
+
 function takeInstance(memberId, record, isPresent, isKept) {
   if (typeof record?.id !== 'string') return;
   const text = (value) => shown(typeof value === 'string' ? value : '');
   const host = text(record.address?.host);
-  // Instances with a namespace or a group are displayed as a service of their own.
-  const named = ['namespace', 'group'].filter((word) => text(record[word])).map((word) => `${word}=${text(record[word])}`);
   known.instances.set(placeOf(memberId, record.id), {
     key: placeOf(memberId, record.id),
     memberId,
     id: shown(record.id),
-    service: [shown(record.service), ...named].join(' '),
+    path: `/members/${encodeURIComponent(memberId)}/instances/${encodeURIComponent(record.id)}/explain`,
+    serviceName: shown(record.service),
+    service: serviceOf(record),
     address: `${host.includes(':') ? `[${host}]` : host}:${Number(record.address?.port) || 0}`,
     status: text(record.status?.state) || 'passing',
     reason: text(record.status?.reason),
@@ -233,28 +245,31 @@ function takeEvent(event) {
   }
 }
 
-function note(event) {
-  const subject = event.member?.member ?? event.instance ?? event.service ?? memberName(event.member_id) ?? '';
-  const details = [
-    event.event?.startsWith('member_') && event.event !== 'member_left' ? event.member?.state : null,
-    event.event?.startsWith('service_') ? event.record?.status?.state : null,
-    event.event?.startsWith('service_') ? `on ${memberName(event.member_id)}` : null,
-    typeof event.lost === 'number' ? `${event.lost} lost` : null,
-    typeof event.kept === 'number' ? `${event.kept} kept` : null,
-    event.reason,
-  ];
-  known.events.unshift({
-    key: `${known.eventsSeen}`,
-    at: timeOf(new Date(event.ts)),
-    name: shown(event.event).replaceAll('_', ' '),
-    subject: shown(subject),
-    detail: shown(details.filter(Boolean).join(', ')),
-    memberId: event.member?.member_id ?? event.member_id ?? null,
-  });
-  known.events.length = Math.min(known.events.length, EVENTS_MAX);
+/** How grave each kind of kept event is, as the state whose colour and shape it gets. All others are good news. */
+const GRADES = {
+  service_lost: 'critical', partition_suspected: 'critical', isolated: 'critical',
+  member_unreachable: 'warning', member_warning: 'warning', instance_out: 'warning', instance_not_drained: 'warning',
+  member_down: 'down', member_left: 'left', instance_draining: 'left', instance_removed: 'left',
+};
+
+function takeHistory(answer) {
+  const offset = Date.now() - answer.now_ms;
+  const added = answer.events.filter((event) => event.number > (known.events[0]?.number ?? 0)).map((event) => ({
+    key: `${event.number}`,
+    number: event.number,
+    at: event.at_ms + offset,
+    kind: shown(event.event),
+    grade: GRADES[event.event] ?? 'passing',
+    text: shown(event.text),
+    service: serviceOf(event),
+    memberId: event.member_id,
+    place: event.instance && placeOf(event.member_id, event.instance),
+  }));
+  known.events = [...added.reverse(), ...known.events].slice(0, EVENTS_MAX);
+  known.completeSince = answer.complete_since_ms + offset;
 }
 
-const memberName = (id) => known.members.get(id)?.name ?? id ?? null;
+const when = (at) => `${timeOf(new Date(at))}, ${span(Math.max(0, Date.now() - at))} ago`;
 
 // ---------------------------------------------------------------------------------------------------------------------
 // Requests to the agent.
@@ -329,7 +344,7 @@ async function readAll() {
   waiting = mine;
   try {
     const response = ask('/view', { signal: AbortSignal.timeout(ANSWER_MAX * 3) });
-    const [text] = await Promise.all([response.then((answer) => answer.text()), readAgent()]);
+    const [text] = await Promise.all([response.then((answer) => answer.text()), readAgent(), readHistory()]);
     if (!first.isDone) performance.mark('tidings-answered');
     takeView(JSON.parse(text));
   } finally {
@@ -338,6 +353,20 @@ async function readAll() {
   }
   draw.soon();
   if (mine.again) soonAll();
+}
+
+async function readHistory() {
+  takeHistory(await read(`/history?after=${known.events[0]?.number ?? 0}`));
+}
+
+let timerHistory = 0;
+
+/** Reads the new kept events after a short delay, in which the agent has written them. */
+function soonHistory() {
+  timerHistory ||= setTimeout(() => {
+    timerHistory = 0;
+    readHistory().then(draw.soon, lose);
+  }, 200);
 }
 
 let timerAll = 0;
@@ -368,7 +397,7 @@ async function readMembers() {
   }
   known.readAt = performance.now();
   draw.soon();
-  if (chosen.kind === 'member') readExplanation();
+  soonHistory();
 }
 
 /** Cancels the open event stream. */
@@ -382,6 +411,8 @@ async function follow() {
   const response = await ask('/events', { signal: given.signal, accept: 'text/event-stream' });
   clearTimeout(began);
   // The stream reports every change from now on, so the whole view can be read without missing one.
+  // The agent may have restarted, and then numbers its events anew.
+  known.events = [];
   let failed = null;
   readAll().then(() => {
     if (open !== given) return;
@@ -420,12 +451,10 @@ async function listen(response) {
 }
 
 function happened(event) {
-  note(event);
+  soonHistory();
   if (waiting) waiting.events.push(event);
   const again = takeEvent(event);
   if (again) soonAll();
-  const id = event.member?.member_id ?? event.member_id;
-  if (chosen.kind === 'member' && id === chosen.key) readExplanation();
   draw.soon();
 }
 
@@ -541,14 +570,15 @@ function facts() {
     // Instances can arrive before their member. They are displayed once it is known.
     if (!member) continue;
     const out = whyOut(instance, member);
-    const isKept = instance.isKept && out !== null && out !== instance.status;
+    const isKept = instance.isKept && out !== null;
     const state = out === null ? instance.status : isKept ? 'kept' : STATE_WORDS.has(out) ? out : 'critical';
     const row = { ...instance, member, out, isKept, state };
     instances.push(row);
     healthy += out === null ? 1 : 0;
     const service = services.get(row.service)
-      ?? { key: row.service, name: row.service, all: 0, healthy: 0, kept: 0, tags: new Set(), versions: new Set() };
+      ?? { key: row.service, name: row.service, all: 0, healthy: 0, kept: 0, out: [], tags: new Set(), versions: new Set() };
     service.all += 1;
+    if (out !== null) service.out.push(row);
     service.healthy += out === null ? 1 : 0;
     service.kept += isKept ? 1 : 0;
     row.tags.forEach((tag) => service.tags.add(tag));
@@ -575,33 +605,46 @@ function list(names) {
 /** Whether the displayed data may be outdated. */
 const isOld = () => known.readAt !== null && (link.word !== 'live' || known.isStale || known.stopped !== null);
 
-const begun = (sentence) => sentence[0].toUpperCase() + sentence.slice(1);
-
 /** The state of the cluster in one sentence. */
 function headline(now) {
   const all = known.members.size;
   if (known.readAt === null) {
     return { connecting: 'Asking the agent', token: 'Waiting for a token', lost: 'The agent cannot be reached' }[link.word] ?? '';
   }
-  const off = STATES.slice(1).filter((state) => now.states[state] > 0).map((state) => `${number(now.states[state])} ${state}`);
-  const were = isOld() ? 'were' : 'are';
-  const members = (isOld() ? 'When last known: ' : '') + (off.length > 0
-    ? `${list(off)} of ${count(all, 'member', 'members')}`
-    : all === 1 ? 'one member, reachable' : `all ${number(all)} members ${were} reachable`);
-  const total = now.instances.length;
-  if (total === 0) return begun(`${members}; no service ${isOld() ? 'was' : 'is'} registered.`);
-  const share = now.healthy === total
-    ? (total === 1 ? `the only instance ${isOld() ? 'got' : 'gets'} calls` : `all ${number(total)} instances ${isOld() ? 'got' : 'get'} calls`)
-    : `${number(now.healthy)} of ${count(total, 'instance', 'instances')} ${isOld() ? 'got' : 'get'} calls`;
-  const without = now.services.filter((service) => service.healthy === 0).map((service) => service.name).sort(order);
-  const none = without.length > 0 ? `; none of ${list(without)}` : '';
-  return begun(`${members}; ${share}${none}.`);
+  const are = (n) => (isOld() ? ['was', 'were'] : ['is', 'are'])[n === 1 ? 0 : 1];
+  const named = (word) => {
+    const names = now.services.filter((service) => serviceWord(service) === word).map((service) => service.name).sort(order);
+    return names.length > 0 && `${list(names)} ${are(names.length)} ${word}`;
+  };
+  const total = now.services.length;
+  const services = [named('down'), named('degraded')].filter(Boolean).join('; ')
+    || (total === 0 ? `No service ${are(1)} registered` : total === 1 ? named('up') : `All ${number(total)} services ${are(total)} up`);
+  const reachable = now.states.reachable;
+  const members = `${reachable === all && all > 1 ? 'All' : `${number(reachable)} of`} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
+  const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
+  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}.`;
+}
+
+const serviceWord = (service) => (service.healthy === 0 ? 'down' : service.healthy < service.all ? 'degraded' : 'up');
+const SERVICE_GRADES = { down: 'critical', degraded: 'warning', up: 'passing' };
+
+/** The services that are down or degraded, and those that were lost in the last hour and are no longer listed. */
+function troubles(now) {
+  const lastOfService = new Map(known.events.filter((event) => event.kind.startsWith('service_')).reverse().map((event) => [event.service, event]));
+  const listed = new Set(now.services.map((service) => service.name));
+  const isGone = (event) => event.kind === 'service_lost' && !listed.has(event.service) && Date.now() - event.at < 60 * MINUTE;
+  const gone = [...lastOfService.values()].filter(isGone).map((event) => ({ name: event.service, all: 0, healthy: 0, out: [] }));
+  const all = [...now.services.filter((service) => service.out.length > 0), ...gone].map((service) => {
+    const last = lastOfService.get(service.name);
+    return { ...service, lost: last?.kind === 'service_lost' ? last : null };
+  });
+  return all.sort((a, b) => (a.healthy > 0) - (b.healthy > 0) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name));
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
 // The filter: every word must occur in some field, and `zone:eu` in the field `zone`.
 
-const FIELDS = ['state', 'zone', 'tag', 'service', 'member', 'version', 'status', 'id', 'name'];
+const FIELDS = ['state', 'zone', 'tag', 'service', 'member', 'version', 'status', 'id', 'name', 'time'];
 
 function wanted(text) {
   const terms = text.toLowerCase().match(/\S+/g) ?? [];
@@ -629,6 +672,39 @@ const worst = (state) => RANKS.get(state) ?? WORST.length;
 const text = (value, more = {}) => ({ ...more, draw: 'text', value });
 
 const LISTS = {
+  services: {
+    word: 'Services',
+    nothing: 'No service is registered yet.',
+    columns: [
+      { title: 'State', width: 'c-state', cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[serviceWord(s)], word: serviceWord(s) }), sort: (a, b) => a.healthy / a.all - b.healthy / b.all },
+      { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
+      { title: 'Healthy', width: 'c-meter', near: true, cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }), sort: (a, b) => a.healthy / a.all - b.healthy / b.all },
+      { title: 'Kept', width: 'c-small', near: true, isNumber: true, cell: (s) => text(s.kept ? number(s.kept) : ''), sort: (a, b) => b.kept - a.kept },
+      { title: 'Versions', width: 'c-mid', near: true, cell: (s) => text([...s.versions].sort(order).join(', ')), sort: (a, b) => b.versions.size - a.versions.size },
+      { title: 'Tags', width: 'c-wide', far: true, cell: (s) => text([...s.tags].sort(order).join(', ')), sort: (a, b) => b.tags.size - a.tags.size },
+    ],
+    rows: (now) => now.services,
+    key: (s) => s.key,
+    fields: (s) => ({ name: s.name, service: s.name, tag: [...s.tags], version: [...s.versions], state: serviceWord(s) }),
+    choose: (s) => choose('service', s.key),
+    chosen: (s) => chosen.kind === 'service' && chosen.key === s.key,
+  },
+  instances: {
+    word: 'Instances',
+    nothing: 'No instance is registered yet.',
+    columns: [
+      { title: 'Status', width: 'c-status', cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }), sort: (a, b) => worst(a.state) - worst(b.state) },
+      { title: 'Instance', cell: (i) => ({ draw: 'pick', value: label(i) }), sort: (a, b) => order(label(a), label(b)) },
+      { title: 'Address', width: 'c-address', near: true, isCode: true, cell: (i) => text(i.address), sort: (a, b) => order(a.address, b.address) },
+      { title: 'Weight', width: 'c-small', far: true, isNumber: true, cell: (i) => text(number(i.weight)), sort: (a, b) => b.weight - a.weight },
+      { title: 'Version', width: 'c-small', far: true, cell: (i) => text(i.version), sort: (a, b) => order(a.version, b.version) },
+    ],
+    rows: (now) => now.instances,
+    key: (i) => i.key,
+    fields: (i) => ({ state: [i.state, i.out ? 'out' : 'healthy', i.member.state], status: i.status, id: i.id, name: i.id, service: i.service, member: i.member.name, zone: [i.zone, i.member.zone], tag: i.tags, version: i.version, address: i.address, meta: metaOf(i).map((pair) => pair.join('=')) }),
+    choose: (i) => choose('instance', i.key),
+    chosen: (i) => chosen.kind === 'instance' && chosen.key === i.key,
+  },
   members: {
     word: 'Members',
     nothing: 'No member is known yet.',
@@ -636,7 +712,7 @@ const LISTS = {
       { title: 'State', width: 'c-state', cell: (m) => ({ draw: 'state', value: m.state }), sort: (a, b) => worst(a.state) - worst(b.state) },
       { title: 'Member', cell: (m) => ({ draw: 'pick', value: m.isSelf ? `${m.name} (this agent)` : m.name }), sort: (a, b) => order(a.name, b.name) },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
-      { title: 'Heard', width: 'c-age', isNumber: true, cell: (m) => text(age(m)), sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1) },
+      { title: 'Last heard', width: 'c-age', isNumber: true, cell: (m) => text(m.state === 'reachable' ? '' : age(m)), sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1) },
       { title: 'Instances', width: 'c-small', near: true, isNumber: true, cell: (m, now) => text(share(now.ofMember.get(m.id))), sort: (a, b, now) => (now.ofMember.get(b.id)?.all ?? 0) - (now.ofMember.get(a.id)?.all ?? 0) },
       { title: 'Address', width: 'c-address', far: true, isCode: true, cell: (m) => text(m.addr), sort: (a, b) => order(a.addr, b.addr) },
       { title: 'Software', width: 'c-small', far: true, cell: (m) => text(m.software), sort: (a, b) => order(a.software, b.software) },
@@ -647,55 +723,18 @@ const LISTS = {
     choose: (m) => choose('member', m.id),
     chosen: (m) => chosen.kind === 'member' && chosen.key === m.id,
   },
-  services: {
-    word: 'Services',
-    nothing: 'No service is registered yet.',
-    columns: [
-      { title: 'Healthy', width: 'c-meter', cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }), sort: (a, b) => a.healthy / a.all - b.healthy / b.all },
-      { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
-      { title: 'Kept', width: 'c-small', near: true, isNumber: true, cell: (s) => text(s.kept ? number(s.kept) : ''), sort: (a, b) => b.kept - a.kept },
-      { title: 'Versions', width: 'c-mid', near: true, cell: (s) => text([...s.versions].sort(order).join(', ')), sort: (a, b) => b.versions.size - a.versions.size },
-      { title: 'Tags', width: 'c-wide', far: true, cell: (s) => text([...s.tags].sort(order).join(', ')), sort: (a, b) => b.tags.size - a.tags.size },
-    ],
-    rows: (now) => now.services,
-    key: (s) => s.key,
-    fields: (s) => ({ name: s.name, service: s.name, tag: [...s.tags], version: [...s.versions], state: s.healthy === 0 ? 'none' : s.healthy < s.all ? 'some' : 'healthy' }),
-    choose: (s) => choose('service', s.key),
-    chosen: (s) => chosen.kind === 'service' && chosen.key === s.key,
-  },
-  instances: {
-    word: 'Instances',
-    nothing: 'No instance is registered yet.',
-    columns: [
-      { title: 'Status', width: 'c-status', cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }), sort: (a, b) => worst(a.state) - worst(b.state) },
-      { title: 'Instance', cell: (i) => ({ draw: 'pick', value: i.id }), sort: (a, b) => order(a.id, b.id) },
-      { title: 'Service', width: 'c-mid', near: true, cell: (i) => text(i.service), sort: (a, b) => order(a.service, b.service) },
-      { title: 'Address', width: 'c-address', near: true, isCode: true, cell: (i) => text(i.address), sort: (a, b) => order(a.address, b.address) },
-      { title: 'Member', width: 'c-mid', far: true, cell: (i) => text(i.member.name), sort: (a, b) => order(a.member.name, b.member.name) },
-      { title: 'Heard', width: 'c-age', isNumber: true, cell: (i) => text(age(i.member)), sort: (a, b) => (a.member.heard ?? -1) - (b.member.heard ?? -1) },
-      { title: 'Weight', width: 'c-small', far: true, isNumber: true, cell: (i) => text(number(i.weight)), sort: (a, b) => b.weight - a.weight },
-      { title: 'Version', width: 'c-small', far: true, cell: (i) => text(i.version), sort: (a, b) => order(a.version, b.version) },
-    ],
-    rows: (now) => now.instances,
-    key: (i) => i.key,
-    fields: (i) => ({ state: [i.state, i.out ? 'out' : 'healthy', i.member.state], status: i.status, id: i.id, name: i.id, service: i.service, member: i.member.name, zone: [i.zone, i.member.zone], tag: i.tags, version: i.version, address: i.address, meta: metaOf(i).map((pair) => pair.join('=')) }),
-    choose: (i) => choose('instance', i.key),
-    chosen: (i) => chosen.kind === 'instance' && chosen.key === i.key,
-  },
   events: {
     word: 'Events',
-    nothing: 'Nothing has happened since this page was opened.',
+    nothing: 'Nothing has happened since the agent started.',
     columns: [
-      { title: 'Time', width: 'c-time', cell: (e) => text(e.at) },
-      { title: 'Event', width: 'c-wide', cell: (e) => text(e.name) },
-      { title: 'Subject', cell: (e) => (e.memberId && known.members.has(e.memberId) ? { draw: 'pick', value: e.subject } : text(e.subject)) },
-      { title: 'Details', width: 'c-wide', near: true, cell: (e) => text(e.detail) },
+      { title: 'Time', width: 'c-time', cell: (e) => ({ draw: 'state', value: e.grade, word: timeOf(new Date(e.at)) }) },
+      { title: 'What happened', cell: (e) => ({ draw: 'pick', value: e.text }) },
     ],
     rows: () => known.events,
     key: (e) => e.key,
-    fields: (e) => ({ name: e.name, member: e.subject, detail: e.detail }),
-    choose: (e) => { if (e.memberId) choose('member', e.memberId); },
-    chosen: () => false,
+    fields: (e) => ({ name: e.kind, service: e.service, member: known.members.get(e.memberId)?.name ?? '', text: e.text, time: timeOf(new Date(e.at)) }),
+    choose: (e) => choose('event', e.key),
+    chosen: (e) => chosen.kind === 'event' && chosen.key === e.key,
   },
 };
 
@@ -706,6 +745,8 @@ function age(member) {
   const since = link.word === 'live' ? 0 : performance.now() - known.readAt;
   return span(member.heard + since);
 }
+
+const label = (instance) => `${instance.service} on ${instance.member.name}`;
 
 const share = (of) => (of ? (of.healthy === of.all ? number(of.all) : `${number(of.healthy)} of ${number(of.all)}`) : '');
 
@@ -908,19 +949,17 @@ const rows = {
 // ---------------------------------------------------------------------------------------------------------------------
 // What the user has selected: a list, a filter, an order, and one item for the details.
 
-const look = { list: 'members', filter: '', sort: null, isBack: false };
-const chosen = { kind: null, key: null, explanation: null, of: null };
+const look = { list: 'services', filter: '', sort: null, isBack: false };
+const chosen = { kind: null, key: null };
 
 function readHash() {
   const [name, query] = location.hash.slice(1).split('?');
   if (Object.hasOwn(LISTS, name)) look.list = name;
   const given = new URLSearchParams(query ?? '');
   look.filter = given.get('q') ?? '';
-  const kind = ['member', 'service', 'instance'].find((kind) => given.has(kind));
+  const kind = ['member', 'service', 'instance', 'event'].find((kind) => given.has(kind));
   chosen.kind = kind ?? null;
   chosen.key = kind ? given.get(kind) : null;
-  chosen.explanation = null;
-  if (kind === 'member' && link.word === 'live') readExplanation();
 }
 
 function writeHash() {
@@ -955,37 +994,34 @@ function sortBy(index) {
 }
 
 function choose(kind, key) {
-  [chosen.kind, chosen.key, chosen.explanation] = [kind, key, null];
-  if (kind === 'member') readExplanation();
+  [chosen.kind, chosen.key] = [kind, key];
   writeHash();
   draw.at('look');
 }
 
 function unchoose() {
   const hadFocus = byId('detail').contains(document.activeElement);
-  [chosen.kind, chosen.key, chosen.explanation] = [null, null, null];
+  [chosen.kind, chosen.key] = [null, null];
   writeHash();
   draw.at('look');
   if (hadFocus) (rows.pool.find((line) => line.pick?.tabIndex === 0)?.pick ?? byId('filter')).focus();
 }
 
-let explanationsAsked = 0;
+/** The explanations on the page, by their path. */
+const explanations = new Map();
 
-async function readExplanation() {
-  const of = chosen.key;
-  explanationsAsked += 1;
-  const mine = explanationsAsked;
-  let explanation;
-  try {
-    explanation = await read(`/members/${encodeURIComponent(of)}/explain`);
-  } catch (error) {
-    explanation = { trouble: why(error) };
+/** The last explanation at a path; undefined before the first. It is read again when it is old, or `state` differs. */
+function explanation(path, state) {
+  const kept = explanations.get(path) ?? {};
+  if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > MEMBERS_EVERY)) {
+    explanations.set(path, Object.assign(kept, { state, askedAt: performance.now() }));
+    explanations.forEach((old, key) => kept.askedAt - old.askedAt > MINUTE && explanations.delete(key));
+    read(path).catch((error) => ({ ...kept.answer, missing: why(error) })).then((answer) => {
+      if (kept.state === state) kept.answer = answer;
+      draw.soon();
+    });
   }
-  if (chosen.kind === 'member' && chosen.key === of && mine === explanationsAsked) {
-    // If only the latest request failed, the previous history stays on the page.
-    if (!explanation.trouble || !chosen.explanation?.history) chosen.explanation = explanation;
-    draw.soon();
-  }
+  return kept.answer;
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -1019,6 +1055,8 @@ const draw = {
     drawTitle(now);
     drawNotices(now);
     drawTiles(now);
+    drawTroubles(now);
+    drawHour();
     drawMap(now);
     drawTabs(now);
     drawRows(now);
@@ -1048,19 +1086,18 @@ function drawTitle(now) {
 
 function drawLink() {
   const word = { live: 'Live', lost: 'Lost', connecting: 'Connecting', token: 'Locked' }[link.word];
-  setText(byId('link-word'), word);
   const since = link.heardAt === null ? null : performance.now() - link.heardAt;
+  const isSilent = link.word === 'live' && since >= SILENT_AFTER;
+  setText(byId('link-word'), isSilent ? `No answer for ${Math.floor(since / 1000)} s` : word);
   let words = '';
-  if (link.word === 'live') {
-    words = since < 1500 ? 'heard just now' : `heard ${span(since)} ago`;
-  } else if (since !== null) {
+  if (link.word !== 'live' && since !== null) {
     words = `last heard ${span(since)} ago`;
   }
   if (link.retryAt !== null && link.word === 'lost') {
     words += `${words ? ', ' : ''}next try in ${Math.max(1, Math.ceil((link.retryAt - performance.now()) / 1000))} s`;
   }
   setText(byId('link-age'), words);
-  setClass(document.body, [`is-${link.word}`, isOld() ? 'is-stale' : '', chosen.kind ? 'has-detail' : ''].filter(Boolean).join(' '));
+  setClass(document.body, [`is-${isSilent ? 'silent' : link.word}`, isOld() ? 'is-stale' : '', chosen.kind ? 'has-detail' : ''].filter(Boolean).join(' '));
   const stamp = document.querySelector('[data-old]');
   if (stamp && known.readAt !== null) setText(stamp, span(performance.now() - known.readAt));
 }
@@ -1171,6 +1208,64 @@ const TILES = [
   { name: 'out', word: 'instances out', list: 'instances', filter: 'state:out', value: (now) => now.instances.length - now.healthy },
 ];
 
+/** Shows a list with a filter. */
+function showOnly(name, filter) {
+  show(name);
+  filterBy(filter);
+}
+
+/** Replaces the last child of an element, unless nothing has changed. So the reader's selection and focus stay. */
+function renew(place, body) {
+  const old = place.lastChild;
+  if (old.isEqualNode(body)) return;
+  const focused = [...old.querySelectorAll('button')].indexOf(document.activeElement);
+  place.replaceChild(body, old);
+  if (focused >= 0) body.querySelectorAll('button')[focused]?.focus({ preventScroll: true });
+}
+
+function drawTroubles(now) {
+  const all = troubles(now);
+  const rest = all.slice(TROUBLES_MAX).map((service) => service.name);
+  const also = rest.length > 0 ? el('p', 'also', `Also down or degraded: ${list(rest)}.`) : null;
+  renew(byId('troubles'), el('div', '', ...all.slice(0, TROUBLES_MAX).map(trouble), also));
+}
+
+/** Says since when a service is down or degraded, and why. */
+function trouble(service) {
+  const places = new Set(service.lost ? [service.lost.place] : service.out.map((instance) => instance.key));
+  // The latest event of each instance that is out. The oldest of them is the beginning of the trouble.
+  const isCause = (event) => event.kind.startsWith('instance_') && event.kind !== 'instance_removed' && places.delete(event.place);
+  const cause = known.events.filter(isCause).findLast((event) => event.kind !== 'instance_healthy');
+  const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
+  const told = instance && explanation(instance.path, instance.state);
+  const since = service.lost ?? cause;
+  const checks = instance?.member.state === 'reachable' ? told?.history ?? [] : [];
+  const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;
+  return el('section', `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`, el('div', '',
+    el('h2', '', `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}`}`),
+    el('p', '', instance ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.` : `${cause?.text ?? service.lost.text}.`),
+    ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
+    instance ? reference(some, () => choose('service', service.name)) : reference('Its events', () => showOnly('events', `service:${service.name}`))));
+}
+
+/** Draws a cell for each minute of the last hour, by its gravest event. */
+function drawHour() {
+  const place = byId('minutes');
+  const first = Math.floor(Date.now() / MINUTE) - 59;
+  const minutes = Array.from({ length: 60 }, () => []);
+  known.events.forEach((event) => minutes[Math.floor(event.at / MINUTE) - first]?.push(event));
+  minutes.forEach((events, index) => {
+    const cell = place.children[index] ?? place.appendChild(el('i', ''));
+    const gravest = ['critical', 'warning'].map((grade) => events.find((event) => event.grade === grade)).find(Boolean) ?? events[0];
+    const isKnown = (first + index + 1) * MINUTE > known.completeSince;
+    setClass(cell, gravest ? `has-events is-${gravest.grade}` : isKnown ? 'is-quiet' : '');
+    cell.dataset.time = timeOf(new Date((first + index) * MINUTE)).slice(0, 5);
+    cell.title = `${cell.dataset.time}: ${gravest?.text ?? (isKnown ? 'nothing happened' : 'not recorded')}`;
+  });
+  const recorded = known.completeSince > first * MINUTE && known.readAt !== null ? `, recorded since ${timeOf(new Date(known.completeSince))}` : '';
+  setText(byId('hour-events'), `${count(minutes.flat().length, 'event', 'events')}${recorded}`);
+}
+
 function drawTiles(now) {
   const place = byId('tiles');
   if (place.children.length === 0) {
@@ -1200,7 +1295,7 @@ function drawMap(now) {
   const place = byId('zones');
   const size = known.members.size;
   byId('map').hidden = size === 0;
-  setClass(byId('map'), `map${size > 400 ? ' is-crowd' : size > 80 ? ' is-many' : ''}`);
+  setClass(byId('map'), `map${size > 400 ? ' is-crowd' : size > 80 ? ' is-many' : size < 50 ? ' is-few' : ''}`);
   const zones = [...now.zones.values()].sort((a, b) => (a.name === '') - (b.name === '') || order(a.name, b.name));
   while (place.children.length > zones.length) place.lastChild.remove();
   while (place.children.length < zones.length) {
@@ -1333,38 +1428,65 @@ function more(all, filter) {
   });
 }
 
+/** A word for a shell. Names can come from any member, and must not become a command or an option. */
+const quoted = (word) => (/^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** Commands to copy, each as its purpose, the command, and its operands. The page itself changes nothing. */
+function commands(title, all) {
+  const lines = all.filter(Boolean).map(([purpose, command, ...operands]) => {
+    const code = el('code', 'is-code', ['tidings', command, ...(operands[0]?.startsWith('-') ? ['--'] : []), ...operands.map(quoted)].join(' '));
+    const copy = reference('Copy', () => {
+      // Browsers offer the clipboard only to pages on loopback or HTTPS. Elsewhere the command stays selected.
+      getSelection().selectAllChildren(code);
+      navigator.clipboard?.writeText(code.textContent).then(() => setText(copy, 'Copied'), () => {});
+    });
+    return el('li', '', el('span', 'quiet', purpose), copy, code);
+  });
+  return [el('h3', '', title), el('ul', 'commands', ...lines)];
+}
+
+const steps = (all) => el('ol', 'history', ...all.map(([ago, what]) => el('li', '', el('span', '', `${span(Math.max(0, ago))} ago`), el('span', '', shown(what)))));
+
+/** The reason and the story of an explanation. */
+function story(told) {
+  const all = (told?.history ?? []).map((step) => [Number(step.ago_ms) || 0, step.what]);
+  return [
+    told?.reason ? el('p', 'sum', `Why: ${shown(told.reason)}.`) : null,
+    told?.missing ? el('p', 'sum quiet', `${shown(told.missing)}.`) : null,
+    ...(all.length > 0 ? [el('h3', '', `As ${shown(told.told_by)} saw it`), steps(all)] : []),
+  ];
+}
+
+function detailOfEvent() {
+  const event = known.events.find((event) => event.key === chosen.key);
+  if (!event) return { title: 'Gone', parts: [el('p', 'sum', 'The agent no longer keeps this event.')] };
+  const member = known.members.get(event.memberId);
+  return { title: when(event.at), parts: [el('p', 'sum', `${event.text}.`), pairs([
+    ['Service', event.service && reference(event.service, () => choose('service', event.service))],
+    ['Member', member && reference(member.name, () => choose('member', member.id))],
+  ])] };
+}
+
 const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.id, b.id);
 
 function detailOfMember(now) {
   const member = known.members.get(chosen.key);
   if (!member) return { title: 'Gone', parts: [el('p', 'sum', 'This member has left, or was forgotten.')] };
-  const told = chosen.explanation;
+  const told = explanation(`/members/${encodeURIComponent(member.id)}/explain`, member.state);
   const mine = now.instances.filter((instance) => instance.memberId === member.id).sort(byWorst);
-  const heard = member.isSelf ? 'this page comes from this member' : member.heard === null ? 'never heard from directly' : `last heard from ${age(member)} ago`;
-  const parts = [el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`))];
+  const heard = member.isSelf ? 'this page comes from this member' : member.heard === null || member.state === 'reachable' ? '' : `last heard from ${age(member)} ago`;
+  const parts = [el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`)), ...story(told), el('h3', '', 'Details')];
   parts.push(pairs([
     ['Address', member.addr, 'is-code'],
     ['Zone', member.zone],
     ['Round trip', typeof told?.rtt_us === 'number' ? `${(told.rtt_us / 1000).toFixed(told.rtt_us < 10000 ? 2 : 0)} ms` : ''],
-    ['Last update', told?.finding ? shown(told.finding) + (told.by ? ` by ${shown(told.by)}` : '') : ''],
-    ['Confirmations', told?.by && typeof told.confirmations === 'number' ? number(told.confirmations) : ''],
-    ['Id', member.id, 'is-code'],
-    ['Generation', member.generation],
     ['Software', member.software],
   ]));
-  parts.push(el('h3', '', 'History'));
-  if (!told) parts.push(el('p', 'quiet', 'Loading'));
-  else if (told.trouble) parts.push(el('p', 'quiet', shown(told.trouble)));
-  else if ((told.history ?? []).length === 0) parts.push(el('p', 'quiet', 'Nothing else has happened.'));
-  else {
-    const steps = el('ol', 'history');
-    for (const step of [...told.history].reverse()) {
-      steps.append(el('li', '', el('span', '', `${span(Number(step.ago_ms) || 0)} ago`), el('span', '', shown(step.what))));
-    }
-    parts.push(steps);
-  }
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
-  if (mine.length > 0) parts.push(instanceList(mine, (instance) => instance.id), more(mine, `member:${member.name}`));
+  if (mine.length > 0) parts.push(instanceList(mine, (instance) => `${instance.service} at ${instance.address}`), more(mine, `member:${member.name}`));
+  parts.push(...(member.state === 'reachable'
+    ? commands(`Commands for the agent ${member.name}`, [['Take all its instances out of service', 'maint on'], ['Drain it and leave', 'drain']])
+    : commands('Commands', [['Explain', 'explain', member.name], member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name]])));
   return { title: member.name, parts };
 }
 
@@ -1372,7 +1494,7 @@ function detailOfService(now) {
   const service = now.services.find((service) => service.key === chosen.key);
   if (!service) return { title: 'Gone', parts: [el('p', 'sum', 'This service has no instances any more.')] };
   const mine = now.instances.filter((instance) => instance.service === service.name).sort(byWorst);
-  const grade = service.healthy === 0 ? 'critical' : service.healthy < service.all ? 'warning' : 'passing';
+  const grade = SERVICE_GRADES[serviceWord(service)];
   const parts = [el('p', 'sum', stateWord(grade, `${number(service.healthy)} of ${number(service.all)} get calls`))];
   parts.push(pairs([
     ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
@@ -1380,6 +1502,9 @@ function detailOfService(now) {
   ]));
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
   parts.push(el('h3', '', 'Its instances'), instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`), more(mine, `service:${service.name}`));
+  const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
+  if (events.length > 0) parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
+  parts.push(...commands('Commands', [['Explain its instances', 'explain', mine[0].serviceName], ['Show its events', 'history', mine[0].serviceName]]));
   return { title: service.name, parts };
 }
 
@@ -1389,10 +1514,10 @@ function detailOfInstance(now) {
   const instance = now.instances.find((instance) => instance.key === chosen.key);
   if (!instance) return { title: 'Gone', parts: [el('p', 'sum', 'This instance is no longer registered.')] };
   const parts = [el('p', 'sum', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', instance.out === null ? ' gets calls' : instance.isKept ? ' gets calls if no healthy one is left' : ' gets no calls'))];
+  if (instance.state !== 'passing') parts.push(...story(explanation(instance.path, instance.state)), el('h3', '', 'Details'));
   parts.push(pairs([
     ['Service', reference(instance.service, () => choose('service', instance.service))],
     ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
-    ['Heard', instance.member.isSelf ? '' : instance.member.heard === null ? 'never directly' : `${age(instance.member)} ago`],
     ['Address', instance.address, 'is-code'],
     ['Status', instance.status + (instance.reason ? `: ${instance.reason}` : '')],
     ['Weight', number(instance.weight)],
@@ -1405,7 +1530,12 @@ function detailOfInstance(now) {
   if (instance.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(instance.tags));
   const meta = metaOf(instance);
   if (meta.length > 0) parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
-  return { title: instance.id, parts };
+  parts.push(...commands(`Commands for the agent ${instance.member.name}`, [
+    instance.status === 'maintenance' ? ['Put it back into service', 'maint off', instance.id] : ['Take it out of service', 'maint on', instance.id],
+    ['Change its weight', 'weight', instance.id, `${instance.weight}`],
+    ['Withdraw it without losing a call', 'drain', instance.id],
+  ]));
+  return { title: label(instance), parts };
 }
 
 function drawDetail(now) {
@@ -1416,17 +1546,12 @@ function drawDetail(now) {
     chosen.drawn = null;
     return;
   }
-  const { title, parts } = { member: detailOfMember, service: detailOfService, instance: detailOfInstance }[chosen.kind](now);
+  const { title, parts } = { member: detailOfMember, service: detailOfService, instance: detailOfInstance, event: detailOfEvent }[chosen.kind](now);
   const body = el('div', '', ...parts);
   const same = `${chosen.kind} ${chosen.key}`;
   if (chosen.drawn === same) {
     setText(byId('detail-title'), title);
-    // Unchanged details are not replaced, so that the reader's selection and focus stay.
-    const old = place.lastChild;
-    if (old.isEqualNode(body)) return;
-    const focused = [...old.querySelectorAll('button')].indexOf(document.activeElement);
-    place.replaceChild(body, old);
-    if (focused >= 0) body.querySelectorAll('button')[focused]?.focus({ preventScroll: true });
+    renew(place, body);
     return;
   }
   chosen.drawn = same;
@@ -1469,6 +1594,8 @@ function begin() {
     const id = clicked.target.dataset?.id;
     if (id) choose('member', id);
   });
+  byId('hour-events').addEventListener('click', () => showOnly('events', ''));
+  byId('minutes').addEventListener('click', ({ target }) => target.dataset.time && showOnly('events', `time:${target.dataset.time}`));
   rows.table.addEventListener('keydown', (pressed) => rows.keys(pressed));
   rows.table.addEventListener('focusin', (entered) => {
     const line = rows.pool.find((line) => line.pick === entered.target);

@@ -15,7 +15,7 @@ const AXE = fs.readFileSync(createRequire(import.meta.url).resolve('axe-core/axe
 const SEEN_WITHIN = 2000;
 /** The page must show a thousand members within this time, in milliseconds. */
 const DRAWN_WITHIN = 200;
-const DESKTOP = { width: 1440, height: 900 };
+const DESKTOP = { width: 1280, height: 900 };
 const PHONE = { width: 390, height: 844 };
 
 const running = [];
@@ -58,7 +58,7 @@ async function json(url) {
 }
 
 /** Opens the page in its own browser context. `page.wrong` collects errors, policy violations and dialogs. */
-async function open(browser, url, { dark = false, size = DESKTOP, bypass = false } = {}) {
+async function open(browser, url, { dark = false, size = DESKTOP, bypass = false, hash = '#members' } = {}) {
   const context = await browser.newContext({ viewport: size, colorScheme: dark ? 'dark' : 'light', bypassCSP: bypass, hasTouch: size === PHONE, isMobile: size === PHONE, deviceScaleFactor: size === PHONE ? 2 : 1 });
   const page = await context.newPage();
   page.wrong = [];
@@ -72,7 +72,7 @@ async function open(browser, url, { dark = false, size = DESKTOP, bypass = false
     page.wrong.push(`a dialog: ${dialog.message()}`);
     dialog.dismiss();
   });
-  await page.goto(`${url}/ui/`);
+  await page.goto(`${url}/ui/${hash}`);
   return page;
 }
 
@@ -105,7 +105,7 @@ async function aCluster(browser) {
   const page = await open(browser, nodes[0].url);
   await live(page);
   await page.waitForFunction(() => document.querySelectorAll('#table tbody:not(.space) tr').length === 3);
-  check((await headline(page)).startsWith('All 3 members are reachable; all 3 instances get calls'), 'the headline tells how three members stand');
+  check((await headline(page)) === 'All 2 services are up. All 3 members are reachable.', 'the headline tells how three members stand');
   const marker = await page.evaluate(() => globalThis.notReloaded);
   check((await page.locator('#table').textContent()).includes(HOSTILE), 'a hostile name stands there as text');
   check(await page.evaluate(() => document.querySelectorAll('img').length) === 1, 'a hostile name makes no element');
@@ -120,12 +120,13 @@ async function aCluster(browser) {
 
   await page.locator('.pick', { hasText: 'node-2' }).click();
   await page.waitForFunction(() => document.querySelectorAll('#detail .history li').length > 0);
-  check((await page.locator('#detail').textContent()).includes('History'), 'a selected member shows its history');
+  check((await page.locator('#detail').textContent()).includes('Why: '), 'a selected member shows its history');
   await page.locator('#tab-instances').click();
   await page.locator('.pick', { hasText: HOSTILE }).first().click();
   check((await page.locator('#detail .chips').textContent()) === HOSTILE, 'a hostile tag stands there as text');
+  check((await page.locator('#detail code').first().textContent()).startsWith(`tidings maint on '${HOSTILE}@`), 'a hostile name is quoted in commands');
   await page.locator('#tab-events').click();
-  check((await page.locator('#table').textContent()).includes('member changed'), 'the events are listed');
+  await page.locator('.pick', { hasText: 'node-2 is unreachable' }).waitFor();
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
 
   // The agent of the page is killed, and starts again.
@@ -155,11 +156,44 @@ async function aSplit(browser) {
   check(true, 'instances that are kept as the last known good are shown as such');
   await page.screenshot({ path: path.join(SHOTS, 'real-split.png') });
   other.forEach((node) => node.child.kill('SIGCONT'));
-  await page.waitForFunction(() => document.getElementById('notices').children.length === 0 && /^All 6 members/.test(document.getElementById('headline').textContent), null, { timeout: 60000 });
+  await page.waitForFunction(() => document.getElementById('notices').children.length === 0 && /All 6 members/.test(document.getElementById('headline').textContent), null, { timeout: 60000 });
   check(true, 'and that it is over');
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
   await page.context().close();
   await Promise.all(nodes.map(kill));
+}
+
+/** Opens the page two minutes after the alarm. The pictures in the docs come from here. */
+async function afterTheAlarm(browser) {
+  const names = ['edge-1', 'edge-2', 'checkout-1', 'checkout-2', 'checkout-3', 'payments-1', 'payments-2', 'mail-1'];
+  const nodes = names.map((name, n) => agent(20 + n, ['--join', `127.0.0.1:${FIRST + 120}`], name));
+  const put = (n, to, body) => fetch(`${nodes[n].url}/v1/agent/${to}`, { method: 'PUT', body: JSON.stringify(body) }).then((answer) => answer.ok, () => false);
+  for (const [n, name] of names.entries()) {
+    const service = { Name: name.slice(0, -2), Port: 9100 + n, Check: { TTL: '1h', Status: 'passing', Name: 'database' } };
+    await until(() => put(n, 'service/register', service), 20000, `${name} registers`);
+  }
+  await new Promise((done) => setTimeout(done, 5000));
+  await kill(nodes[7]);
+  await new Promise((done) => setTimeout(done, 60000));
+  await put(3, 'check/update/service:checkout', { Status: 'critical', Output: 'connection to db:5432 refused' });
+  await new Promise((done) => setTimeout(done, 60000));
+  for (const [size, dark] of [[DESKTOP, false], [DESKTOP, true], [PHONE, false], [PHONE, true]]) {
+    const [page, name] = [await open(browser, nodes[0].url, { size, dark, bypass: true, hash: '' }), `alarm-${size.width}-${dark ? 'dark' : 'light'}`];
+    const mail = page.locator('#troubles .notice', { hasText: /^mail has been down since \d\d:\d\d:\d\d, 2 min ago.*mail-1.*found its port closed/ });
+    const box = await mail.boundingBox();
+    check(box.y + box.height < size.height, `which service is lost, since when and why needs no click: ${name}`);
+    await page.locator('#troubles .notice', { hasText: /^checkout has been degraded since.*db:5432 refused/ }).waitFor();
+    await accessible(page, name);
+    await page.screenshot({ path: path.join(SHOTS, `${name}.png`) });
+    await page.locator('.tile', { hasText: 'instances out' }).click();
+    await page.locator('.pick', { hasText: dark ? 'mail on' : 'checkout on' }).click();
+    await page.waitForSelector('#detail .history li');
+    await accessible(page, `${name}, an instance`);
+    await page.screenshot({ path: path.join(SHOTS, `${name}-instance.png`) });
+    check(page.wrong.length === 0, `no error: ${page.wrong.join('; ')}`);
+    await page.context().close();
+  }
+  await Promise.all(nodes.slice(0, 7).map(kill));
 }
 
 async function aToken(browser) {
@@ -247,7 +281,7 @@ async function aThousand(browser) {
   standIn.turn(standIn.members.slice(1), 'suspect');
   standIn.turn(standIn.members.slice(1), 'reachable');
   standIn.turn(standIn.members.slice(500, 520), 'unreachable');
-  await page.waitForFunction(() => /^20 unreachable of 1,000/.test(document.getElementById('headline').textContent));
+  await page.waitForFunction(() => /980 of 1,000/.test(document.getElementById('headline').textContent));
   figures['a burst of 2,018 events is shown after, ms'] = Math.round(performance.now() - began);
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
 
@@ -260,6 +294,7 @@ async function aThousand(browser) {
   standIn.say('rejoined', {});
   await page.waitForFunction(() => document.getElementById('notices').children.length === 0 && !document.body.classList.contains('is-stale'));
   standIn.isFrozen = true;
+  await page.waitForFunction(() => /^No answer for [67] s$/.test(document.getElementById('link-word').textContent));
   await page.waitForFunction(() => document.body.classList.contains('is-lost'), null, { timeout: 20000 });
   await page.waitForFunction(() => /last heard \d+ s ago/.test(document.getElementById('link-age').textContent));
   check(true, 'a frozen agent is shown as lost, with the time since then');
@@ -330,10 +365,11 @@ async function pictures(browser, standIn, url) {
 }
 
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-const only = process.env.ONLY ?? 'cluster split token thousand';
+const only = process.env.ONLY ?? 'cluster split alarm token thousand';
 try {
   if (only.includes('cluster')) await aCluster(browser);
   if (only.includes('split')) await aSplit(browser);
+  if (only.includes('alarm')) await afterTheAlarm(browser);
   if (only.includes('token')) await aToken(browser);
   if (only.includes('thousand')) await aThousand(browser);
   console.log(JSON.stringify(figures, null, 1));

@@ -122,6 +122,11 @@ export class StandIn {
     if (path === '/v2/agent') {
       return { schema_version: 1, cluster: 'shop', datacenter: 'dc1', draining: false, insecure: false, isolated: this.isolated, member: this.members[0], status: 'ready', uptime_ms: 1, version: '0.2.0', ...(this.partition ? { partition: this.partition } : {}) };
     }
+    if (path === '/v2/history') {
+      const events = this.members.map(({ member, member_id }, n) => ({ number: n + 1, at_ms: Date.now() - (1000 - n) * 3000, event: 'member_joined', text: `${member} has joined`, member_id }));
+      return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events };
+    }
+    if (path.includes('/instances/')) return { schema_version: 1, history: [] };
     if (path === '/v2/members') return { ...base, members: this.members };
     if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.instances };
     const asked = path.match(/^\/v2\/members\/([^/]+)\/explain$/);
@@ -130,7 +135,7 @@ export class StandIn {
     const history = member.state === 'reachable'
       ? [[62000, 'joined'], [61800, 'answered the first probe after 412 us']]
       : [[9200, 'answered a probe after 1.1 ms'], [4100, 'did not answer three probes in a row'], [4050, 'six members were asked to try'], [3900, 'us-node-0014 could not reach it'], [3890, 'eu-node-0107 could not reach it'], [3880, 'us-node-0209 could not reach it'], [3875, 'found unreachable, with three witnesses']];
-    return { schema_version: 1, member, finding: member.state, incarnation: 1, by: member.state === 'reachable' ? '' : 'eu-node-0042', confirmations: member.state === 'reachable' ? 0 : 3, rtt_us: 871, history: history.map(([ago_ms, what]) => ({ ago_ms, what })) };
+    return { schema_version: 1, member, told_by: 'eu-node-0042', finding: member.state, incarnation: 1, by: member.state === 'reachable' ? '' : 'eu-node-0042', confirmations: member.state === 'reachable' ? 0 : 3, rtt_us: 871, history: history.map(([ago_ms, what]) => ({ ago_ms, what })) };
   }
 
   stream(response) {
