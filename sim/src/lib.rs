@@ -27,6 +27,7 @@
 //! | [`oracle`] | comparison with theory and with published measurements |
 //! | [`replay`] | replay of recordings from live members |
 //! | [`html`] | results as an HTML page |
+//! | [`glossary`] | what each metric means |
 //! | [`trace`] | a hash over everything that happens, and one line of text per event |
 //! | [`experiment`] | measurements with a target |
 //! | [`report`] | the results of an experiment over many seeds |
@@ -39,6 +40,7 @@ pub mod experiment;
 pub mod fault;
 pub mod foca_node;
 pub mod fuzz;
+pub mod glossary;
 pub mod hosts;
 pub mod html;
 pub mod library;

@@ -1,9 +1,10 @@
 //! The scenarios that come with the simulator, by name. Each file in `scenarios/` begins with a description.
 
 use std::fs;
+use std::io::ErrorKind;
 use std::time::Duration;
 
-use crate::scenario::{ModeName, Scenario, ScenarioError, about};
+use crate::scenario::{ModeName, Scenario, ScenarioError, about, first_sentence};
 
 /// Maximum number of members of a short scenario, which takes about a second to run. The next two constants limit its
 /// duration, and the instances that a member registers at a time.
@@ -114,9 +115,12 @@ pub fn text(name: &str) -> Option<&'static str> {
 /// # Errors
 /// If there is neither a scenario nor a readable file with this name.
 pub fn read(name: &str) -> Result<String, String> {
-    text(name)
-        .map_or_else(|| fs::read_to_string(name), |text| Ok(text.to_owned()))
-        .map_err(|error| format!("{name} is neither in the library (tidings-sim list) nor a readable file: {error}"))
+    text(name).map_or_else(|| fs::read_to_string(name), |text| Ok(text.to_owned())).map_err(|error| {
+        match suggestion(name).filter(|_| error.kind() == ErrorKind::NotFound) {
+            Some(meant) => format!("there is no scenario or file {name}; did you mean {meant}?"),
+            None => format!("{name} is neither in the library (tidings-sim list) nor a readable file: {error}"),
+        }
+    })
 }
 
 /// Parses a scenario of the library.
@@ -154,15 +158,50 @@ pub fn short() -> Vec<(&'static str, Scenario)> {
     short
 }
 
-/// The library as text for people: the name and the description of each scenario, and whether it is known to fail.
+/// Width of a terminal.
+const COLUMNS: usize = 80;
+
+/// The library for a terminal: one line for each scenario, with as much of its first sentence as fits.
 pub fn listing() -> String {
-    let mut listing = String::new();
-    for (name, text) in LIBRARY {
-        let known = scenario(name).ok().and_then(|scenario| scenario.known_to_fail);
-        let known = known.map(|why| format!(" (known to fail: {why})")).unwrap_or_default();
-        listing += &format!("{name:<28} {}{known}\n", about(text));
+    let line = |(name, text): &(&str, &str)| {
+        let is_known = scenario(name).is_ok_and(|scenario| scenario.known_to_fail.is_some());
+        let head = format!("{name:<21}  {}", if is_known { "(known to fail) " } else { "" });
+        let lines = wrap(first_sentence(&about(text)), COLUMNS - head.len() - 1);
+        format!("{head}{}{}\n", lines[0], if lines.len() > 1 { "…" } else { "" })
+    };
+    LIBRARY.iter().map(line).collect::<String>() + "\n`tidings-sim list NAME` shows the whole scenario.\n"
+}
+
+/// A scenario file for a terminal, with its description wrapped. The text is still a valid scenario file.
+///
+/// # Errors
+/// As for [`read`].
+pub fn details(name: &str) -> Result<String, String> {
+    let text = read(name)?;
+    let comment = wrap(&about(&text), COLUMNS - "# ".len()).join("\n# ");
+    let rest: Vec<&str> = text.lines().skip_while(|line| line.starts_with('#')).collect();
+    Ok(format!("# {comment}\n{}\n", rest.join("\n")))
+}
+
+/// Breaks a text between words. Returns at least one line.
+fn wrap(text: &str, columns: usize) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for word in text.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.len() + word.len() < columns => line.extend([" ", word]),
+            _ => lines.push(word.to_owned()),
+        }
     }
-    listing
+    lines
+}
+
+/// Minimum Jaro similarity of a suggestion. clap takes 0.7, but among so many names that matches almost any word.
+const SIMILARITY_MIN: f64 = 0.8;
+
+fn suggestion(name: &str) -> Option<&'static str> {
+    let scored = LIBRARY.iter().map(|(other, _)| (strsim::jaro(name, other), *other));
+    let (similarity, best) = scored.max_by(|one, other| one.0.total_cmp(&other.0))?;
+    (similarity >= SIMILARITY_MIN).then_some(best)
 }
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use tidings_sim::compare::{self, MedianComparison};
 use tidings_sim::experiment::{self, Experiment, ExperimentOptions};
 use tidings_sim::foca_node::FocaSettings;
 use tidings_sim::fuzz::{self, FaultKind, FuzzTrial};
-use tidings_sim::html::{ResultFile, page};
+use tidings_sim::html::{ResultFile, RunResult, page};
 use tidings_sim::link::Preset;
 use tidings_sim::oracle::Anomaly;
 use tidings_sim::replay::{self, Until};
@@ -42,8 +42,11 @@ struct SimCli {
 enum SimCommand {
     /// Run a scenario from the library or from a file, and print all metrics
     Run(RunArgs),
-    /// List the scenarios of the library
-    List,
+    /// List the scenarios of the library, or show one of them
+    List {
+        /// The scenario to show in full
+        name: Option<String>,
+    },
     /// Run a scenario with every combination of the given settings
     Sweep(SweepArgs),
     /// Check whether your settings meet your requirements, or find settings that do.
@@ -57,7 +60,7 @@ enum SimCommand {
     Oracle(OracleArgs),
     /// Run Lifeguard's Interval experiment: 432 clusters of 128 members, some of which fail again and again
     Lifeguard(LifeguardArgs),
-    /// Write results as an HTML page that needs no other files
+    /// Write results as an HTML page that needs no other files. Several runs are shown side by side
     Report(ReportArgs),
     /// Replay a recording of a live member, and compare the outputs.
     ///
@@ -315,7 +318,7 @@ fn main() -> ExitCode {
     huge_pages::take_huge_pages();
     let done = match SimCli::parse().command {
         SimCommand::Run(args) => run_command(&args),
-        SimCommand::List => write!(io::stdout(), "{}", library::listing()).map(|()| true).map_err(CommandFailure::from),
+        SimCommand::List { name } => list_command(name.as_deref()),
         SimCommand::Sweep(args) => sweep_command(&args),
         SimCommand::Fuzz(args) => fuzz_command(&args),
         SimCommand::Oracle(args) => oracle_command(&args),
@@ -340,6 +343,12 @@ fn main() -> ExitCode {
             ExitCode::from(2)
         }
     }
+}
+
+fn list_command(name: Option<&str>) -> Result<bool, CommandFailure> {
+    let text = name.map_or_else(|| Ok(library::listing()), library::details).map_err(CommandFailure::Wrong)?;
+    write!(io::stdout(), "{text}")?;
+    Ok(true)
 }
 
 fn run_command(args: &RunArgs) -> Result<bool, CommandFailure> {
@@ -377,7 +386,8 @@ fn run_one(name: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
     let summary = RunSummary { name, scenario: &scenario, outcomes: vec![outcome] };
     write!(io::stdout(), "{}{speed}", summary.metrics())?;
     if let Some(path) = &args.result {
-        fs::write(path, serde_json::to_vec(&summary.outcomes[0]).map_err(io::Error::from)?)?;
+        let result = RunResult::new(&text, point, &scenario, summary.outcomes[0].clone());
+        fs::write(path, serde_json::to_vec(&result).map_err(io::Error::from)?)?;
     }
     write!(io::stdout(), "{summary}")?;
     Ok(summary.is_acceptable())

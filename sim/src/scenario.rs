@@ -412,6 +412,11 @@ pub fn about(text: &str) -> String {
     words.join(" ")
 }
 
+/// The first sentence of a description, with its full stop.
+pub(crate) fn first_sentence(about: &str) -> &str {
+    about.find(". ").map_or(about, |end| &about[..=end])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

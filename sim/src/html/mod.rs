@@ -1,6 +1,8 @@
 //! Results as one HTML page without scripts or other files. The charts are SVG and follow the reader's light or dark
 //! mode.
 
+mod runs;
+
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 use std::fs;
@@ -8,9 +10,13 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use crate::glossary::{meaning, with_unit};
 use crate::run::RunFrames;
 use crate::sweep::SHOWN;
 use crate::tune::{TuneFile, TuneRow};
+use runs::RunComparison;
+
+pub use runs::RunResult;
 
 /// The contents of a file with results.
 #[derive(Debug, Deserialize)]
@@ -37,16 +43,6 @@ impl ResultFile {
     }
 }
 
-/// The part of a run's outcome that the HTML page shows.
-#[derive(Debug, Deserialize)]
-pub struct RunResult {
-    seed: u64,
-    hash: String,
-    failures: Vec<String>,
-    figures: BTreeMap<String, f64>,
-    film: Option<RunFrames>,
-}
-
 /// The part of a sweep's row that the HTML page shows.
 #[derive(Debug, Deserialize)]
 pub struct SweepRow {
@@ -65,7 +61,6 @@ pub struct MeanResult {
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 56.0;
 const BOTTOM: f64 = 34.0;
-const RIGHT: f64 = 18.0;
 
 /// Number of text lines above a timeline for the names of faults.
 const ACT_LINES: usize = 5;
@@ -73,72 +68,42 @@ const ACT_LINES: usize = 5;
 /// Maximum height of one row in a timeline, in CSS pixels. The next constant is the maximum height of all rows
 /// together.
 const ROW_MAX: f64 = 14.0;
-const ROWS_HIGH_MAX: f64 = 720.0;
+const ROWS_HIGH_MAX: f64 = 400.0;
 
 /// Maximum number of frames that a timeline shows. If there are more, only every second, third, ... one is shown.
 const FRAMES_MAX: usize = 240;
 
-const STYLE: &str = "
-:root { color-scheme: light dark; --ink: #1c2330; --soft: #5b6577; --paper: #fbfbf9; --line: #d6d9de;
-  --b0: #c8402f; --b1: #dd7b3a; --b2: #e8b95a; --b3: #b9d28c; --b4: #4f9d69; --off: #e4e6ea; --act: #3557a8; }
-@media (prefers-color-scheme: dark) { :root { --ink: #e6e8ec; --soft: #9aa4b5; --paper: #14181f; --line: #333b48;
-  --b0: #e4604f; --b1: #d9823f; --b2: #c9a04a; --b3: #7f9f58; --b4: #3d8257; --off: #252b35; --act: #8fb0ff; } }
-body { font: 15px/1.5 system-ui, sans-serif; color: var(--ink); background: var(--paper); max-width: 1000px;
-  margin: 2rem auto; padding: 0 1rem; }
-h1 { font-size: 1.5rem; } h2 { font-size: 1.15rem; margin-top: 2.2rem; }
-svg { width: 100%; height: auto; } svg text { font: 11px system-ui, sans-serif; fill: var(--soft); }
-.b0 { fill: var(--b0); } .b1 { fill: var(--b1); } .b2 { fill: var(--b2); } .b3 { fill: var(--b3); }
-.b4 { fill: var(--b4); } .off { fill: var(--off); } .act { stroke: var(--act); stroke-dasharray: 3 3; }
-svg text.actname { fill: var(--act); } .axis { stroke: var(--line); } .dot { fill: var(--act); }
-.chosen { fill: var(--b4); } .wish { fill: var(--b4); opacity: .13; }
-.bar { stroke: var(--act); stroke-width: 1.5; opacity: .55; }
-table { border-collapse: collapse; font-size: 13px; }
-td, th { padding: .15rem .7rem; border-bottom: 1px solid var(--line);
-  text-align: right; } td:first-child, th:first-child { text-align: left; }
-.fail { color: var(--b0); } .ok { color: var(--b4); } code { font-size: 12px; }
-.key span { display: inline-block; width: 1em; height: 1em; vertical-align: -2px; margin: 0 .3em 0 1em; }
-";
+const STYLE: &str = include_str!("report.css");
 
-/// An HTML page with these results, each of them with the name of its file.
+/// An HTML page with these results, each of them with the name of its file. All runs come first, side by side.
 pub fn page(results: &[(String, ResultFile)]) -> String {
-    let mut body = String::new();
+    let (mut runs, mut body) = (Vec::new(), String::new());
     for (name, result) in results {
         match result {
-            ResultFile::Run(run) => body += &run_section(name, run),
+            ResultFile::Run(run) => runs.push((name.as_str(), run)),
             ResultFile::Sweep(rows) => body += &sweep_section(name, rows),
             ResultFile::Tune(file) => body += &tune_section(name, file),
         }
     }
+    let runs = RunComparison(runs).html();
     format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" \
-         content=\"width=device-width\"><title>tidings-sim</title><style>{STYLE}</style></head>\n<body><h1>Results of \
-         the simulator</h1>\n{body}</body></html>\n"
+         content=\"width=device-width\"><title>tidings-sim</title><style>{STYLE}</style></head>\n<body><main>\
+         <h1>Results of the simulator</h1>\n{runs}{body}</main></body></html>\n"
     )
 }
 
-fn run_section(name: &str, run: &RunResult) -> String {
-    let verdict = if run.failures.is_empty() {
-        "<span class=\"ok\">everything held</span>".to_owned()
-    } else {
-        let items: String = run.failures.iter().map(|failure| format!("<li>{}</li>", escape(failure))).collect();
-        format!("<span class=\"fail\">did not hold</span><ul>{items}</ul>")
-    };
-    let mut text = format!(
-        "<section><h2>{}</h2><p>Seed {}, hash <code>{}</code>: {verdict}</p>\n",
-        escape(name),
-        run.seed,
-        escape(&run.hash)
-    );
-    if let Some(film) = &run.film {
-        text += &timeline(film);
-    }
-    let row = |(name, value): (&String, &f64)| format!("<tr><td>{}</td><td>{}</td></tr>", escape(name), number(*value));
-    let rows: String = run.figures.iter().map(row).collect();
-    text + &format!("<table><tr><th>figure</th><th>value</th></tr>{rows}</table></section>\n")
+/// The title of a metric. A file from another version may have unknown metrics, which keep their names.
+fn title(metric: &str) -> String {
+    meaning(metric).map_or_else(|| escape(metric), |meaning| meaning.title)
+}
+
+fn explanation(metric: &str) -> String {
+    meaning(metric).map(|meaning| format!("<small>{}</small>", meaning.explanation)).unwrap_or_default()
 }
 
 /// A chart of a run with one row for each host, coloured by the share of the other members that count it as present.
-/// Dashed lines mark faults.
+/// Dashed lines mark faults. Horizontal positions are percentages, so that the text keeps its size on a narrow screen.
 fn timeline(film: &RunFrames) -> String {
     let hosts = film.believed.iter().map(Vec::len).max().unwrap_or(0);
     let (Some(&first), Some(&last)) = (film.at_s.first(), film.at_s.last()) else { return String::new() };
@@ -149,9 +114,9 @@ fn timeline(film: &RunFrames) -> String {
     // The names of the faults alternate between several lines, so that neighbours do not overlap.
     let top = 14.0 + 12.0 * film.acts.len().min(ACT_LINES) as f64;
     let (high, span) = (row * hosts as f64, last - first);
-    let x = |at: f64| LEFT + (at - first) / span * (WIDTH - LEFT - RIGHT);
+    let x = |at: f64| (at - first) / span * 100.0;
     let mut svg = format!(
-        "<svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" aria-label=\"members by time, coloured by what the others \
+        "<svg height=\"{}\" role=\"img\" aria-label=\"members by time, coloured by what the others \
          believe\">\n",
         top + high + BOTTOM
     );
@@ -169,38 +134,41 @@ fn timeline(film: &RunFrames) -> String {
             let to = frames.get(begin + same).map_or(x(last), |frame| x(film.at_s[*frame]));
             let _ = writeln!(
                 svg,
-                "<rect class=\"{of}\" x=\"{from:.1}\" y=\"{y:.1}\" width=\"{:.1}\" height=\"{:.1}\"/>",
+                "<rect class=\"{of}\" x=\"{from:.2}%\" y=\"{y:.1}\" width=\"{:.2}%\" height=\"{:.1}\"/>",
                 to - from,
                 (row - 1.0).max(0.8)
             );
             begin += same;
         }
         if host % (hosts.div_ceil(24)) == 0 {
-            let _ = writeln!(svg, "<text x=\"{}\" y=\"{:.1}\" text-anchor=\"end\">n{host}</text>", LEFT - 6.0, y + row);
+            let _ = writeln!(svg, "<text x=\"-6\" y=\"{:.1}\" text-anchor=\"end\">n{host}</text>", y + row);
         }
     }
     for (index, (at, what)) in film.acts.iter().enumerate() {
         let at = x(at.clamp(first, last));
         let line = 12.0 + (index % ACT_LINES) as f64 * 12.0;
         let name = what.split('(').next().unwrap_or(what).to_lowercase();
-        let (beside, anchor) = if at > WIDTH - 110.0 { (at - 3.0, "end") } else { (at + 3.0, "start") };
+        let (beside, anchor) = if at > 70.0 { (at - 0.5, "end") } else { (at + 0.5, "start") };
         let _ = writeln!(
             svg,
-            "<line class=\"act\" x1=\"{at:.1}\" y1=\"{line:.1}\" x2=\"{at:.1}\" y2=\"{:.1}\"><title>{}</title></line>\
-             <text class=\"actname\" x=\"{beside:.1}\" y=\"{line:.1}\" text-anchor=\"{anchor}\">{}</text>",
+            "<line class=\"act\" x1=\"{at:.1}%\" y1=\"{line:.1}\" x2=\"{at:.1}%\" y2=\"{:.1}\"><title>{}</title>\
+             </line><text class=\"actname\" x=\"{beside:.1}%\" y=\"{line:.1}\" text-anchor=\"{anchor}\">{}</text>",
             top + high,
             escape(what),
             escape(&name)
         );
     }
-    let step = nice_step(span / 8.0);
+    let step = nice_step(span / 6.0);
     let mut at = (first / step).ceil() * step;
     while at <= last {
         let (place, below) = (x(at), top + high + 18.0);
-        let _ = writeln!(svg, "<text x=\"{place:.1}\" y=\"{below:.1}\" text-anchor=\"middle\">{at:.0} s</text>");
+        let _ = writeln!(svg, "<text x=\"{place:.1}%\" y=\"{below:.1}\" text-anchor=\"middle\">{at:.0} s</text>");
         at += step;
     }
-    svg += "</svg>\n";
+    svg + "</svg>\n"
+}
+
+fn timeline_key() -> String {
     let keys = [
         ("b4", "all others count it as present"),
         ("b3", "most"),
@@ -209,8 +177,8 @@ fn timeline(film: &RunFrames) -> String {
         ("b0", "none"),
         ("off", "not running"),
     ];
-    let key: String = keys.iter().map(|(c, w)| format!("<span style=\"background:var(--{c})\"></span>{w}")).collect();
-    format!("<figure>{svg}<figcaption class=\"key\">{key}</figcaption></figure>\n")
+    let key = keys.map(|(class, words)| format!("<span><i style=\"background:var(--{class})\"></i>{words}</span>"));
+    format!("<figcaption class=\"key\"><span>Each row is a member:</span>{}</figcaption>\n", key.concat())
 }
 
 /// The smallest of 1, 2, 5, 10, 20, 50 and so on that is at least `least`.
@@ -233,7 +201,7 @@ fn class(believed: i8) -> &'static str {
 fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
     let shown: Vec<&str> =
         SHOWN.iter().copied().filter(|name| rows.iter().any(|row| row.figures.contains_key(*name))).collect();
-    let mut text = format!("<section><h2>{}</h2>\n", escape(name));
+    let mut text = format!("<section tabindex=\"0\"><h2>{}</h2>\n", escape(name));
     let plots = [
         ("detect_first_p99_ms", "bytes_per_s_mean"),
         ("arrival_p99_ms", "bytes_per_s_mean"),
@@ -246,14 +214,14 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
         .first()
         .map(|row| row.point.iter().map(|(axis, _)| format!("<th>{}</th>", escape(axis))).collect())
         .unwrap_or_default();
-    let heads: String = shown.iter().map(|name| format!("<th>{name}</th>")).collect();
+    let heads: String = shown.iter().map(|name| format!("<th>{}</th>", title(name))).collect();
     text += &format!("<table><tr>{axes}{heads}</tr>");
     for row in rows {
         let point: String = row.point.iter().map(|(_, value)| format!("<td>{}</td>", escape(value))).collect();
         let cell = |name: &&str| {
             row.figures.get(*name).map_or_else(
                 || "<td>-</td>".to_owned(),
-                |mean| format!("<td>{} ± {}</td>", number(mean.mean), number(mean.ci95)),
+                |mean| format!("<td>{} ± {}</td>", with_unit(name, mean.mean), with_unit(name, mean.ci95)),
             )
         };
         let cells: String = shown.iter().map(cell).collect();
@@ -263,7 +231,7 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
 }
 
 fn tune_section(name: &str, file: &TuneFile) -> String {
-    let mut text = format!("<section><h2>{}</h2>\n{}", escape(name), pareto(file));
+    let mut text = format!("<section tabindex=\"0\"><h2>{}</h2>\n{}", escape(name), pareto(file));
     text += "<table><tr><th>settings</th><th>detection p99</th><th>false a month</th><th>bytes a second</th></tr>";
     for row in &file.candidates {
         let detect = row.detect_p99_ms.map_or_else(|| "never".to_owned(), |ms| format!("{} s", number(ms / 1e3)));
@@ -379,7 +347,7 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
     }
     let _ =
         writeln!(svg, "<text x=\"{}\" y=\"{}\" text-anchor=\"end\">{horizontal}</text>", WIDTH - 20.0, bottom + 34.0);
-    format!("<h3>{vertical}</h3>\n{svg}</svg>\n")
+    format!("<h3>{} <code>{vertical}</code></h3>{}\n{svg}</svg>\n", title(vertical), explanation(vertical))
 }
 
 fn number(value: f64) -> String {

@@ -7,6 +7,7 @@ use tidings_core::counters::Counters;
 use tidings_core::time::Time;
 
 use crate::check;
+use crate::glossary;
 use crate::report::quantile;
 use crate::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
 use crate::world::{HostIndex, World};
@@ -19,7 +20,9 @@ pub(super) struct RunMetrics {
 
 impl RunMetrics {
     pub(super) fn record(&mut self, name: impl Into<String>, value: f64) {
-        self.figures.insert(name.into(), value);
+        let name = name.into();
+        debug_assert!(glossary::meaning(&name).is_some(), "the metric {name} needs a line in glossary.txt");
+        self.figures.insert(name, value);
     }
 
     /// Records a time in milliseconds. `name` must end in `_ms`.

@@ -1,0 +1,187 @@
+//! The report of runs: the scenario, three figures, the settings that differ, the charts, and all other figures.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tidings_core::settings::SETTINGS;
+
+use super::{escape, explanation, timeline, timeline_key, title};
+use crate::glossary::with_unit;
+use crate::run::{RunFrames, RunOutcome};
+use crate::scenario::{Scenario, about, first_sentence};
+
+/// The contents of the file that `run --result` writes.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct RunResult {
+    #[serde(default)]
+    about: String,
+    /// What the command line changed in the scenario. The description does not know of these changes.
+    #[serde(default)]
+    changed: Vec<(String, String)>,
+    #[serde(default)]
+    settings: BTreeMap<String, String>,
+    seed: u64,
+    hash: String,
+    failures: Vec<String>,
+    figures: BTreeMap<String, f64>,
+    simulated_s: f64,
+    film: Option<RunFrames>,
+}
+
+impl RunResult {
+    /// The result of a run of `scenario`, which is the scenario file `text` with the settings in `changed`.
+    pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
+        let RunOutcome { seed, hash, failures, figures, simulated_s, film, .. } = outcome;
+        let settings = settings_of(scenario, seed);
+        Self { about: about(text), changed, settings, seed, hash, failures, figures, simulated_s, film }
+    }
+
+    fn figure(&self, metric: &str) -> String {
+        self.figures.get(metric).map_or_else(|| "not measured".to_owned(), |value| with_unit(metric, *value))
+    }
+
+    fn setting(&self, name: &str) -> &str {
+        self.settings.get(name).map_or("not set", String::as_str)
+    }
+
+    fn verdict(&self, name: &str) -> String {
+        let changed = each(&self.changed, |(name, value)| escape(&format!(", {name}={value}")));
+        let run = format!("<p><b>{}</b> (seed {}{changed}):", escape(name), self.seed);
+        if self.failures.is_empty() {
+            return format!("{run} <b class=\"ok\">all checks passed</b></p>");
+        }
+        let failures = each(&self.failures, |failure| format!("<li>{}</li>", escape(failure)));
+        format!("{run} <b class=\"fail\">failed</b></p><ul>{failures}</ul>")
+    }
+}
+
+/// Runs that are shown side by side, each with the name of its file.
+pub(super) struct RunComparison<'a>(pub(super) Vec<(&'a str, &'a RunResult)>);
+
+/// The metrics that say how fast the cluster reacted. The first one that a run has measured opens the report.
+const REACTIONS: [&str; 8] = [
+    "detect_last_max_ms",
+    "drain_max_ms",
+    "held_marked_after_max_ms",
+    "cut_avoided_after_max_ms",
+    "heal_ms",
+    "canary_took_p50_ms",
+    "arrival_p50_ms",
+    "joined_ms",
+];
+
+/// A longer list of differences is folded, because it would push the charts off the screen.
+const DIFFERENCES_SHOWN_MAX: usize = 6;
+
+impl RunComparison<'_> {
+    pub(super) fn html(&self) -> String {
+        if self.0.is_empty() {
+            return String::new();
+        }
+        let verdicts = each(&self.0, |(name, run)| run.verdict(name));
+        let parts = [self.descriptions(), self.cards(), verdicts, self.differences(), self.charts(), self.details()];
+        parts.join("\n")
+    }
+
+    fn descriptions(&self) -> String {
+        let describe = |prefix: &str, about: &str| {
+            let first = first_sentence(about);
+            format!("<h2>{}{}</h2><p>{}</p>", escape(prefix), escape(first), escape(&about[first.len()..]))
+        };
+        let about = &self.0[0].1.about;
+        if !about.is_empty() && self.0.iter().all(|(_, run)| run.about == *about) {
+            return describe("", about);
+        }
+        each(&self.0, |(name, run)| describe(&format!("{name}: "), &run.about))
+    }
+
+    /// Speed, false alarms and traffic: settings trade these three against each other.
+    fn cards(&self) -> String {
+        let is_measured = |metric: &&str| self.0.iter().any(|(_, run)| run.figures.get(*metric) > Some(&0.0));
+        let reaction = REACTIONS.into_iter().find(is_measured).unwrap_or("heal_ms");
+        let cards = each([reaction, "false_downs", "bytes_per_s_mean"], |metric| self.card(metric));
+        format!("<div class=\"cards\">{cards}</div>")
+    }
+
+    fn card(&self, metric: &str) -> String {
+        let values = each(&self.0, |(name, run)| format!("<p>{}<b>{}</b></p>", self.label(name), run.figure(metric)));
+        format!("<div><h3>{}</h3><div>{values}</div>{}</div>", title(metric), explanation(metric))
+    }
+
+    fn label(&self, name: &str) -> String {
+        if self.0.len() > 1 { format!("<small>{}</small>", escape(name)) } else { String::new() }
+    }
+
+    fn differences(&self) -> String {
+        let mut names = self.setting_names();
+        names.retain(|name| self.0.iter().any(|(_, run)| run.setting(name) != self.0[0].1.setting(name)));
+        if names.is_empty() {
+            return String::new();
+        }
+        self.table("Settings that differ", &self.setting_rows(&names), names.len() <= DIFFERENCES_SHOWN_MAX)
+    }
+
+    fn charts(&self) -> String {
+        let charts = each(&self.0, |(name, run)| {
+            each(&run.film, |film| format!("<div>{}{}</div>", self.label(name), timeline(film)))
+        });
+        if charts.is_empty() {
+            return charts;
+        }
+        format!("<figure><div class=\"charts\">{charts}</div>{}</figure>", timeline_key())
+    }
+
+    fn details(&self) -> String {
+        let metrics: BTreeSet<&String> = self.0.iter().flat_map(|(_, run)| run.figures.keys()).collect();
+        let figures = each(metrics, |metric| {
+            let head = format!("{} <code>{}</code>{}", title(metric), escape(metric), explanation(metric));
+            self.row(&head, |run| run.figure(metric))
+        });
+        let settings = self.setting_rows(&self.setting_names()) + &self.row("hash of the run", |run| run.hash.clone());
+        self.table("All figures", &figures, false) + &self.table("All settings", &settings, false)
+    }
+
+    fn setting_names(&self) -> BTreeSet<&String> {
+        self.0.iter().flat_map(|(_, run)| run.settings.keys()).collect()
+    }
+
+    fn setting_rows(&self, names: &BTreeSet<&String>) -> String {
+        each(names, |name| self.row(&escape(name), |run| run.setting(name).to_owned()))
+    }
+
+    fn row(&self, head: &str, cell: impl Fn(&RunResult) -> String) -> String {
+        let cells = each(&self.0, |(_, run)| format!("<td>{}</td>", escape(&cell(run))));
+        format!("<tr><th scope=\"row\">{head}</th>{cells}</tr>\n")
+    }
+
+    fn table(&self, summary: &str, rows: &str, is_open: bool) -> String {
+        let open = if is_open { " open" } else { "" };
+        let heads = each(&self.0, |(name, _)| format!("<th>{}</th>", escape(name)));
+        format!("<details{open}><summary>{summary}</summary><table><tr><td></td>{heads}</tr>{rows}</table></details>")
+    }
+}
+
+/// All settings of a run by their paths, such as `topology.nodes`. Defaults are included, so that a comparison can
+/// show both values.
+fn settings_of(scenario: &Scenario, seed: u64) -> BTreeMap<String, String> {
+    let (mut tree, tuning) = (json!(scenario), scenario.tuning.tuning());
+    tree["tuning"] = SETTINGS.iter().map(|setting| (setting.name, setting.value(&tuning).to_string())).collect();
+    tree["seed"] = seed.into();
+    leaves("", &tree).into_iter().collect()
+}
+
+fn leaves(path: &str, value: &Value) -> Vec<(String, String)> {
+    let below = |key: &str, value| leaves(format!("{path}.{key}").trim_start_matches('.'), value);
+    match value {
+        Value::Null => Vec::new(),
+        Value::Object(fields) => fields.iter().flat_map(|(key, value)| below(key, value)).collect(),
+        Value::Array(items) => items.iter().enumerate().flat_map(|(at, item)| below(&at.to_string(), item)).collect(),
+        Value::String(text) => vec![(path.to_owned(), text.clone())],
+        other => vec![(path.to_owned(), other.to_string())],
+    }
+}
+
+fn each<T>(items: impl IntoIterator<Item = T>, html: impl Fn(T) -> String) -> String {
+    items.into_iter().map(html).collect()
+}
