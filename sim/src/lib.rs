@@ -28,6 +28,7 @@
 //! | [`replay`] | replay of recordings from live members |
 //! | [`html`] | results as an HTML page |
 //! | [`glossary`] | what each metric means |
+//! | [`playground`] | a cluster to play with in the browser |
 //! | [`trace`] | a hash over everything that happens, and one line of text per event |
 //! | [`experiment`] | measurements with a target |
 //! | [`report`] | the results of an experiment over many seeds |
@@ -47,6 +48,7 @@ pub mod library;
 pub mod link;
 pub mod missing_members;
 pub mod oracle;
+pub mod playground;
 pub mod process;
 pub mod queue;
 pub mod reachability_log;

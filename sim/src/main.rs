@@ -5,6 +5,7 @@ mod huge_pages;
 
 use std::fs;
 use std::io::{self, BufReader, BufWriter, IsTerminal, Write};
+use std::num::NonZero;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Instant;
@@ -19,6 +20,7 @@ use tidings_sim::fuzz::{self, FaultKind, FuzzTrial};
 use tidings_sim::html::{ResultFile, RunResult, page};
 use tidings_sim::link::Preset;
 use tidings_sim::oracle::Anomaly;
+use tidings_sim::playground::server::PlayServer;
 use tidings_sim::replay::{self, Until};
 use tidings_sim::report::{Summary, run_seed, run_seeds};
 use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
@@ -40,6 +42,12 @@ struct SimCli {
 
 #[derive(Subcommand)]
 enum SimCommand {
+    /// Break a cluster in your browser, and watch what each member believes
+    Play {
+        /// The port of the page, on 127.0.0.1
+        #[arg(long, default_value = "7380")]
+        port: NonZero<u16>,
+    },
     /// Run a scenario from the library or from a file, and print all metrics
     Run(RunArgs),
     /// List the scenarios of the library, or show one of them
@@ -318,6 +326,7 @@ fn main() -> ExitCode {
     huge_pages::take_huge_pages();
     let done = match SimCli::parse().command {
         SimCommand::Run(args) => run_command(&args),
+        SimCommand::Play { port } => PlayServer::default().serve(port).map(|()| true).map_err(CommandFailure::from),
         SimCommand::List { name } => list_command(name.as_deref()),
         SimCommand::Sweep(args) => sweep_command(&args),
         SimCommand::Fuzz(args) => fuzz_command(&args),

@@ -1,0 +1,318 @@
+//! A cluster to play with: commands go in, snapshots come out. Only [`server`] has I/O and a clock.
+
+pub mod server;
+
+use std::collections::{BTreeSet, VecDeque};
+use std::net::SocketAddr;
+use std::ops::{Range, RangeInclusive};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tidings_core::membership::{Member, MemberState};
+use tidings_core::records::{Endpoint, Instance};
+use tidings_core::time::Time;
+use tidings_core::view::ViewReader;
+
+use crate::world::{HostIndex, World, WorldConfig};
+
+const RACKS: usize = 4;
+
+/// Every rack has a member. Above 100 members, a phone cannot show what each believes about each.
+const MEMBERS: RangeInclusive<usize> = RACKS..=100;
+
+/// Each member registers one instance of these services, in turn.
+const SERVICES: [&str; 3] = ["checkout", "search", "mail"];
+
+/// Time for which a new cluster runs before it is shown, so that its members have joined and measured their links.
+const WARM_UP: Duration = Duration::from_secs(10);
+
+/// Interval at which the views are compared with the truth after a command.
+const CHECK_EVERY: Duration = Duration::from_millis(10);
+
+const HISTORY_MAX: usize = 5;
+
+/// Something that the user does. In JSON: `{"kill_rack": 2}` or `"repair"`. Members and racks count from 0.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PlayCommand {
+    /// Cuts this member off from all others.
+    PullCable(HostIndex),
+    /// Connects this member again.
+    PlugCable(HostIndex),
+    /// Kills the process of this member, while its host goes on.
+    Kill(HostIndex),
+    /// Starts this member if it is stopped.
+    Restart(HostIndex),
+    /// Silences all hosts of this rack, as in a power cut.
+    KillRack(usize),
+    /// Starts the stopped members of this rack.
+    RestartRack(usize),
+    /// Cuts this rack off from the others. Its members still reach each other.
+    CutRack(usize),
+    /// Connects this rack again.
+    ConnectRack(usize),
+    /// Makes every link lose this percentage of its packets.
+    Loss(usize),
+    /// Ends all faults, and starts all stopped members.
+    Repair,
+    /// Sets the speed as a percentage of real time, from 0 to 100.
+    Speed(usize),
+    /// Begins again with this many members.
+    Reset(usize),
+}
+
+/// A number in a command is out of range. The playground is unchanged.
+#[derive(Debug, thiserror::Error)]
+#[error("{what} must be {} to {}, not {value}", .range.start(), .range.end())]
+pub struct PlayError {
+    what: &'static str,
+    range: RangeInclusive<usize>,
+    value: usize,
+}
+
+/// A simulated cluster in four racks. The same calls always give the same snapshots.
+#[derive(Debug)]
+pub struct Playground {
+    world: World,
+    unplugged: BTreeSet<HostIndex>,
+    cut_racks: BTreeSet<usize>,
+    loss_percent: usize,
+    speed_percent: usize,
+    /// The latest faults and repairs, newest first.
+    history: VecDeque<PlayedCommand>,
+}
+
+/// All that the page shows, for serialization.
+#[derive(Debug, Serialize)]
+pub struct PlaySnapshot<'a> {
+    now_ms: u128,
+    loss_percent: usize,
+    speed_percent: usize,
+    cut_racks: &'a BTreeSet<usize>,
+    history: &'a VecDeque<PlayedCommand>,
+    members: Vec<PlayMember>,
+}
+
+#[derive(Debug, Serialize)]
+struct PlayMember {
+    rack: usize,
+    service: &'static str,
+    is_running: bool,
+    is_unplugged: bool,
+    /// For each member, the first letter of its state in this member's view, or `-` if the view lacks it.
+    beliefs: String,
+    /// The members whose instances get calls from this member.
+    calls: Vec<HostIndex>,
+}
+
+#[derive(Debug, Serialize)]
+struct PlayedCommand {
+    command: PlayCommand,
+    at_ms: u128,
+    /// Time until the views were true. `None` if they have not been, or if the next command came first.
+    known_after_ms: Option<u128>,
+}
+
+impl Playground {
+    /// A healthy cluster whose members know each other.
+    ///
+    /// # Errors
+    /// If `members` is not 4 to 100.
+    pub fn new(members: usize) -> Result<Self, PlayError> {
+        within("the number of members", members, MEMBERS)?;
+        let mut world = World::new(WorldConfig { views: members, ..WorldConfig::new(1) });
+        for host in 0..members {
+            world.add_node(if host == 0 { &[] } else { &[0] });
+            register(&mut world, host);
+        }
+        world.run_for(WARM_UP);
+        let (unplugged, cut_racks, history) = Default::default();
+        Ok(Self { world, unplugged, cut_racks, loss_percent: 0, speed_percent: 100, history })
+    }
+
+    /// Carries out a command. It is no error to repeat one, such as to kill a dead member.
+    ///
+    /// # Errors
+    /// If the number in the command is out of range.
+    pub fn apply(&mut self, command: PlayCommand) -> Result<(), PlayError> {
+        self.validate(command)?;
+        match command {
+            PlayCommand::PullCable(host) => self.set_unplugged(host, true),
+            PlayCommand::PlugCable(host) => self.set_unplugged(host, false),
+            PlayCommand::Kill(host) => self.stop(host, World::kill),
+            PlayCommand::Restart(host) => self.start(host),
+            PlayCommand::KillRack(rack) => {
+                self.hosts_in(rack).into_iter().for_each(|host| self.stop(host, World::crash))
+            }
+            PlayCommand::RestartRack(rack) => self.hosts_in(rack).into_iter().for_each(|host| self.start(host)),
+            PlayCommand::CutRack(rack) => self.set_cut(rack, true),
+            PlayCommand::ConnectRack(rack) => self.set_cut(rack, false),
+            PlayCommand::Loss(percent) => self.set_loss(percent),
+            PlayCommand::Repair => self.repair(),
+            PlayCommand::Speed(percent) => self.speed_percent = percent,
+            PlayCommand::Reset(members) => *self = Self::new(members)?,
+        }
+        if !matches!(command, PlayCommand::Speed(_) | PlayCommand::Reset(_)) {
+            self.history.push_front(PlayedCommand { command, at_ms: self.now_ms(), known_after_ms: None });
+            self.history.truncate(HISTORY_MAX);
+        }
+        Ok(())
+    }
+
+    /// Lets this much real time pass, at the chosen speed.
+    pub fn advance(&mut self, real: Duration) {
+        let end = self.world.now() + real * self.speed_percent as u32 / 100;
+        while self.world.now() < end {
+            if self.history.front().is_some_and(|last| last.known_after_ms.is_none()) && self.are_views_true() {
+                self.history[0].known_after_ms = Some(self.now_ms() - self.history[0].at_ms);
+            }
+            self.world.run_until(end.min(self.world.now() + CHECK_EVERY));
+        }
+    }
+
+    /// What is really the case now, and what each member believes.
+    pub fn snapshot(&self) -> PlaySnapshot<'_> {
+        PlaySnapshot {
+            now_ms: self.now_ms(),
+            loss_percent: self.loss_percent,
+            speed_percent: self.speed_percent,
+            cut_racks: &self.cut_racks,
+            history: &self.history,
+            members: self.hosts().map(|host| self.member(host)).collect(),
+        }
+    }
+
+    fn validate(&self, command: PlayCommand) -> Result<(), PlayError> {
+        use PlayCommand::*;
+        match command {
+            PullCable(host) | PlugCable(host) | Kill(host) | Restart(host) => {
+                within("the member", host, 0..=self.world.host_count() - 1)
+            }
+            KillRack(rack) | RestartRack(rack) | CutRack(rack) | ConnectRack(rack) => {
+                within("the rack", rack, 0..=RACKS - 1)
+            }
+            Loss(percent) | Speed(percent) => within("the percentage", percent, 0..=100),
+            Repair | Reset(_) => Ok(()),
+        }
+    }
+
+    fn stop(&mut self, host: HostIndex, fault: fn(&mut World, HostIndex)) {
+        if self.is_running(host) {
+            fault(&mut self.world, host);
+        }
+    }
+
+    fn start(&mut self, host: HostIndex) {
+        if !self.is_running(host) {
+            self.world.restart(host);
+            register(&mut self.world, host);
+        }
+    }
+
+    fn set_unplugged(&mut self, host: HostIndex, is_unplugged: bool) {
+        self.unplugged.remove(&host);
+        self.unplugged.extend(is_unplugged.then_some(host));
+        self.world.set_isolated(host, is_unplugged);
+    }
+
+    fn set_cut(&mut self, rack: usize, is_cut: bool) {
+        self.cut_racks.remove(&rack);
+        self.cut_racks.extend(is_cut.then_some(rack));
+        let groups: Vec<_> = self.cut_racks.iter().map(|rack| self.hosts_in(*rack)).collect();
+        self.world.partition(&groups);
+    }
+
+    fn set_loss(&mut self, percent: usize) {
+        self.loss_percent = percent;
+        self.world.set_loss(percent as f64 / 100.0);
+    }
+
+    fn repair(&mut self) {
+        (self.unplugged, self.cut_racks, self.loss_percent) = Default::default();
+        self.world.end_faults();
+        self.hosts().for_each(|host| self.start(host));
+    }
+
+    fn member(&self, host: HostIndex) -> PlayMember {
+        let letter = |state: Option<MemberState>| state.map_or("-", |state| &state.as_str()[..1]);
+        PlayMember {
+            rack: self.rack_of(host),
+            service: service_of(host),
+            is_running: self.is_running(host),
+            is_unplugged: self.unplugged.contains(&host),
+            beliefs: self.beliefs(host).into_iter().map(letter).collect(),
+            calls: self.calls(host),
+        }
+    }
+
+    fn beliefs(&self, host: HostIndex) -> Vec<Option<MemberState>> {
+        let mut states = vec![None; self.world.host_count()];
+        let Some(view) = self.view(host) else { return states };
+        for member in view.members().iter() {
+            if let Some(state) = host_of(member).and_then(|other| states.get_mut(other)) {
+                *state = Some(member.state);
+            }
+        }
+        states
+    }
+
+    fn calls(&self, host: HostIndex) -> Vec<HostIndex> {
+        let services = self.view(host).map(|view| view.services()).unwrap_or_default();
+        let usable = services.iter().flat_map(|service| service.all().iter().filter(|one| service.is_usable(one)));
+        usable.filter_map(|instance| host_of(&instance.member)).collect()
+    }
+
+    /// Whether each running member with a cable counts exactly those members as reachable that it can reach.
+    fn are_views_true(&self) -> bool {
+        let is_online = |host: &HostIndex| self.is_running(*host) && !self.unplugged.contains(host);
+        let side = |host| self.cut_racks.get(&self.rack_of(host));
+        self.hosts().filter(is_online).all(|host| {
+            let believed = self.beliefs(host).into_iter().map(|state| state == Some(MemberState::Reachable));
+            believed.eq(self.hosts().map(|other| is_online(&other) && side(other) == side(host)))
+        })
+    }
+
+    fn view(&self, host: HostIndex) -> Option<ViewReader> {
+        self.world.reader(host).filter(|_| self.is_running(host))
+    }
+
+    fn is_running(&self, host: HostIndex) -> bool {
+        self.world.node(host).is_some()
+    }
+
+    fn hosts(&self) -> Range<HostIndex> {
+        0..self.world.host_count()
+    }
+
+    fn hosts_in(&self, rack: usize) -> Vec<HostIndex> {
+        self.hosts().filter(|host| self.rack_of(*host) == rack).collect()
+    }
+
+    fn rack_of(&self, host: HostIndex) -> usize {
+        host * RACKS / self.world.host_count()
+    }
+
+    fn now_ms(&self) -> u128 {
+        self.world.now().since(Time::ZERO + WARM_UP).as_millis()
+    }
+}
+
+fn within(what: &'static str, value: usize, range: RangeInclusive<usize>) -> Result<(), PlayError> {
+    if range.contains(&value) { Ok(()) } else { Err(PlayError { what, range, value }) }
+}
+
+fn register(world: &mut World, host: HostIndex) {
+    let address: Endpoint = SocketAddr::from(([10, 1, 0, host as u8], 8_080)).into();
+    let mut instance = Instance::new(service_of(host), address).expect("the names in `SERVICES` are valid");
+    instance.id = format!("{}@n{host}", service_of(host)).as_str().into();
+    world.register(host, instance).expect("a member that has just started has room for one instance");
+}
+
+fn service_of(host: HostIndex) -> &'static str {
+    SERVICES[host % SERVICES.len()]
+}
+
+/// The world names the member on host 7 `n7`.
+fn host_of(member: &Member) -> Option<HostIndex> {
+    member.name.strip_prefix('n')?.parse().ok()
+}

@@ -1,0 +1,195 @@
+// Draws the snapshots of the playground, and turns clicks into commands.
+import { exchange } from './transport.js';
+
+const POLL_MS = 100;
+const RACKS = ['A', 'B', 'C', 'D'];
+const BELIEFS = {
+  r: { sign: '●', word: 'reachable' },
+  s: { sign: '?', word: 'suspect' },
+  u: { sign: '✕', word: 'unreachable' },
+  d: { sign: '▼', word: 'down' },
+  '-': { sign: '–', word: 'unknown' },
+};
+const STORIES = {
+  pull_cable: (member) => `You pulled the cable of n${member}.`,
+  plug_cable: (member) => `You plugged n${member} in.`,
+  kill: (member) => `You killed the process of n${member}.`,
+  restart: (member) => `You restarted n${member}.`,
+  kill_rack: (rack) => `You killed rack ${RACKS[rack]}.`,
+  restart_rack: (rack) => `You restarted rack ${RACKS[rack]}.`,
+  cut_rack: (rack) => `You cut off rack ${RACKS[rack]}.`,
+  connect_rack: (rack) => `You connected rack ${RACKS[rack]}.`,
+  loss: (percent) => `Every link now loses ${percent} % of its packets.`,
+  repair: () => 'You repaired everything.',
+};
+
+const $ = (id) => document.getElementById(id);
+const copyOf = (template) => $(template).content.firstElementChild.cloneNode(true);
+const isOnline = (member) => member.is_running && !member.is_unplugged;
+const isPowered = (rack) => snapshot.members.some((member) => member.rack === rack && member.is_running);
+const isCut = (rack) => snapshot.cut_racks.includes(rack);
+const seconds = (ms) => `${Math.floor(ms / 1000)} s`;
+
+let snapshot;
+/** The member whose view the racks show. */
+let viewer = 0;
+let tiles = [];
+let queue = Promise.resolve();
+
+/** Exchanges run one after another, so that an old snapshot never replaces a newer one. */
+function send(command) {
+  queue = queue.then(() => exchange(command)).then(receive).catch((error) => write($('error'), error.message));
+  return queue;
+}
+
+function receive(next) {
+  const withoutTime = (one) => JSON.stringify({ ...one, now_ms: 0 });
+  const hasChanged = withoutTime(next) !== withoutTime(snapshot);
+  snapshot = next;
+  write($('error'), '');
+  write($('clock'), `now: ${seconds(next.now_ms)}`);
+  if (hasChanged) draw();
+}
+
+function draw() {
+  const { members, history } = snapshot;
+  if (tiles.length !== members.length) buildRacks();
+  write($('headline'), headline());
+  write($('viewer'), members[viewer].is_running ? `What n${viewer} believes` : `n${viewer} is dead, and has no view`);
+  write($('caller'), `Where n${viewer} sends calls`);
+  list($('services'), [...new Set(members.map((member) => member.service))].map(callsTo));
+  list($('history'), history.length ? history.map((one) => `${seconds(one.at_ms)}: ${story(one)}`) : ['Nothing yet.']);
+  members.forEach(drawTile);
+  RACKS.forEach(drawRackButtons);
+  drawControls();
+  drawGrid();
+}
+
+function buildRacks() {
+  viewer = 0;
+  const racks = RACKS.map(() => copyOf('rack'));
+  tiles = snapshot.members.map(({ rack }) => racks[rack].querySelector('.members').appendChild(copyOf('member')));
+  $('racks').replaceChildren(...racks);
+  $('racks').classList.toggle('dense', tiles.length > 48);
+}
+
+function headline() {
+  const { members, history: [last] } = snapshot;
+  if (!last) return `All ${members.length} members know each other. Try to kill a rack.`;
+  if (!members.some(isOnline)) return 'No member is left on the network.';
+  const isWaiting = last.known_after_ms === null && last.command.loss === undefined;
+  return story(last) + (isWaiting ? ' Some views are still wrong…' : '');
+}
+
+function story({ command, known_after_ms: after }) {
+  const [name, value] = typeof command === 'string' ? [command] : Object.entries(command)[0];
+  const known = after && name !== 'loss' ? ` All connected members knew within ${(after / 1000).toFixed(2)} s.` : '';
+  return STORIES[name](value) + known;
+}
+
+function callsTo(service) {
+  const { members } = snapshot;
+  const { calls, beliefs } = members[viewer];
+  const called = calls.filter((index) => members[index].service === service).sort((a, b) => a - b);
+  const all = members.filter((member) => member.service === service).length;
+  const kept = called.some((index) => beliefs[index] !== 'r') ? ', the last known good ones' : '';
+  const names = called.length ? ` (${called.map((index) => `n${index}`).join(' ')})` : '';
+  return `${service}: ${called.length} of ${all} instances${kept}${names}`;
+}
+
+function drawTile(member, index) {
+  const tile = tiles[index];
+  const [radio, name, note] = tile.children;
+  const belief = snapshot.members[viewer].beliefs[index];
+  const fault = member.is_running ? 'no cable' : 'dead';
+  tile.dataset.belief = belief;
+  tile.classList.toggle('broken', !isOnline(member));
+  write(name, `${BELIEFS[belief].sign} n${index}`);
+  write(note, isOnline(member) ? member.service : fault);
+  tile.title = radio.ariaLabel = `n${index}, ${note.textContent}: ${BELIEFS[belief].word} for n${viewer}`;
+  radio.checked = index === viewer;
+}
+
+function drawRackButtons(name, rack) {
+  const box = $('racks').children[rack];
+  const [legend, , power, uplink] = box.children;
+  box.classList.toggle('broken', isCut(rack));
+  write(legend, `Rack ${name}${isPowered(rack) ? '' : ', dead'}${isCut(rack) ? ', cut off' : ''}`);
+  if (isPowered(rack)) offer(power, { kill_rack: rack }, 'Kill');
+  else offer(power, { restart_rack: rack }, 'Restart');
+  if (isCut(rack)) offer(uplink, { connect_rack: rack }, 'Connect');
+  else offer(uplink, { cut_rack: rack }, 'Cut off');
+}
+
+function drawControls() {
+  const { members } = snapshot;
+  // The first buttons spare the viewer, so that the user sees how it learns of the fault.
+  const member = members.findIndex((one, index) => index !== viewer && isOnline(one));
+  const rack = RACKS.findLastIndex((_, one) => one !== members[viewer].rack && isPowered(one) && !isCut(one));
+  offer($('pull'), member >= 0 && { pull_cable: member });
+  offer($('kill'), rack >= 0 && { kill_rack: rack });
+  offer($('cut'), rack >= 0 && { cut_rack: rack });
+  offer($('repair'), 'repair');
+  if (members[viewer].is_unplugged) offer($('cable'), { plug_cable: viewer }, `Plug n${viewer} in`);
+  else offer($('cable'), { pull_cable: viewer }, `Pull the cable of n${viewer}`);
+  if (members[viewer].is_running) offer($('process'), { kill: viewer }, `Kill the process of n${viewer}`);
+  else offer($('process'), { restart: viewer }, `Restart n${viewer}`);
+  const values = { loss: snapshot.loss_percent, speed: snapshot.speed_percent, reset: members.length };
+  for (const [id, value] of Object.entries(values)) {
+    // Setting the same value again would disturb a menu that is open.
+    if ($(id).dataset.shown !== String(value)) $(id).value = $(id).dataset.shown = value;
+  }
+}
+
+function drawGrid() {
+  const { members } = snapshot;
+  const pen = $('grid').getContext('2d');
+  const style = getComputedStyle(document.body);
+  const colours = Object.entries(BELIEFS).map(([letter, { word }]) => [letter, style.getPropertyValue(`--${word}`)]);
+  const colourOf = Object.fromEntries(colours);
+  const [size, margin, gap] = [pen.canvas.width, 40, 8];
+  const cell = (size - margin - gap * RACKS.length) / members.length;
+  const side = cell > 10 ? cell - 2 : cell + 1;
+  const places = members.map(({ rack }, index) => margin + index * cell + rack * gap);
+  pen.clearRect(0, 0, size, size);
+  members.forEach(({ beliefs }, row) => places.forEach((x, column) => {
+    pen.fillStyle = colourOf[beliefs[column]];
+    pen.fillRect(x, places[row], side, side);
+  }));
+  Object.assign(pen, { fillStyle: style.color, strokeStyle: style.color, lineWidth: 3, font: '26px sans-serif' });
+  pen.strokeRect(margin - 2, places[viewer] - 1, size - margin - gap + 2, cell);
+  RACKS.forEach((name, rack) => {
+    const middle = margin + (rack + 0.5) * (size - margin) / RACKS.length;
+    pen.fillText(`Rack ${name}`, middle - 48, 26);
+    pen.fillText(name, 4, middle + 6);
+  });
+}
+
+/** A button without a command is marked as disabled, but keeps the keyboard focus. */
+function offer(button, command, text = button.textContent) {
+  write(button, text);
+  button.ariaDisabled = String(!command);
+  button.onclick = () => command && send(command);
+}
+
+/** Writes only changes, because a screen reader announces each write to a live region. */
+function write(element, text) {
+  if (element.textContent !== text) element.textContent = text;
+}
+
+function list(element, lines) {
+  element.replaceChildren(...lines.map((textContent) => Object.assign(document.createElement('li'), { textContent })));
+}
+
+async function poll() {
+  if (!document.hidden) await send();
+  setTimeout(poll, POLL_MS);
+}
+
+for (const id of ['loss', 'speed', 'reset']) $(id).onchange = () => send({ [id]: Number($(id).value) });
+$('racks').onchange = ({ target }) => {
+  viewer = tiles.indexOf(target.parentElement);
+  draw();
+};
+matchMedia('(prefers-color-scheme: dark)').onchange = () => snapshot && drawGrid();
+poll();

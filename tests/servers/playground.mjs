@@ -1,0 +1,87 @@
+// Drives the simulator's playground and report in Chromium. playground.sh starts this script.
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import http from 'node:http';
+import axe from 'axe-core';
+import { chromium } from 'playwright-core';
+
+const { SIM, PORT, REPORT, SHOTS, CHROMIUM } = process.env;
+const HOME = `http://127.0.0.1:${PORT}/`;
+
+function check(holds, what) {
+  console.log(`${holds ? 'ok' : 'FAILED'}: ${what}`);
+  if (!holds) process.exitCode = 1;
+}
+
+async function inspect(page, name) {
+  await page.evaluate(axe.source);
+  for (const [width, colorScheme] of [[390, 'dark'], [390, 'light'], [1280, 'dark'], [1280, 'light']]) {
+    const what = `${name}-${width}-${colorScheme}`;
+    await page.setViewportSize({ width, height: 800 });
+    await page.emulateMedia({ colorScheme });
+    const found = await page.evaluate(async () => (await globalThis.axe.run()).violations);
+    check(!found.length, `axe finds nothing in ${what} ${found.map((one) => `${one.id}: ${one.nodes[0].html}`)}`);
+    check(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${what} fits the screen`);
+    await page.screenshot({ path: `${SHOTS}/${what}.png`, fullPage: true });
+  }
+}
+
+async function press(page, name, story) {
+  await page.getByRole('button', { name }).press('Enter');
+  const headline = page.getByRole('status').filter({ hasText: new RegExp(`${story}.*knew within`) });
+  check(true, await headline.textContent());
+}
+
+async function breakAndRepair(page) {
+  await press(page, 'Pull a cable', 'cable of n1');
+  await press(page, 'Kill a rack', 'killed rack D');
+  await press(page, 'Cut off a rack', 'cut off rack C');
+  await page.getByText('checkout: 4 of 8 instances').waitFor();
+  await inspect(page, 'playground');
+  await page.getByRole('radio', { checked: true }).press('ArrowRight');
+  await page.getByText('What n1 believes').waitFor();
+  await press(page, 'Repair everything', 'repaired');
+}
+
+async function aHundredMembers(page) {
+  const simulatedMs = async () => (await (await fetch(`${HOME}snapshot`)).json()).now_ms;
+  await page.getByLabel('Members').first().selectOption('100');
+  await page.getByText('All 100 members').waitFor();
+  const [from, realFrom] = [await simulatedMs(), performance.now()];
+  await press(page, 'Kill a rack', 'killed rack D');
+  await press(page, 'Cut off a rack', 'cut off rack C');
+  await page.getByLabel('Packet loss').selectOption('20');
+  await page.getByText(/now: \d\d s/).waitFor();
+  const speed = (await simulatedMs() - from) / (performance.now() - realFrom);
+  check(speed > 0.9, `100 members run at ${speed.toFixed(3)} times real time`);
+  await page.screenshot({ path: `${SHOTS}/playground-100.png`, fullPage: true });
+}
+
+const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
+const sim = spawn(SIM, ['play', '--port', PORT], { stdio: ['ignore', 'pipe', 'inherit'] });
+try {
+  await once(sim.stdout, 'data', { signal: AbortSignal.timeout(30000) });
+  const [foreign] = await once(http.get(HOME, { headers: { host: 'example.com' }, agent: false }), 'response');
+  check(foreign.resume().statusCode === 403, 'a foreign Host is refused');
+  const page = await browser.newPage();
+  const problems = [];
+  page.on('request', (request) => request.url().startsWith(HOME) || problems.push(request.url()));
+  page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+  page.on('pageerror', (error) => problems.push(error));
+  await page.goto(HOME);
+  await page.getByText('All 24 members').waitFor();
+  const bytes = await page.evaluate(() => performance.getEntries()
+    .filter((one) => one.initiatorType !== 'fetch').reduce((sum, one) => sum + (one.decodedBodySize ?? 0), 0));
+  check(bytes > 0 && bytes <= 300000, `the page has ${bytes} bytes`);
+  await breakAndRepair(page);
+  await aHundredMembers(page);
+  check(!problems.length, `there is no external request and no error ${problems}`);
+  sim.kill();
+  await page.getByText('The simulator does not answer').waitFor();
+  await page.goto(`file://${REPORT}`);
+  await page.getByText('All figures').press('Enter');
+  await inspect(page, 'report');
+} finally {
+  sim.kill();
+  await browser.close();
+}
