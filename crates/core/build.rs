@@ -4,17 +4,17 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Files below `src` that do not belong to the core. They can change, and recordings can still be replayed.
-const LIVE: &[&str] = &["net", "registry.rs", "view.rs", "select", "check", "door", "cli", "main.rs"];
-
 fn main() {
     println!("cargo::rerun-if-changed=src");
-    println!("cargo::rerun-if-changed=Cargo.lock");
     let mut files = sources(Path::new("src"));
-    files.retain(|file| !LIVE.iter().any(|live| file.starts_with(Path::new("src").join(live))));
     files.sort();
-    // The dependencies of the core decide its outputs too. A published crate does not contain this file.
-    files.push(PathBuf::from("Cargo.lock"));
+    // The dependencies of the core decide its outputs too. A published crate has no workspace around it, and cargo
+    // would build it anew every time for a watched file that does not exist.
+    let lock = Path::new("../../Cargo.lock");
+    if lock.exists() {
+        println!("cargo::rerun-if-changed={}", lock.display());
+        files.push(lock.to_owned());
+    }
     // FNV-1a, 64 bits. The hash only distinguishes builds, so it need not be secure.
     let mut hash = 0xcbf2_9ce4_8422_2325_u64;
     for file in files {
