@@ -66,7 +66,7 @@ fn two_runs_show_only_the_settings_that_differ() {
 fn a_figure_has_its_unit() {
     assert_eq!(with_unit("heal_ms", 59_835.0), "59.8 s");
     assert_eq!(with_unit("heal_ms", 160.4), "160 ms");
-    assert_eq!(with_unit("bytes_per_s_mean", 1_234.5678), "1235 bytes/s");
+    assert_eq!(with_unit("bytes_per_s_mean", 1_234.567_8), "1235 bytes/s");
     assert_eq!(with_unit("lookups_wrong_share", 0.25), "25 %");
     assert_eq!(with_unit("false_downs", 0.0), "0");
 }

@@ -142,7 +142,7 @@ impl Playground {
             PlayCommand::Kill(host) => self.stop(host, World::kill),
             PlayCommand::Restart(host) => self.start(host),
             PlayCommand::KillRack(rack) => {
-                self.hosts_in(rack).into_iter().for_each(|host| self.stop(host, World::crash))
+                self.hosts_in(rack).into_iter().for_each(|host| self.stop(host, World::crash));
             }
             PlayCommand::RestartRack(rack) => self.hosts_in(rack).into_iter().for_each(|host| self.start(host)),
             PlayCommand::CutRack(rack) => self.set_cut(rack, true),

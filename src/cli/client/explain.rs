@@ -42,7 +42,12 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     }
     let whole = member_result(&api, &args.name, asked).await?;
     let [name, addr, state] = ["/member", "/addr", "/state"].map(|field| text(&whole["member"], field));
-    show(&screen, format!("{name} at {addr} is {state}"), &whole).await
+    show(&screen, format!("{name} at {addr} is {state}"), &whole).await?;
+    // A service may have the name of a member.
+    if screen.is_table() {
+        explain_instances(&api, &screen, &args.name).await?;
+    }
+    Ok(())
 }
 
 /// Explains the instances with this id, or of this service. Returns whether there are any.
@@ -92,13 +97,17 @@ fn step_line(step: &Value) -> String {
 
 pub(super) async fn history(args: HistoryArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get(&format!("/v2/history?service={}", percent_encoded(&args.service.unwrap_or_default()))).await?;
+    let service = args.service.unwrap_or_default();
+    let whole = api.get(&format!("/v2/history?service={}", percent_encoded(&service))).await?;
     let events = rows(&whole, "/events");
     if !screen.is_table() {
         return screen
             .show(&Sheet { whole: &whole, rows: events, columns: &[], nothing: "", notice: None })
             .await
             .map(drop);
+    }
+    if events.is_empty() && !service.is_empty() {
+        screen.line(format!("no events of a service {service:?} are kept; without a name, all events are shown")).await;
     }
     let complete = json!({ "at_ms": whole["complete_since_ms"], "text": "(the list is complete from here on)" });
     let mut events: Vec<_> = [&complete].into_iter().chain(events).collect();

@@ -249,7 +249,7 @@ function takeEvent(event) {
 const GRADES = {
   service_lost: 'critical', partition_suspected: 'critical', isolated: 'critical',
   member_unreachable: 'warning', member_warning: 'warning', instance_out: 'warning', instance_not_drained: 'warning',
-  member_down: 'down', member_left: 'left', instance_draining: 'left', instance_removed: 'left',
+  member_down: 'down', member_left: 'left', instance_waiting: 'left', instance_draining: 'left', instance_removed: 'left',
 };
 
 function takeHistory(answer) {
@@ -617,7 +617,8 @@ function headline(now) {
     return names.length > 0 && `${list(names)} ${are(names.length)} ${word}`;
   };
   const total = now.services.length;
-  const services = [named('down'), named('degraded')].filter(Boolean).join('; ')
+  const gone = troubles(now).filter((service) => service.all === 0).map((service) => service.name);
+  const services = [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} no longer registered`].filter(Boolean).join('; ')
     || (total === 0 ? `No service ${are(1)} registered` : total === 1 ? named('up') : `All ${number(total)} services ${are(total)} up`);
   const reachable = now.states.reachable;
   const members = `${reachable === all && all > 1 ? 'All' : `${number(reachable)} of`} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
@@ -638,7 +639,7 @@ function troubles(now) {
     const last = lastOfService.get(service.name);
     return { ...service, lost: last?.kind === 'service_lost' ? last : null };
   });
-  return all.sort((a, b) => (a.healthy > 0) - (b.healthy > 0) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name));
+  return all.sort((a, b) => (a.healthy > 0) - (b.healthy > 0) || (a.all === 0) - (b.all === 0) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name));
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -1203,7 +1204,7 @@ const TILES = [
   { name: 'reachable', word: 'reachable', state: 'reachable', list: 'members', filter: 'state:reachable', value: (now) => now.states.reachable },
   { name: 'suspect', word: 'suspect', state: 'suspect', list: 'members', filter: 'state:suspect', value: (now) => now.states.suspect },
   { name: 'unreachable', word: 'unreachable', state: 'unreachable', list: 'members', filter: 'state:unreachable', value: (now) => now.states.unreachable },
-  { name: 'down', word: 'down', state: 'down', list: 'members', filter: 'state:down', value: (now) => now.states.down },
+  { name: 'down', word: 'members down', state: 'down', list: 'members', filter: 'state:down', value: (now) => now.states.down },
   { name: 'services', word: 'services', list: 'services', filter: '', value: (now) => now.services.length },
   { name: 'out', word: 'instances out', list: 'instances', filter: 'state:out', value: (now) => now.instances.length - now.healthy },
 ];
@@ -1233,17 +1234,20 @@ function drawTroubles(now) {
 /** Says since when a service is down or degraded, and why. */
 function trouble(service) {
   const places = new Set(service.lost ? [service.lost.place] : service.out.map((instance) => instance.key));
-  // The latest event of each instance that is out. The oldest of them is the beginning of the trouble.
-  const isCause = (event) => event.kind.startsWith('instance_') && event.kind !== 'instance_removed' && places.delete(event.place);
-  const cause = known.events.filter(isCause).findLast((event) => event.kind !== 'instance_healthy');
+  // The trouble began with the oldest event after which one of these instances never got calls again.
+  let cause;
+  for (const event of known.events.filter((event) => event.kind.startsWith('instance_') && places.has(event.place))) {
+    if (event.kind === 'instance_healthy' || event.kind === 'instance_registered') places.delete(event.place);
+    if (places.has(event.place)) cause = event;
+  }
   const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
   const told = instance && explanation(instance.path, instance.state);
   const since = service.lost ?? cause;
   const checks = instance?.member.state === 'reachable' ? told?.history ?? [] : [];
   const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;
   return el('section', `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`, el('div', '',
-    el('h2', '', `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}`}`),
-    el('p', '', instance ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.` : `${cause?.text ?? service.lost.text}.`),
+    el('h2', '', `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}; this agent has no event that says since when`}`),
+    el('p', '', instance ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.` : `${(known.events.find((event) => event.place === service.lost.place && event.kind === 'instance_drained') ?? cause ?? service.lost).text}.`),
     ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
     instance ? reference(some, () => choose('service', service.name)) : reference('Its events', () => showOnly('events', `service:${service.name}`))));
 }
@@ -1432,9 +1436,13 @@ function more(all, filter) {
 const quoted = (word) => (/^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
 /** Commands to copy, each as its purpose, the command, and its operands. The page itself changes nothing. */
-function commands(title, all) {
+function commands(member, all) {
+  // Without an address, a command would act on the agent of the reader's machine. Only that of this agent is known.
+  const isHere = !member || member.isSelf;
+  const api = isHere ? quoted(location.origin) : '"${AGENT:?}"';
+  const title = isHere ? 'Commands' : `Commands; set AGENT to the HTTP address of ${member.name}`;
   const lines = all.filter(Boolean).map(([purpose, command, ...operands]) => {
-    const code = el('code', 'is-code', ['tidings', command, ...(operands[0]?.startsWith('-') ? ['--'] : []), ...operands.map(quoted)].join(' '));
+    const code = el('code', 'is-code', ['tidings', command, '--api', api, ...(operands[0]?.startsWith('-') ? ['--'] : []), ...operands.map(quoted)].join(' '));
     const copy = reference('Copy', () => {
       // Browsers offer the clipboard only to pages on loopback or HTTPS. Elsewhere the command stays selected.
       getSelection().selectAllChildren(code);
@@ -1485,8 +1493,8 @@ function detailOfMember(now) {
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
   if (mine.length > 0) parts.push(instanceList(mine, (instance) => `${instance.service} at ${instance.address}`), more(mine, `member:${member.name}`));
   parts.push(...(member.state === 'reachable'
-    ? commands(`Commands for the agent ${member.name}`, [['Take all its instances out of service', 'maint on'], ['Drain it and leave', 'drain']])
-    : commands('Commands', [['Explain', 'explain', member.name], member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name]])));
+    ? commands(member, [['Take all its instances out of service', 'maint on'], ['Drain it and leave', 'drain']])
+    : commands(null, [['Explain', 'explain', member.name], member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name]])));
   return { title: member.name, parts };
 }
 
@@ -1504,7 +1512,7 @@ function detailOfService(now) {
   parts.push(el('h3', '', 'Its instances'), instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`), more(mine, `service:${service.name}`));
   const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
   if (events.length > 0) parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
-  parts.push(...commands('Commands', [['Explain its instances', 'explain', mine[0].serviceName], ['Show its events', 'history', mine[0].serviceName]]));
+  parts.push(...commands(null, [['Explain its instances', 'explain', mine[0].serviceName], ['Show its events', 'history', mine[0].serviceName]]));
   return { title: service.name, parts };
 }
 
@@ -1530,7 +1538,7 @@ function detailOfInstance(now) {
   if (instance.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(instance.tags));
   const meta = metaOf(instance);
   if (meta.length > 0) parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
-  parts.push(...commands(`Commands for the agent ${instance.member.name}`, [
+  parts.push(...commands(instance.member, [
     instance.status === 'maintenance' ? ['Put it back into service', 'maint off', instance.id] : ['Take it out of service', 'maint on', instance.id],
     ['Change its weight', 'weight', instance.id, `${instance.weight}`],
     ['Withdraw it without losing a call', 'drain', instance.id],

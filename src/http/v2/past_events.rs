@@ -64,6 +64,8 @@ pub(super) struct PastEventWriter {
 #[derive(Default)]
 struct FollowedMember {
     name: Arc<str>,
+    /// Grows with each start of the member.
+    epoch: u64,
     /// Why the instances of the member get no calls. A suspicion of this agent alone does not count.
     why_out: Option<String>,
     /// Each instance, and why it gets no calls.
@@ -108,11 +110,13 @@ impl PastEventWriter {
         let (id, is_out) = (member.peer.id, !matches!(member.state, MemberState::Reachable | MemberState::Suspect));
         let followed = self.members.entry(id).or_default();
         let is_new = std::mem::replace(&mut followed.name, Arc::clone(&member.name)).is_empty();
+        let is_restarted = std::mem::replace(&mut followed.epoch, member.peer.epoch()) != followed.epoch && !is_new;
         let (event, what) = match (followed.why_out.is_some(), is_out) {
             (false, true) => {
                 let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
                 ("member_unreachable", format!("is unreachable{reason}"))
             }
+            (_, false) if is_restarted => ("member_returned", "has restarted".to_owned()),
             (true, false) => ("member_returned", "is reachable again".to_owned()),
             _ if is_new => ("member_joined", "has joined".to_owned()),
             _ => return,
@@ -147,9 +151,12 @@ impl PastEventWriter {
         let (event, what) = match (&before, &why_out) {
             (Some(before), now) if before == now => return,
             (None, None) => ("instance_registered", "is registered".to_owned()),
-            (None, Some(why)) => ("instance_registered", format!("is registered, but {why}")),
+            (None, Some(why)) => ("instance_waiting", format!("is registered, but {why}")),
             (Some(_), None) => ("instance_healthy", "gets calls".to_owned()),
             (Some(_), Some(_)) if is_draining => ("instance_draining", "is draining".to_owned()),
+            (Some(None), Some(why)) if member.why_out.is_some() => {
+                ("instance_out", format!("is out without a drain, because {why}"))
+            }
             (Some(_), Some(why)) => ("instance_out", format!("gets no calls, because {why}")),
         };
         let change = isize::from(why_out.is_none()) - isize::from(before == Some(None));
@@ -164,7 +171,7 @@ impl PastEventWriter {
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
         let (event, what) = match &why_out {
             _ if is_by_owner && instance.status == InstanceStatus::Draining => {
-                ("instance_drained", "has drained and is gone")
+                ("instance_drained", "was withdrawn after a drain")
             }
             Some(_) => ("instance_removed", "is no longer listed"),
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),

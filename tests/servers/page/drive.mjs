@@ -124,7 +124,7 @@ async function aCluster(browser) {
   await page.locator('#tab-instances').click();
   await page.locator('.pick', { hasText: HOSTILE }).first().click();
   check((await page.locator('#detail .chips').textContent()) === HOSTILE, 'a hostile tag stands there as text');
-  check((await page.locator('#detail code').first().textContent()).startsWith(`tidings maint on '${HOSTILE}@`), 'a hostile name is quoted in commands');
+  check((await page.locator('#detail code').first().textContent()).startsWith(`tidings maint on --api "\${AGENT:?}" '${HOSTILE}@`), 'a hostile name is quoted in commands');
   await page.locator('#tab-events').click();
   await page.locator('.pick', { hasText: 'node-2 is unreachable' }).waitFor();
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);

@@ -176,7 +176,7 @@ impl Observation {
                 format!("{me} heard: {}", finding.describe(&by, confirmations))
             }
             Self::UpdateDisputed { finding, confirmations, .. } => {
-                format!("{me} heard, but wanted to check itself: {}", finding.describe(&by, confirmations))
+                format!("{me} heard, but did not believe without a probe: {}", finding.describe(&by, confirmations))
             }
             Self::RecoveryPublished { sent, answered } => {
                 format!("{me} told all members that it is reachable again: it answered {answered} of {sent} probes")
@@ -189,7 +189,7 @@ impl Observation {
                 format!("{me} was unreachable too often lately, and stays out for up to a minute")
             }
             Self::ForgetRequested => format!("an operator declared it gone, and {me} checks that"),
-            Self::CutOff => format!("no member answers {me}, so it takes itself to be cut off and reports nobody"),
+            Self::CutOff => format!("no member answers {me}, so {me} is probably cut off and reports nobody"),
             Self::Reconnected => format!("another member answers {me} again"),
         }
     }

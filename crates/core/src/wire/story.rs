@@ -57,6 +57,7 @@ impl Story {
         let mut bytes = 0;
         let fits = |step: &&StoryStep| {
             bytes += size_of::<StoryStep>() + step.what.len();
+            // The other half is room for the names.
             bytes <= STORY_BYTES_MAX / 2
         };
         let kept = self.steps.iter().rev().take_while(fits).count();

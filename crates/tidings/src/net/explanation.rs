@@ -1,7 +1,7 @@
 //! Explains in words why a member is in its state. Only the member that reported it has seen the evidence, so the story
 //! is fetched from there.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -19,7 +19,7 @@ use tidings_core::time::Time;
 use tidings_core::view::Members;
 use tidings_core::wire::{Story, StoryStep, StorySubject};
 
-/// How long a member waits for the story of another.
+/// How long a member waits for the story of another: a handshake and a request between continents.
 const STORY_WAIT: Duration = Duration::from_secs(1);
 
 /// Maximum number of stories that are fetched at a time, so that curious clients leave streams for the protocol.
@@ -51,9 +51,18 @@ pub struct Explanation {
 
 impl Explanation {
     /// What the local member itself knows about the member `id`.
-    pub(crate) fn local(node: &Node, members: &Members, now: Time, id: NodeId) -> Option<Self> {
+    pub(crate) fn local(
+        node: &Node,
+        members: &Members,
+        departed: &VecDeque<Arc<Member>>,
+        now: Time,
+        id: NodeId,
+    ) -> Option<Self> {
         let find = |id| members.iter().find(|member| member.peer.id == id);
-        let name = |id: NodeId| find(id).map_or_else(|| id.to_string(), |member| member.name.to_string());
+        let name = |id: NodeId| {
+            let known = find(id).or_else(|| departed.iter().find(|member| member.peer.id == id));
+            known.map_or_else(|| id.to_string(), |member| member.name.to_string())
+        };
         let (member, me) = (Arc::clone(find(id)?), node.peer().id);
         let (standing, rtt) =
             node.reachability(id).map_or((node.own_status(), None), |known| (known.status, known.rtt));
@@ -70,11 +79,31 @@ impl Explanation {
             (None, _) => Some(format!("{told_by} gets no answer from it; no other member has confirmed that")),
         };
         let confirmed_by = report.into_iter().flat_map(|report| confirmations(report.finding, &history));
-        let story = Story { steps: history.iter().map(step).collect(), confirmed_by: confirmed_by.map(name).collect() };
+        let story =
+            Story { steps: last_reports(&history).map(step).collect(), confirmed_by: confirmed_by.map(name).collect() };
         let reporter = report.filter(|report| report.by != me).map(|report| (report.by, name(report.by)));
         let published_by = name(standing.by);
         Some(Self { member, standing, published_by, rtt, reason, story, told_by, missing: None, reporter })
     }
+}
+
+/// The history without the reports that the same helper has replaced in the same round.
+fn last_reports(history: &[HistoryEvent]) -> impl Iterator<Item = &HistoryEvent> {
+    let mut reported = Vec::new();
+    let is_last = |event: &&HistoryEvent| {
+        let by = match event.observation {
+            Observation::HelperReported { by, .. } | Observation::HelperRefused { by } => Some(by),
+            Observation::PortClosed => None,
+            _ => {
+                reported.clear();
+                return true;
+            }
+        };
+        let is_new = !reported.contains(&by);
+        reported.extend(is_new.then_some(by));
+        is_new
+    };
+    history.iter().rev().filter(is_last).collect::<Vec<_>>().into_iter().rev()
 }
 
 /// The report that made a member unreachable. The later one that declares it down does not say why.

@@ -405,7 +405,8 @@ impl EffectRunner {
     }
 
     pub(super) fn explain(&self, id: NodeId) -> Option<Explanation> {
-        Explanation::local(&self.node, &self.shared.reader.members(), self.shared.clock.now(), id)
+        let listed = self.shared.reader.members();
+        Explanation::local(&self.node, &listed, self.events.departed(), self.shared.clock.now(), id)
     }
 
     pub(super) fn fetch_story(

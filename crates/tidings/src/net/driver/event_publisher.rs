@@ -1,6 +1,6 @@
 //! Publishes the events of a node: to the view, to the log, and to all callers that wait for an event.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -8,9 +8,12 @@ use tokio::sync::oneshot;
 use super::shared_state::SharedDriverState;
 use crate::net::NODE_LOG;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Warning};
-use tidings_core::membership::NodeId;
+use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Key;
 use tidings_core::view::{Sizes, StopReason, View};
+
+/// How many members that are no longer listed keep their names for explanations.
+const DEPARTED_MAX: usize = 256;
 
 /// Collects events, and publishes them together.
 pub(super) struct EventPublisher {
@@ -22,6 +25,7 @@ pub(super) struct EventPublisher {
     /// Callers that wait until all members have confirmed the record of an instance, or a drain (`None`).
     confirm_waiters: Vec<(Option<Key>, oneshot::Sender<Arc<DeliveryResult>>)>,
     stop: Option<StopReason>,
+    departed: VecDeque<Arc<Member>>,
     /// Whether members came, went or changed since the last `take_members_changed`.
     members_changed: bool,
     /// Whether services changed since the last `take_services_changed`.
@@ -37,6 +41,7 @@ impl EventPublisher {
             forget_waiters: BTreeMap::new(),
             confirm_waiters: Vec::new(),
             stop: None,
+            departed: VecDeque::new(),
             members_changed: false,
             services_changed: false,
         }
@@ -66,6 +71,10 @@ impl EventPublisher {
         for event in &events {
             self.view.apply(event);
             log(event);
+            if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
+                self.departed.push_front(Arc::clone(member));
+                self.departed.truncate(DEPARTED_MAX);
+            }
             match event {
                 Event::Ready => is_ready = true,
                 Event::Warning(warning) => self.shared.note_refusal(warning),
@@ -179,6 +188,11 @@ impl EventPublisher {
 
     pub(super) fn take_services_changed(&mut self) -> bool {
         std::mem::take(&mut self.services_changed)
+    }
+
+    /// The last members that have left or were forgotten.
+    pub(super) fn departed(&self) -> &VecDeque<Arc<Member>> {
+        &self.departed
     }
 
     pub(super) fn view_sizes(&self) -> Sizes {
