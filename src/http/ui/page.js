@@ -1038,7 +1038,7 @@ const draw = {
   /** Draws the page soon, but not more often than every `DRAW_EVERY` milliseconds. */
   soon() {
     if (draw.timer) return;
-    const wait = Math.max(0, draw.last + DRAW_EVERY - performance.now());
+    const wait = first.isDone ? Math.max(0, draw.last + DRAW_EVERY - performance.now()) : 0;
     draw.timer = setTimeout(() => {
       draw.timer = 0;
       // A hidden page is drawn when it becomes visible.
@@ -1213,6 +1213,8 @@ const TILES = [
 function showOnly(name, filter) {
   show(name);
   filterBy(filter);
+  // On a phone, the list begins below the screen.
+  if (byId('lists').getBoundingClientRect().top > window.innerHeight * 0.75) byId('lists').scrollIntoView();
 }
 
 /** Replaces the last child of an element, unless nothing has changed. So the reader's selection and focus stay. */
@@ -1278,10 +1280,7 @@ function drawTiles(now) {
       button.type = 'button';
       button.addEventListener('click', () => {
         const isOn = look.list === tile.list && look.filter === tile.filter && tile.filter !== '';
-        look.list = tile.list;
-        look.sort = null;
-        rows.active = null;
-        filterBy(isOn ? '' : tile.filter);
+        showOnly(tile.list, isOn ? '' : tile.filter);
       });
       place.append(el('li', '', button));
     }
