@@ -1,0 +1,317 @@
+"""Runs the same trials on every system, and writes each sample to results.json. Arguments: DIRECTORY [TRIALS].
+
+Each system has one thread, and the thread has its own network namespace, which its processes inherit.
+"""
+
+import contextlib
+import ctypes
+import json
+import os
+import random
+import re
+import signal
+import socket
+import subprocess
+import sys
+import threading
+import time
+from collections import defaultdict
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+SYSTEMS = ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
+WORK = Path(sys.argv[1])
+TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
+MEMBERS = 16
+TIMEOUT_S = 40  # Longer than the 30 s after which serf, memberlist and foca repair a view.
+WARM_S = 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
+WINDOW_S = 10
+PORT = 7946
+SEED = f"127.0.1.1:{PORT}"
+GROUP_BASE = 60000  # Each member has its own group id, by which nftables finds its outgoing connections.
+CLONE_NEWNET = 0x40000000
+SERVERS = {
+    "etcd": f"etcd --listen-client-urls http://{SEED} --advertise-client-urls http://{SEED}",
+    "ZooKeeper": "java -Dzookeeper.admin.enableServer=false -cp /usr/share/java/zookeeper.jar "
+    f"org.apache.zookeeper.server.ZooKeeperServerMain {PORT} zookeeper 2000",
+}
+# Packets are dropped on arrival, because a drop on the way out gives the sender an error. 7373 is serf's local RPC.
+RULES = """table ip peers {
+    chain out { type filter hook output priority 0; }
+    chain faults { }
+    chain in {
+        type filter hook input priority 0; tcp dport 7373 accept; tcp sport 7373 accept; counter jump faults;
+    }
+}"""
+
+turn = threading.Lock()  # Only one system at a time does work that is measured in milliseconds.
+barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * TRIALS)
+aborted = threading.Event()
+
+
+class Cluster:
+    """The processes of one system, and what each member believes."""
+
+    def __init__(self, system):
+        self.system = system
+        self.output = open(WORK / f"{system}.log", "ab")
+        self.log = open(self.output.name)
+        self.unread = ""
+        self.processes = []
+        self.server = None
+        self.members = {}  # By name, oldest first.
+        self.started = {}
+        self.reports = defaultdict(lambda: ("-", 0))  # (observer, subject): (value, time)
+        self.dropped = set()  # (observer, subject)
+        self.samples = defaultdict(list)
+
+    def spawn(self, command, **options):
+        self.processes.append(subprocess.Popen(command, cwd=WORK, process_group=0, **options))
+        return self.processes[-1]
+
+    def add(self):
+        name = str(len(self.started) + 1)
+        self.started[name] = time.time()
+        self.members[name] = self.spawn(
+            [Path("target/release", self.system.lower()).resolve(), name, f"127.0.1.{name}:{PORT}", SEED],
+            stdin=subprocess.PIPE, stdout=self.output, bufsize=0, group=GROUP_BASE + int(name),
+            env={"PATH": os.environ["PATH"], "MEMBERS": str(MEMBERS)},
+        )
+        return name
+
+    def tell(self, name, command):
+        self.members[name].stdin.write(f"{command}\n".encode())
+
+    def others(self, name):
+        return [other for other in self.members if other != name]
+
+    def pick(self, trial):
+        """A different member for each trial, and never the seed."""
+        return self.others("1")[trial % (len(self.members) - 1)]
+
+    def read(self):
+        *lines, self.unread = (self.unread + self.log.read()).split("\n")
+        for nanoseconds, observer, subject, value in map(str.split, lines):
+            self.reports[observer, subject] = (value, int(nanoseconds) / 1e9)
+            if value == "-":
+                self.dropped.add((observer, subject))
+
+    def pairs(self):
+        return {(name, other) for name in self.members for other in self.others(name)}
+
+    def missing(self):
+        self.read()
+        return {pair for pair in self.pairs() if self.reports[pair][0] == "-"}
+
+    def settle(self):
+        """Waits until every member sees every other. The gaps that remain are recorded."""
+        wait(lambda: not self.missing(), TIMEOUT_S)
+        self.samples["gaps"].append(len(self.missing()))
+        ended = [name for name, process in self.members.items() if process.poll() is not None]
+        assert not ended, f"{self.system}: members {ended} ended by themselves"
+
+    def timed(self, row, action, pairs, pattern):
+        """Records the time from the action until the values of all pairs match, or None after the timeout."""
+        def is_done():
+            self.read()
+            return all(re.fullmatch(pattern, self.reports[pair][0]) for pair in pairs)
+
+        pause(random.uniform(0.2, 2.2))  # A random phase against all timers. ZooKeeper's tick is 2 s.
+        with turn:
+            start = time.time()
+            action()
+            wait(is_done, 0.4)
+        is_in_time = wait(is_done, start + TIMEOUT_S - time.time())
+        self.samples[row].append(max(self.reports[pair][1] for pair in pairs) - start if is_in_time else None)
+
+    def usage(self):
+        """Packets, bytes and CPU seconds so far, and resident bytes. Of serf, only the agents count."""
+        pids = [int(self.reports.get((name, "pid"), [process.pid])[0]) for name, process in self.members.items()]
+        pids += [self.server.pid] if self.server else []
+        packets, size = re.search(r"packets (\d+) bytes (\d+)", run("nft", "list chain peers in")).groups()
+        cpu = sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # The clock id of clock_getcpuclockid(3).
+        pages = sum(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in pids)
+        memory = pages * os.sysconf("SC_PAGE_SIZE")
+        return {"time": time.time(), "packets": int(packets), "bytes": int(size), "cpu": cpu, "memory": memory}
+
+
+def start(cluster):
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET):
+        raise PermissionError("cannot create a network namespace: run this as root")
+    run("ip", "link", "set", "lo", "up", "mtu", "1500")
+    run("nft", RULES)
+    if command := SERVERS.get(cluster.system):
+        cluster.server = cluster.spawn(command.split(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        assert wait(is_listening, TIMEOUT_S), f"no server after: {command}"
+        pause(5)
+    for _ in range(MEMBERS):
+        cluster.add()
+        pause(random.uniform(0.5, 1))
+    pause(WARM_S)
+
+
+def idle(cluster):
+    for _ in range(TRIALS):
+        before = cluster.usage()
+        pause(WINDOW_S)
+        after = cluster.usage()
+        for row in ["packets", "bytes", "cpu"]:
+            cluster.samples[row].append((after[row] - before[row]) / (after["time"] - before["time"]) / MEMBERS)
+        cluster.samples["memory"].append(after["memory"] / MEMBERS)
+
+
+def lookup(cluster):
+    for trial in range(2 * TRIALS):
+        name = cluster.pick(trial)
+        with turn:
+            cluster.tell(name, "lookup")
+            assert wait(lambda: cluster.read() or (name, "lookup") in cluster.reports, TIMEOUT_S)
+        seconds, _ = cluster.reports.pop((name, "lookup"))
+        if trial >= TRIALS:  # The first half warms up, which matters for Java.
+            cluster.samples["lookup"].append(float(seconds))
+
+
+def change(cluster):
+    for trial in range(TRIALS):
+        name, value = cluster.pick(trial), str(trial + 1)
+        pairs = [(other, name) for other in cluster.others(name)]
+        cluster.timed("change", lambda: cluster.tell(name, f"set {value}"), pairs, value)
+
+
+def replace(cluster, row, end, period_s):
+    """Ends the oldest member but the seed, and starts a new one, at most once per period."""
+    for _ in range(TRIALS):
+        began, name = time.time(), cluster.pick(0)
+        pairs = {(other, name) for other in cluster.others(name) if began - cluster.started[other] > WARM_S}
+        cluster.timed(row, lambda: end(name), pairs - cluster.missing(), "-")
+        stop(cluster.members.pop(name))
+        new = str(len(cluster.started) + 1)
+        pairs = [pair for other in cluster.members for pair in [(other, new), (new, other)]]
+        cluster.timed("join", cluster.add, pairs, r"\d+")
+        pause(began + period_s - time.time())
+
+
+def ends(cluster):
+    def silence(name):
+        os.killpg(cluster.members[name].pid, signal.SIGSTOP)
+        rules = [f"faults ip daddr 127.0.1.{name}", f"out meta skgid {GROUP_BASE + int(name)}"]
+        run("nft", "; ".join(f"add rule peers {rule} drop" for rule in rules))
+
+    # The period lets the fast systems replace members at about the pace of the slow ones.
+    replace(cluster, "kill", lambda name: os.killpg(cluster.members[name].pid, signal.SIGKILL), 13)
+    replace(cluster, "silence", silence, 13)
+    if cluster.system != "chitchat":
+        replace(cluster, "leave", lambda name: cluster.tell(name, "leave"), 5)
+
+
+def freezes(cluster):
+    for trial, seconds in enumerate([0.3] * TRIALS + [3] * TRIALS):
+        name = cluster.pick(trial)
+        pause(random.random())
+        cluster.read()
+        cluster.dropped.clear()
+        os.killpg(cluster.members[name].pid, signal.SIGSTOP)
+        pause(seconds)
+        os.killpg(cluster.members[name].pid, signal.SIGCONT)
+        # tidings ignores short freezes for ten seconds after a member came back. That must not help the next trial.
+        pause(11 if seconds < 1 else 6)
+        cluster.read()
+        subjects = [subject for _, subject in cluster.dropped & cluster.pairs()]
+        cluster.samples[f"freeze {seconds}"].append(subjects.count(name))
+        cluster.samples["freeze others"].append(len(subjects) - subjects.count(name))
+
+
+def loss(cluster):
+    for percent in [10, 30]:
+        seen = cluster.pairs() - cluster.missing()
+        run("nft", f"flush chain peers faults; add rule peers faults numgen random mod 100 < {percent} drop")
+        for _ in range(TRIALS):
+            cluster.dropped = cluster.missing()
+            pause(WINDOW_S)
+            cluster.read()
+            cluster.samples[f"loss {percent}"].append(len(cluster.dropped & seen))
+        run("nft", "flush chain peers faults")
+        wait(lambda: not cluster.missing(), WINDOW_S)
+
+
+def measure(system):
+    cluster = Cluster(system)
+    try:
+        for phase in [start, idle, lookup, change, ends, freezes, loss]:
+            phase(cluster)
+            cluster.settle()
+            print(f"{time.strftime('%X')} {system}: {phase.__name__} done\n", end="", flush=True)
+            if phase in [start, idle]:
+                barrier.wait()
+        return cluster.samples
+    finally:
+        for process in reversed(cluster.processes):
+            stop(process)
+
+
+def stop(process):
+    if process.returncode is None:
+        os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+
+
+def pause(seconds):
+    """Sleeps. Ends the thread if the run has failed or was interrupted."""
+    if aborted.wait(max(0, seconds)):
+        raise InterruptedError
+
+
+def wait(condition, seconds):
+    """Polls slowly, to leave the processor to the members. They take the times themselves."""
+    deadline = time.time() + seconds
+    while time.time() < deadline:
+        pause(0.1)
+        if condition():
+            return True
+    return False
+
+
+def is_listening():
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.1.1", PORT)) == 0
+
+
+def run(*command):
+    return subprocess.check_output(command, text=True, timeout=TIMEOUT_S).strip()
+
+
+def circumstances():
+    versions = dict(re.findall(r'name = "(.*)"\nversion = "(.*)"', Path("Cargo.lock").read_text()))
+    for system, package in [("serf", "serf"), ("etcd", "etcd-server"), ("ZooKeeper", "zookeeper")]:
+        versions[system] = re.match(r"[\d.]+", run("dpkg-query", "-Wf", "${Version}", package))[0]
+    with contextlib.suppress(OSError, subprocess.CalledProcessError):
+        versions["tidings"] += f" ({run('git', 'log', '-1', '--format=%h', '../../crates')})"
+    model = re.findall(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text()) or [os.uname().machine]
+    return {
+        "date": time.strftime("%Y-%m-%d"),
+        "machine": f"{os.cpu_count()} cores of {model[0]}, Linux {os.uname().release}",
+        "versions": {**{system: versions[system] for system in SYSTEMS}, "rustc": run("rustc", "-V").split()[1]},
+        "members": MEMBERS, "trials": TRIALS, "timeout_s": TIMEOUT_S,
+    }
+
+
+def main():
+    assert 1 <= TRIALS <= 75, f"trials must be 1 to 75, not {TRIALS}"  # Each new member takes one of 254 addresses.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    results, began = circumstances(), time.time()
+    with ThreadPoolExecutor(len(SYSTEMS)) as pool:
+        futures = {system: pool.submit(measure, system) for system in SYSTEMS}
+        try:
+            for future in as_completed(futures.values()):
+                future.result()
+        finally:
+            aborted.set()
+            barrier.abort()
+    results["duration_s"] = round(time.time() - began)
+    results["samples"] = {system: future.result() for system, future in futures.items()}
+    rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
+    # One line for each list of samples.
+    Path("results.json").write_text(re.sub(r"\n {4}|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
+
+
+main()

@@ -1,0 +1,26 @@
+//! A tidings member with a cluster key. Its value is the version of its one instance.
+
+use peers::{ADDRESS, Command, Commands, NAME, SEED, View, time_lookups, visit};
+use tidings::net::keys::ClusterKey;
+use tidings::{Instance, Registry};
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> anyhow::Result<()> {
+    let seed = (*SEED != *ADDRESS).then(|| SEED.to_string());
+    let builder = Registry::builder("peers", &NAME).bind(*ADDRESS).key(ClusterKey::new([7; 32]));
+    let registry = builder.join(seed).start().await?;
+    let own = registry.register(Instance::new("web", *ADDRESS)?.with_version("0")).await?;
+    let (mut watch, mut view, mut commands) = (registry.watch("web"), View::default(), Commands::open());
+    loop {
+        let healthy = watch.current().healthy().iter();
+        view.replace(healthy.map(|found| (&found.member.name, found.instance.version.as_deref().unwrap_or("0"))));
+        tokio::select! {
+            change = watch.changed() => drop(change?),
+            command = commands.next() => match command? {
+                Command::Set(value) => own.update(|instance| instance.version = Some(value.into())).await?,
+                Command::Lookup => time_lookups(async || Ok(visit(registry.lookup("web")?.healthy().iter()))).await?,
+                Command::Leave => return Ok(registry.leave().await.map(drop)?),
+            },
+        }
+    }
+}
