@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::state::LocalServicesState;
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use crate::checks::{Check, CheckOutcome, Level};
 use tidings::Registry;
@@ -63,6 +64,13 @@ impl LocalServices {
     /// [`LocalServiceError::UnknownCheck`] if the instance has no lease here.
     pub async fn expire_lease(&self, id: &Key) -> Result<(), LocalServiceError> {
         self.report(&check_id(id), CheckOutcome::new(Level::Critical, "the connection of the client has ended")).await
+    }
+}
+
+impl LocalServicesState {
+    pub(super) fn expired_leases(&self) -> impl Iterator<Item = &Instance> {
+        let all = self.ids().filter_map(|id| self.registered(&id));
+        all.filter(|entry| entry.is_lease_expired()).map(|entry| &entry.stated)
     }
 }
 

@@ -69,10 +69,6 @@ impl LocalServicesState {
         self.table.instances().keys().cloned()
     }
 
-    pub(super) fn expired_leases(&self) -> impl Iterator<Item = &Instance> {
-        self.table.instances().values().filter(|entry| entry.is_lease_expired()).map(|entry| &entry.stated)
-    }
-
     /// The registration of an instance. `None` if it is not registered.
     pub(super) fn registered(&self, id: &Key) -> Option<&RegisteredInstance> {
         self.table.instances().get(id)
