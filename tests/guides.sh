@@ -44,7 +44,7 @@ if [ -z "${INSIDE:-}" ]; then
     . "$here/need.sh"
     need ip iproute2 unshare util-linux systemd-nspawn systemd-container sudo sudo dig bind9-dnsutils curl curl \
         openssl openssl /usr/bin/python3 python3 jq jq podman podman crun crun /usr/lib/podman/netavark netavark \
-        /usr/lib/podman/aardvark-dns aardvark-dns
+        /usr/lib/podman/aardvark-dns aardvark-dns iptables iptables
     command -v consul >/dev/null || install_consul >"$work/consul.log" 2>&1 ||
         lack "Consul cannot be installed: $(tail -1 "$work/consul.log")"
     unshare --net --mount true 2>/dev/null || lack "namespaces are not allowed here"
