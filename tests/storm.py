@@ -130,17 +130,18 @@ def main():
             time.sleep(0.1)
             look()
         ended = [member.poll() for member in members if member.poll() is not None]
+        # Read before the members are killed: the others notice that within milliseconds.
+        views_complete, took = views.complete, views.changed - due
     finally:
         for process in members + busy:
             process.kill()
     most = max(rate(at, at + 5.5) for at, *_ in packets if complete <= at <= complete + 14)
     idle = rate(complete + 10, complete + 20)
     dropped = packets[-1][2] - packets[0][2]
-    took = views.changed - due
-    is_right = not ended and views.complete == count and took <= within and most <= PACKETS_AFTER and idle <= PACKETS_IDLE
+    is_right = not ended and views_complete == count and took <= within and most <= PACKETS_AFTER and idle <= PACKETS_IDLE
     print(
         f"{'ok  ' if is_right else 'FAIL'} {count} members started in {started - began:.1f} s;"
-        f" {views.complete} views complete {max(took, 0):.1f} s after {'the load' if busy else 'that'};"
+        f" {views_complete} views complete {max(took, 0):.1f} s after {'the load' if busy else 'that'};"
         f" then at most {most:.1f} packets/s each, {idle:.1f} idle; {dropped} dropped; {views.lines} events",
         flush=True,
     )
