@@ -200,6 +200,13 @@ impl<'a> ScenarioCluster<'a> {
 
     /// Runs a step of the timeline that is no fault.
     pub(super) fn run_step(&mut self, step: &Step) -> Result<(), String> {
+        let needs_hosts = step.take_address.is_some()
+            || step.install.is_some()
+            || step.register.is_some()
+            || [&step.lie, &step.withdraw, &step.canary].iter().any(|hosts| hosts.is_some());
+        if needs_hosts && self.world.host_count() < self.scenario.topology.nodes {
+            return Err("the hosts have not started yet, because join_within is 0s; give the step a later time".into());
+        }
         if let Some(count) = step.join {
             for _ in 0..count {
                 self.start_one()?;

@@ -411,6 +411,15 @@ mod tests {
     }
 
     #[test]
+    fn a_registration_before_the_hosts_start_is_refused() {
+        let text = "lasts = \"5s\"\n[topology]\nnodes = 3\njoin_within = \"0s\"\n\
+            [[timeline]]\nat = \"0s\"\nregister = { hosts = \"0\", count = 1, bytes = \"0B\" }\n";
+        let scenario = Scenario::parse(text, "early").expect("it is valid");
+        let failures = Runner::new(&scenario, 1, RunOptions::default()).run().failures;
+        assert!(failures[0].contains("have not started yet"), "{failures:?}");
+    }
+
+    #[test]
     fn every_crashed_host_starts_again_after_the_timeline() {
         let text = "lasts = \"40s\"\n[topology]\nnodes = 12\n[[timeline]]\nat = \"1s\"\nlasts = \"38s\"\n\
             churn = { per_min = \"100%\", down_for = \"1m\" }\n";
