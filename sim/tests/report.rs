@@ -90,3 +90,23 @@ fn only_a_misspelt_scenario_gets_a_suggestion() {
     assert!(library::read("half-splt").is_err_and(|what| what.ends_with("did you mean half-split?")));
     assert!(library::read("mine.toml").is_err_and(|what| !what.contains("did you mean")));
 }
+
+/// The report of a result file with these figures and times of frames.
+fn report_of_file(figures: &str, at_s: &str) -> String {
+    let film = format!(r#"{{"at_s": {at_s}, "believed": [[1]], "acts": []}}"#);
+    let run = format!(r#"{{"seed":1, "hash":"", "failures":[], "simulated_s":1, "figures":{figures}, "film":{film}}}"#);
+    page(&[("run".to_owned(), serde_json::from_str(&run).expect("it has all fields"))])
+}
+
+#[test]
+fn the_time_of_detection_says_how_many_crashes_it_leaves_out() {
+    let report = report_of_file(r#"{"detect_last_max_ms": 995, "losses": 100, "losses_noticed_by_all": 13}"#, "[]");
+    assert!(report.contains("only 13 of 100 crashes"), "{report}");
+}
+
+#[test]
+fn damaged_frames_still_give_a_chart() {
+    for at_s in ["[0, 1]", "[1e17, 100000000000000016]"] {
+        assert!(report_of_file("{}", at_s).contains("<svg"));
+    }
+}

@@ -20,7 +20,7 @@ pub use runs::RunResult;
 
 /// The contents of a file with results.
 #[derive(Debug, Deserialize)]
-#[serde(untagged)]
+#[serde(untagged, expecting = "this is no result of `run --result`, `sweep --format json` or `tune --out`")]
 pub enum ResultFile {
     /// One run, written by `run --result`.
     Run(RunResult),
@@ -31,7 +31,7 @@ pub enum ResultFile {
 }
 
 impl ResultFile {
-    /// Reads a file with results. Returns the name of the file without the extension, and the results.
+    /// Reads a file with results. Returns its path without the extension, and the results.
     ///
     /// # Errors
     /// If the file cannot be read, or has no results.
@@ -39,7 +39,7 @@ impl ResultFile {
         let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
         let text = fs::read(path).map_err(|error| wrong(&error))?;
         let result = serde_json::from_slice(&text).map_err(|error| wrong(&error))?;
-        Ok((path.file_stem().map_or_else(String::new, |stem| stem.to_string_lossy().into_owned()), result))
+        Ok((path.with_extension("").display().to_string(), result))
     }
 }
 
@@ -72,6 +72,9 @@ const ROWS_HIGH_MAX: f64 = 400.0;
 
 /// Maximum number of frames that a timeline shows. If there are more, only every second, third, ... one is shown.
 const FRAMES_MAX: usize = 240;
+
+/// Maximum number of labels on an axis.
+const TICKS_MAX: u8 = 20;
 
 const STYLE: &str = include_str!("report.css");
 
@@ -123,7 +126,8 @@ fn timeline(film: &RunFrames) -> String {
     let stride = film.at_s.len().div_ceil(FRAMES_MAX);
     let frames: Vec<usize> = (0..film.at_s.len()).step_by(stride.max(1)).collect();
     for host in 0..hosts {
-        let class_at = |frame: usize| class(film.believed[frame].get(host).copied().unwrap_or(-1));
+        let class_at =
+            |frame: usize| class(film.believed.get(frame).and_then(|hosts| hosts.get(host)).copied().unwrap_or(-1));
         let y = top + row * host as f64;
         let mut begin = 0;
         while begin < frames.len() {
@@ -147,7 +151,9 @@ fn timeline(film: &RunFrames) -> String {
     for (index, (at, what)) in film.acts.iter().enumerate() {
         let at = x(at.clamp(first, last));
         let line = 12.0 + (index % ACT_LINES) as f64 * 12.0;
-        let name = what.split('(').next().unwrap_or(what).to_lowercase();
+        let kind = |what: &str| what.split('(').next().unwrap_or(what).to_lowercase();
+        let is_repeat = index >= ACT_LINES && kind(&film.acts[index - 1].1) == kind(what);
+        let name = if is_repeat { String::new() } else { kind(what) };
         let (beside, anchor) = if at > 70.0 { (at - 0.5, "end") } else { (at + 0.5, "start") };
         let _ = writeln!(
             svg,
@@ -159,11 +165,10 @@ fn timeline(film: &RunFrames) -> String {
         );
     }
     let step = nice_step(span / 6.0);
-    let mut at = (first / step).ceil() * step;
-    while at <= last {
+    let ticks = (0..TICKS_MAX).map(|tick| ((first / step).ceil() + f64::from(tick)) * step);
+    for at in ticks.take_while(|at| *at <= last) {
         let (place, below) = (x(at), top + high + 18.0);
         let _ = writeln!(svg, "<text x=\"{place:.1}%\" y=\"{below:.1}\" text-anchor=\"middle\">{at:.0} s</text>");
-        at += step;
     }
     svg + "</svg>\n"
 }

@@ -41,6 +41,19 @@ impl RunResult {
         self.figures.get(metric).map_or_else(|| "not measured".to_owned(), |value| with_unit(metric, *value))
     }
 
+    /// What a figure leaves out, if it would mislead without that.
+    fn caveat(&self, metric: &str) -> String {
+        let [crashes, noticed, faulty] = ["losses", "losses_noticed_by_all", "downs_anomalous"]
+            .map(|name| self.figures.get(name).copied().unwrap_or_default());
+        match metric {
+            "detect_last_max_ms" if noticed < crashes => {
+                format!("<small>only {noticed} of {crashes} crashes became known to all</small>")
+            }
+            "false_downs" if faulty > 0.0 => format!("<small>and {faulty} about paused or faulty members</small>"),
+            _ => String::new(),
+        }
+    }
+
     fn setting(&self, name: &str) -> &str {
         self.settings.get(name).map_or("not set", String::as_str)
     }
@@ -105,7 +118,9 @@ impl RunComparison<'_> {
     }
 
     fn card(&self, metric: &str) -> String {
-        let values = each(&self.0, |(name, run)| format!("<p>{}<b>{}</b></p>", self.label(name), run.figure(metric)));
+        let values = each(&self.0, |(name, run)| {
+            format!("<p>{}<b>{}</b>{}</p>", self.label(name), run.figure(metric), run.caveat(metric))
+        });
         format!("<div><h3>{}</h3><div>{values}</div>{}</div>", title(metric), explanation(metric))
     }
 
