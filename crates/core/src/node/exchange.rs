@@ -328,6 +328,9 @@ impl Node {
             }
             None => (Vec::new(), false),
         };
+        if let Some(own) = digests.iter().find(|digest| digest.owner == self.owner()) {
+            self.on_own_version(now, own.highest, out);
+        }
         let buckets: BTreeSet<_> = buckets.into_iter().collect();
         let roster = &self.roster;
         let is_welcome = |digest: &OwnerDigest| {

@@ -155,6 +155,15 @@ impl Node {
         (record, merge)
     }
 
+    /// Handles the highest version that another member knows of this one. If this member never published it, it may be
+    /// from a forged withdrawal whose tombstone has expired. The others refuse lower versions, so this member skips it.
+    pub(super) fn on_own_version(&mut self, now: Time, version: Version, out: &mut Outbox) {
+        if version > self.own_records.version {
+            let (owner, key, body) = (self.owner(), Key::member(), RecordBody::Gone);
+            self.on_own_record(now, &Record { owner, key, version, superseded: 0, body, proof: Proof::default() }, out);
+        }
+    }
+
     /// Handles a record that names this member as its owner. Usually this member has published it, or another start of
     /// this id. But it may also come from a process that runs on a copy of this member's data directory and was started
     /// in the same second. Then this member publishes its own record again, with a larger version, which replaces the

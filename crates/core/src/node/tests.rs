@@ -370,6 +370,21 @@ fn records_of_a_copy_started_in_the_same_second_are_withdrawn() {
 }
 
 #[test]
+fn a_forged_withdrawal_is_repaired_after_its_tombstone_has_expired() {
+    let mut nodes = TestNodes::joined(3);
+    nodes.handle_input(addr(2), Input::Register(instance("web", 1))).expect("registered");
+    nodes.run(Duration::from_secs(5));
+    let (now, owner, body) = (nodes.now(), Owner { id: NodeId(2), epoch: 1 }, RecordBody::Gone);
+    let forged = Record { owner, key: "web".into(), version: 50, superseded: 0, body, proof: Proof::default() };
+    for n in [1, 3] {
+        nodes.node_mut(n).table.merge(&forged, now);
+        nodes.node_mut(n).table.forget_tombstones(now + Duration::from_secs(1), Duration::ZERO);
+    }
+    nodes.run(Duration::from_secs(20));
+    assert_eq!(nodes.node(1).live_records(), nodes.node(2).live_records());
+}
+
+#[test]
 fn a_forged_record_with_a_version_that_its_owner_skipped_is_replaced() {
     let mut nodes = TestNodes::joined(4);
     nodes.handle_input(addr(2), Input::Register(instance("web", 1))).expect("registered");
