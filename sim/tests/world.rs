@@ -282,3 +282,18 @@ fn a_withdrawn_record_is_expected_nowhere() {
 fn is_instance((_, key, _): &(tidings_core::records::Owner, Key, u64)) -> bool {
     !key.is_member()
 }
+
+#[test]
+fn a_flapping_link_changes_the_state_eight_times_at_most_and_then_three_times_a_minute() {
+    let mut world = world(SEED, 20);
+    let id = world.node(7).expect("it runs").peer().id;
+    let mut changes_until = vec![0];
+    for second in 0..600 {
+        world.set_isolated(7, second % 4 < 2);
+        world.run_for(Duration::from_secs(1));
+        let seen = world.node(0).and_then(|node| node.as_tidings()?.reachability(id)).expect("it is listed");
+        changes_until.push(seen.status.incarnation);
+    }
+    assert!((1..=8).contains(&changes_until[120]), "{changes_until:?}");
+    assert!(changes_until[120..].windows(61).all(|minute| minute[60] - minute[0] <= 3), "{changes_until:?}");
+}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::membership::status_update::PENALTY_HALF_LIFE;
+use crate::membership::status_update::DAMPED_MAX;
 use crate::time::Time;
 
 /// A member whose probes were answered steadily for this long knows that a report of its silence is wrong.
@@ -11,6 +11,9 @@ const STEADY_FOR: Duration = Duration::from_secs(5);
 /// A member gets no penalty if it is reported for a shorter stall. Otherwise a few pauses for garbage collection could
 /// keep it unreachable for a minute.
 const LONG_STALL: Duration = Duration::from_millis(500);
+
+/// A link flaps if its outages are less than this apart.
+const FLAPS_WITHIN: Duration = Duration::from_secs(30);
 
 /// When this member last heard from others, and whether it is cut off from them.
 #[derive(Debug)]
@@ -24,6 +27,8 @@ pub(crate) struct Connectivity {
     answer_due_at: Option<Time>,
     /// When the link of this member last came back after an outage.
     last_outage_at: Option<Time>,
+    /// Whether that outage ended within [`FLAPS_WITHIN`] after the one before it.
+    is_outage_repeated: bool,
     is_cut_off: bool,
     /// Whether this member was cut off until a message arrived. If so, the next round probes all suspects.
     was_cut_off: bool,
@@ -38,6 +43,7 @@ impl Connectivity {
             last_trouble_at: None,
             answer_due_at: None,
             last_outage_at: None,
+            is_outage_repeated: false,
             is_cut_off: false,
             was_cut_off: false,
         }
@@ -86,6 +92,7 @@ impl Connectivity {
             self.last_trouble_at = Some(now);
         }
         if self.answer_due_at.take().is_some_and(|due| now > due) {
+            self.is_outage_repeated = self.had_outage_within(now, FLAPS_WITHIN);
             self.last_outage_at = Some(now);
         }
         self.last_answer_at = Some(now);
@@ -104,8 +111,8 @@ impl Connectivity {
     /// Whether a check of this member's own link may begin. If other links lose packets, it is worth its probes only
     /// after an earlier outage.
     pub(super) fn may_check_link(&self, now: Time, has_clean_links: bool) -> bool {
-        let is_flapping = self.last_outage_at.is_some_and(|at| now.since(at) < PENALTY_HALF_LIFE);
-        self.answer_due_at.is_none() && (has_clean_links || is_flapping)
+        let had_outage = self.last_outage_at.is_some_and(|at| now.since(at) < DAMPED_MAX);
+        self.answer_due_at.is_none() && (has_clean_links || had_outage)
     }
 
     /// Notes that many members were probed. If none has answered at the time `due`, the link of this member is down.
@@ -116,8 +123,17 @@ impl Connectivity {
     /// Whether the link of this member was down for a moment lately. Others can report even an outage that is too short
     /// for [`is_steady`](Self::is_steady) to notice.
     pub(crate) fn had_outage(&self, now: Time) -> bool {
-        self.answer_due_at.is_some_and(|due| now > due)
-            || self.last_outage_at.is_some_and(|at| now.since(at) < STEADY_FOR)
+        self.had_outage_within(now, STEADY_FOR)
+    }
+
+    /// Whether the link of this member had several outages in a row, and the next one is to be expected.
+    pub(crate) fn is_flapping(&self, now: Time) -> bool {
+        self.is_outage_repeated && self.had_outage_within(now, FLAPS_WITHIN)
+    }
+
+    /// Whether the link of this member is down, or came back less than `span` ago.
+    pub(crate) fn had_outage_within(&self, now: Time, span: Duration) -> bool {
+        self.answer_due_at.is_some_and(|due| now > due) || self.last_outage_at.is_some_and(|at| now.since(at) < span)
     }
 
     /// Whether this member had an outage, a long stall or a pause without answers that lasted beyond `time`.

@@ -51,7 +51,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 pub(crate) use action::DetectorAction;
 use attempts::{Attempt, Attempts};
-use connectivity::Connectivity;
+pub(crate) use connectivity::Connectivity;
 pub(crate) use detection_time::{expected_confirmation_time, mean_attempt_probes, quick_check_time, refutation_wait};
 use doubt_limit::DoubtLimit;
 pub use doubt_limit::{DOUBTS_AT_ONCE, DOUBTS_PER_SECOND};
@@ -475,7 +475,7 @@ impl Detector {
     }
 
     /// Probes a few random members, reachable or not, to find out whether they reach this one.
-    /// [`DetectorAction::ReachedByOthers`] follows when two thirds of them have answered.
+    /// [`DetectorAction::ReachedByOthers`] follows when three fifths of them have answered.
     pub(crate) fn begin_reach_check(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         self.reach = ReachCheck::begin(now, roster, rng, &mut self.prober);
     }

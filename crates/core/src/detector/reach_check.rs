@@ -36,7 +36,7 @@ impl ReachCheck {
         Self { asked_count: asked.len(), unanswered: asked.iter().map(|peer| peer.id).collect() }
     }
 
-    /// Notes that a member answered. [`DetectorAction::ReachedByOthers`] follows when two thirds of the members that
+    /// Notes that a member answered. [`DetectorAction::ReachedByOthers`] follows when three fifths of the members that
     /// were asked have answered.
     pub(super) fn note_answer(&mut self, from: NodeId, prober: &mut Prober) {
         let was_passed = self.is_passed();
@@ -46,8 +46,8 @@ impl ReachCheck {
         }
     }
 
-    /// Whether two thirds of the members that were asked have answered.
+    /// Whether three fifths of the members that were asked have answered.
     fn is_passed(&self) -> bool {
-        self.asked_count > 0 && self.unanswered.len() * 3 <= self.asked_count
+        self.asked_count > 0 && self.unanswered.len() * 5 <= self.asked_count * 2
     }
 }

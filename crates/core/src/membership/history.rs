@@ -186,7 +186,7 @@ impl Observation {
                 format!("{me} was reported for lost packets, and waits until others reach it well")
             }
             Self::NotRefuted { .. } => {
-                format!("{me} was unreachable too often lately, and stays out for up to a minute")
+                format!("{me} was unreachable too often lately, and stays out for up to two minutes")
             }
             Self::ForgetRequested => format!("an operator declared it gone, and {me} checks that"),
             Self::CutOff => format!("no member answers {me}, so {me} is probably cut off and reports nobody"),

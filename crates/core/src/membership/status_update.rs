@@ -18,16 +18,20 @@ use crate::membership::{Generation, NodeId, Peer};
 use crate::time::Time;
 
 /// Half-life of the penalty for becoming unreachable too often, which works as for flapping routes (RFC 2439). Each
-/// time that a member becomes reachable again, its penalty grows by one. While the penalty is above one, the member
-/// stays unreachable. So a member is reachable again at once the first two times, and always if it becomes unreachable
-/// only once per half-life. A member whose link keeps failing becomes reachable again once per half-life.
-///
-/// The value is one minute, less the time that it takes to notice that a member answers again.
-pub const PENALTY_HALF_LIFE: Duration = Duration::from_secs(54);
+/// time that a member becomes reachable again, its penalty grows by one. While the penalty is above two, the member
+/// stays unreachable. So a member is reachable again at once the first three times, and always if it becomes
+/// unreachable only once a minute. Two times would be too few, because one burst of loss can cause several reports.
+const PENALTY_HALF_LIFE: Duration = Duration::from_secs(92);
 
-/// Limit on the penalty. Because of this limit, the penalty keeps a member unreachable for [`PENALTY_HALF_LIFE`] at
-/// most.
-const PENALTY_MAX: f64 = 2.0;
+/// Limit on the penalty.
+const PENALTY_MAX: f64 = 3.0;
+
+/// The longest time for which the penalty keeps a member unreachable: in this time, it decays from its limit to two.
+/// The value is one minute, less the time that it takes to notice that a member answers again.
+pub const DAMPED_MAX: Duration = Duration::from_secs(54);
+
+/// A refutation within this time after the report counts as immediate.
+const REFUTED_AT_ONCE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The largest incarnation in one generation. It is even, so it says that the member is reachable. No member changes
 /// its status that often, so an update with a larger number is forged.
@@ -136,20 +140,20 @@ impl StatusUpdate {
     }
 }
 
-/// The penalty of a member for becoming unreachable too often. It halves every [`PENALTY_HALF_LIFE`]. One number is
+/// The penalty of a member for becoming unreachable too often. It halves every `PENALTY_HALF_LIFE`. One number is
 /// enough to store it: the time at which it is exactly one. It is kept small, because there is a penalty for each pair
 /// of members.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct Penalty(Option<NonZeroU64>);
 
 impl Penalty {
-    /// Whether the penalty is above one.
+    /// Whether the penalty is above two.
     fn is_high(self, now: Time) -> bool {
-        self.0.is_some_and(|one_at| one_at.get() > now.as_nanos())
+        self.0.is_some_and(|one_at| one_at.get() > (now + PENALTY_HALF_LIFE).as_nanos())
     }
 
     /// Adds one to the penalty.
-    fn raised(self, now: Time) -> Self {
+    pub(crate) fn raised(self, now: Time) -> Self {
         let halved = PENALTY_HALF_LIFE.as_secs_f64();
         let left = self.0.map_or(0.0, |one_at| {
             let to_come = Time::from_nanos(one_at.get()).since(now).as_secs_f64();
@@ -231,6 +235,12 @@ impl MemberStatus {
         true
     }
 
+    /// Whether an update is a refutation that arrives just after the report, or without it.
+    pub(crate) fn is_refuted_at_once(&self, update: &StatusUpdate, now: Time) -> bool {
+        let is_refutation = update.finding == Finding::Clear && update.by == update.subject;
+        is_refutation && (!self.finding.is_failure() || now.since(self.since) < REFUTED_AT_ONCE_WITHIN)
+    }
+
     /// Whether the subject became reachable again too often lately, so that it must stay unreachable for a while.
     pub fn is_damped(&self, now: Time) -> bool {
         self.penalty.is_high(now)
@@ -272,17 +282,17 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_was_cleared_twice_stays_unreachable_the_third_time() {
+    fn a_member_that_was_cleared_three_times_stays_unreachable_the_fourth_time() {
         let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
-        for turn in [1, 3] {
+        for turn in [1, 3, 5] {
             standing.apply(&verdict(turn, Finding::Silent), at(turn.into()));
             assert!(!standing.is_damped(at(turn.into())), "turn {turn}: it comes back at once");
             standing.apply(&verdict(turn + 1, Finding::Clear), at(turn.into()));
         }
-        standing.apply(&verdict(5, Finding::Silent), at(5));
-        assert!(standing.is_damped(at(55)) && !standing.is_damped(at(61)));
-        standing.apply(&verdict(7, Finding::Silent), at(62));
-        assert!(standing.is_damped(at(65)), "it was cleared by incarnation 6, which was missed");
+        standing.apply(&verdict(7, Finding::Silent), at(7));
+        assert!(standing.is_damped(at(55)) && !standing.is_damped(at(5) + DAMPED_MAX));
+        standing.apply(&verdict(9, Finding::Silent), at(62));
+        assert!(standing.is_damped(at(65)), "it was cleared by incarnation 8, which was missed");
         assert!(standing.in_next_generation(at(119)).is_damped(at(121)), "a new generation keeps the penalty");
     }
 

@@ -4,9 +4,10 @@
 use std::time::Duration;
 
 use super::Node;
+use crate::detector::Connectivity;
 use crate::effect::Outbox;
 use crate::membership::history::Observation;
-use crate::membership::status_update::{Finding, MemberStatus, PENALTY_HALF_LIFE, Penalty, StatusUpdate};
+use crate::membership::status_update::{DAMPED_MAX, Finding, MemberStatus, Penalty, StatusUpdate};
 use crate::membership::{Generation, Peer};
 use crate::rate_limit::TokenBucket;
 use crate::time::Time;
@@ -32,6 +33,12 @@ const SAME_SILENCE_WITHIN: Duration = Duration::from_secs(5);
 /// refuted the report.
 const SILENCE_END_NOTICED_WITHIN: Duration = Duration::from_millis(500);
 
+/// A member that cannot send hears the report about it first, and notices the outage of its link up to this much later.
+const OUTAGE_NOTICED_WITHIN: Duration = Duration::from_secs(2);
+
+/// A member whose link keeps failing still returns after this time, because the link may be good enough for calls.
+const FLAPPING_HELD_MAX: Duration = Duration::from_secs(120);
+
 /// The status of this member itself, as the other members should know it.
 #[derive(Debug)]
 pub(super) struct OwnStatus {
@@ -43,6 +50,8 @@ pub(super) struct OwnStatus {
     /// When this member last refuted a report that it is unreachable, or began a new generation because of one, and its
     /// penalty until then.
     last_refutation: Option<(Time, Penalty)>,
+    /// When this member last took a report to be wrong or repeated, and the penalty that it would have had otherwise.
+    waived_penalty: Option<(Time, Penalty)>,
     /// The rate limit [`RENEWALS_PER_SECOND`].
     renewal_limit: TokenBucket,
 }
@@ -54,6 +63,7 @@ impl OwnStatus {
             generation: me.generation,
             last_suspected_at: now,
             last_refutation: None,
+            waived_penalty: None,
             renewal_limit: TokenBucket::new(RENEWALS_PER_SECOND, RENEWALS_AT_ONCE, now),
         }
     }
@@ -78,18 +88,33 @@ impl OwnStatus {
 
     /// Whether this member is reported as unreachable and may refute the report now. A report of packet loss is left to
     /// the other members at first. A member that was unreachable too often lately must wait.
-    fn may_refute(&self, now: Time) -> bool {
+    fn may_refute(&self, now: Time, link: &Connectivity) -> bool {
         let is_held = match self.status.finding {
             // A report that ends the generation cannot be refuted. The member begins a new generation instead.
             finding if finding.ends_generation() => true,
             Finding::Lossy => now.since(self.last_suspected_at) < LOSSY_REFUTED_AFTER,
             _ => false,
         };
-        self.status.finding.is_failure() && !is_held && !self.status.is_damped(now)
+        self.status.finding.is_failure() && !is_held && !self.status.is_damped(now) && !self.is_flapping(now, link)
+    }
+
+    /// Whether this member was unreachable too often, and waits for its link to hold. Otherwise it would get calls
+    /// only to lose them in the next outage.
+    fn is_flapping(&self, now: Time, link: &Connectivity) -> bool {
+        let since = self.status.since;
+        self.status.is_damped(since) && now.since(since) < FLAPPING_HELD_MAX && link.is_flapping(now)
+    }
+
+    /// Restores the penalty for the last report, if an outage has shown since then that the report was right.
+    fn restore_waived_penalty(&mut self, now: Time, link: &Connectivity) {
+        let was_right = |age| age < OUTAGE_NOTICED_WITHIN && link.had_outage_within(now, age);
+        if let Some((_, penalty)) = self.waived_penalty.take_if(|(at, _)| was_right(now.since(*at))) {
+            self.status.penalty = penalty;
+        }
     }
 
     fn has_refuted_lately(&self, now: Time) -> bool {
-        self.last_refutation.is_some_and(|(at, _)| now.since(at) < PENALTY_HALF_LIFE)
+        self.last_refutation.is_some_and(|(at, _)| now.since(at) < DAMPED_MAX)
     }
 
     /// Notes that this member is reachable after all. Returns the status update that says so.
@@ -102,6 +127,10 @@ impl OwnStatus {
             by: me.id,
             witnesses: 0,
         };
+        if self.status.is_damped(self.status.since) && now.since(self.status.since) > DAMPED_MAX + SAME_SILENCE_WITHIN {
+            // The link kept failing while the penalty decayed. That counts as one more silence.
+            self.status.penalty = self.status.penalty.raised(now);
+        }
         self.last_refutation = Some((now, self.status.penalty));
         self.status.apply(&refutation, now);
         refutation
@@ -195,18 +224,21 @@ impl Node {
         // Heartbeats still arrive at a member that cannot send. Only a probe shows that.
         self.detector.bring_round_forward(now, &mut self.rng);
         let was_silent = update.finding == Finding::Silent && self.detector.connectivity().had_outage(now);
-        if update.finding != Finding::Lossy && !was_silent && self.detector.is_steady(now) {
+        let is_flapping = self.detector.connectivity().is_flapping(now);
+        if update.finding != Finding::Lossy && !was_silent && !is_flapping && self.detector.is_steady(now) {
             // The report is wrong, because other members answer this one steadily. So this member refutes it without a
             // penalty.
             self.refute(now, out);
+            self.own_status.waived_penalty = Some((now, self.own_status.status.penalty));
             self.own_status.status.penalty = before.penalty;
             return;
         }
         self.detector.note_suspected();
         if update.finding != Finding::Lossy && !self.shows_new_silence(now, update) {
+            self.own_status.waived_penalty = Some((now, self.own_status.status.penalty));
             self.own_status.count_silence_once(now, true);
         }
-        match self.own_status.may_refute(now) {
+        match self.own_status.may_refute(now, self.detector.connectivity()) {
             true if self.own_status.has_refuted_lately(now) => self.ask_whether_reached(now, out),
             true => self.refute(now, out),
             false => {
@@ -255,12 +287,13 @@ impl Node {
     /// Refutes a report that this member is unreachable, or begins a new generation after a report that it is gone, if
     /// that was not allowed when the report arrived and is allowed now.
     pub(super) fn refute_if_allowed(&mut self, now: Time, out: &mut Outbox) {
+        self.own_status.restore_waived_penalty(now, self.detector.connectivity());
         let status = self.own_status.status;
         if status.finding.ends_generation() && !status.is_damped(now) && self.roster.present_len() > 0 {
             // When the report arrived, the penalty or the rate limit did not allow a new generation.
             self.begin_next_generation(now, self.peer().generation, out);
         }
-        if self.own_status.may_refute(now) {
+        if self.own_status.may_refute(now, self.detector.connectivity()) {
             // To ask other members whether they reach this one needs answers from most of them, and many may be dead.
             // So if the last refutation was long ago, a recent answer to any probe is enough.
             if self.own_status.has_refuted_lately(now) || self.detector.connectivity().has_no_recent_answer(now) {
@@ -273,7 +306,8 @@ impl Node {
 
     /// Refutes the report that this member is unreachable, because most members that were asked do reach it.
     pub(super) fn on_reached_by_others(&mut self, now: Time, out: &mut Outbox) {
-        if self.own_status.may_refute(now) {
+        self.own_status.restore_waived_penalty(now, self.detector.connectivity());
+        if self.own_status.may_refute(now, self.detector.connectivity()) {
             self.refute(now, out);
         }
     }

@@ -204,13 +204,10 @@ fn refutes_after_a_stall(nodes: &mut TestNodes) -> bool {
 }
 
 #[test]
-fn a_member_that_keeps_stalling_is_back_at_once_twice_a_minute() {
+fn a_member_that_keeps_stalling_is_back_at_once_three_times() {
     let mut nodes = TestNodes::joined(6);
     nodes.run(Duration::from_secs(10));
-    assert_eq!(
-        [refutes_after_a_stall(&mut nodes), refutes_after_a_stall(&mut nodes), refutes_after_a_stall(&mut nodes)],
-        [true, true, false]
-    );
+    assert_eq!([(); 4].map(|()| refutes_after_a_stall(&mut nodes)), [true, true, true, false]);
     nodes.run(Duration::from_secs(60));
     assert!(!nodes.node(3).own_status().finding.is_failure(), "and once it was well for a minute");
 }
@@ -223,7 +220,17 @@ fn a_steady_member_refutes_every_report_without_a_penalty() {
         send_update_to(3, &mut nodes, turn, Finding::Silent, 3);
         assert!(!nodes.node(3).own_status().finding.is_failure(), "turn {turn}");
     }
-    assert!(refutes_after_a_stall(&mut nodes) && refutes_after_a_stall(&mut nodes), "it may still be in trouble twice");
+    assert!((0..3).all(|_| refutes_after_a_stall(&mut nodes)), "it may still be in trouble three times");
+}
+
+#[test]
+fn a_late_report_about_the_third_silence_is_no_fourth_silence() {
+    let mut nodes = TestNodes::joined(6);
+    nodes.run(Duration::from_secs(10));
+    assert!((0..3).all(|_| refutes_after_a_stall(&mut nodes)));
+    send_update_to(3, &mut nodes, 7, Finding::Silent, 3);
+    nodes.run(Duration::from_secs(2));
+    assert_eq!(nodes.node(3).own_status().incarnation, 8);
 }
 
 #[test]
