@@ -43,10 +43,10 @@ class Cluster:
 
     def read(self, output):
         for line in output:
-            self.events.append((time.monotonic(), json.loads(line)["event"]))
+            self.events.append((time.monotonic(), json.loads(line)))
 
-    def times(self, event):
-        return [at for at, name in self.events if name == event]
+    def times(self, event, member=None):
+        return [at for at, line in self.events if line["event"] == event and member in (None, line.get("member"))]
 
     def stayed_whole(self, case):
         """Checks that no member was reported as unreachable since the last check."""
@@ -163,7 +163,8 @@ def cases(binary, cleanup):
             time.sleep(1)
         ended = time.monotonic()
         time.sleep(2)
-        out, back = len(cluster.times("member_unreachable")), cluster.times("member_reachable")
+        # Only the return of the victim counts. Its own suspicions of others may end a second or two later.
+        out, back = len(cluster.times("member_unreachable")), cluster.times("member_reachable", f"m{VICTIM}")
         took = max([ended, *back]) - ended
         yield verdict(len(back) >= out and took <= 0.5, f"rejected for 1 s: out of {out} views, back after {took:.2f} s")
 
