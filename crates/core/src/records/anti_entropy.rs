@@ -164,6 +164,10 @@ impl AntiEntropy {
     /// pause before the next one.
     pub(crate) fn end(&mut self, now: Time, brought: bool) -> Duration {
         self.is_running = false;
+        if let Some(seen) = &mut self.difference {
+            // The request has waited for the exchange. A time in the past would look like a stall of the process.
+            seen.request_at = seen.request_at.max(now);
+        }
         self.agreed = now;
         self.pause = if brought { PAUSE_MIN } else { (self.pause * 2).min(PAUSE_MAX) };
         self.pause
@@ -259,6 +263,16 @@ mod tests {
 
     fn at(millis: u64) -> Time {
         Time::ZERO + Duration::from_millis(millis)
+    }
+
+    #[test]
+    fn a_long_exchange_leaves_no_timer_in_the_past() {
+        let mut sync = AntiEntropy::new(Time::ZERO, &mut Xoshiro256PlusPlus::seed_from_u64(1));
+        sync.begin();
+        sync.observe(Time::ZERO, NodeId(2), (1, 1), (2, 2));
+        let end = Time::ZERO + Duration::from_secs(1);
+        sync.end(end, false);
+        assert_eq!(sync.next_wake(), end);
     }
 
     #[test]
