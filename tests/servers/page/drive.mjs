@@ -381,3 +381,5 @@ try {
   await browser.close();
   running.forEach((child) => child.kill('SIGKILL'));
 }
+// After a failure, a test server may still listen and keep the process alive.
+process.exit();
