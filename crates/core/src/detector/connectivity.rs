@@ -111,8 +111,7 @@ impl Connectivity {
     /// Whether a check of this member's own link may begin. If other links lose packets, it is worth its probes only
     /// after an earlier outage.
     pub(super) fn may_check_link(&self, now: Time, has_clean_links: bool) -> bool {
-        let had_outage = self.last_outage_at.is_some_and(|at| now.since(at) < DAMPED_MAX);
-        self.answer_due_at.is_none() && (has_clean_links || had_outage)
+        self.answer_due_at.is_none() && (has_clean_links || self.had_outage_within(now, DAMPED_MAX))
     }
 
     /// Notes that many members were probed. If none has answered at the time `due`, the link of this member is down.
