@@ -2,6 +2,7 @@
 //! field.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,6 +31,9 @@ pub(super) struct OwnMember {
     pub(super) peer: Peer,
     /// Whether the cluster accepts members without a key.
     pub(super) is_insecure: bool,
+    /// The addresses that the servers have bound, if they run.
+    pub(super) http: Option<SocketAddr>,
+    pub(super) dns: Option<SocketAddr>,
 }
 
 #[derive(Default, Debug, Serialize)]
@@ -46,6 +50,10 @@ struct EventLine<'a> {
     member_id: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     addr: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    http: Option<SocketAddr>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    dns: Option<SocketAddr>,
     #[serde(skip_serializing_if = "Option::is_none")]
     insecure: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -132,6 +140,8 @@ pub(super) fn change(me: &OwnMember, change: &ClusterChange) -> String {
             member: Some(&me.name),
             member_id: Some(me.peer.id.to_string()),
             addr: Some(me.peer.addr.to_string()),
+            http: me.http,
+            dns: me.dns,
             insecure: me.is_insecure.then_some(true),
             ..EventLine::new("ready")
         },
@@ -415,8 +425,6 @@ fn text(line: &impl Serialize) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::net::SocketAddr;
-
     use tidings_core::membership::{Generation, NodeId};
 
     use super::*;
@@ -431,7 +439,7 @@ mod tests {
     fn me() -> OwnMember {
         let addr = SocketAddr::from(([127, 0, 0, 1], 7900));
         let peer = Peer { id: NodeId(0xab), addr, generation: Generation::first(1), nonce: 1 };
-        OwnMember { cluster: Arc::from("c"), name: Arc::from("a"), peer, is_insecure: false }
+        OwnMember { cluster: Arc::from("c"), name: Arc::from("a"), peer, is_insecure: false, http: None, dns: None }
     }
 
     #[test]

@@ -73,6 +73,8 @@ async fn run_until_left(
         name: Arc::from(args.name.as_str()),
         peer: agent.registry.peer(),
         is_insecure: agent.registry.is_insecure(),
+        http: servers.http.as_ref().map(HttpServer::addr),
+        dns: servers.dns.as_ref().map(DnsServer::addr),
     };
     print_to_stderr(&greeting(&me, &servers));
     let notify = Notify::start(&agent.registry, ProcessLifetime::EndsWithMember);
