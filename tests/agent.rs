@@ -12,13 +12,14 @@ use std::os::unix::net::UnixDatagram;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Instant;
 
 use serde_json::Value;
-use support::PATIENCE;
+use support::blocking::eventually;
 use support::certificates::{localhost, pem};
-use support::process::{LINES_MAX, Process, free, node, output, tidings, tidings_at};
+use support::port::reserve;
+use support::process::{ANY_PORT, LINES_MAX, Process, node, output, tidings, tidings_at};
 use support::request::request;
+use support::{PATIENCE, cluster};
 
 /// Sends an HTTP request to an agent; returns the status and the JSON body.
 fn ask(addr: &str, method: &str, path: &str, token: &str, body: &Value) -> (u16, Value) {
@@ -39,18 +40,17 @@ fn put(addr: &str, path: &str, body: &Value) {
     assert_eq!(status, 200, "{path}: {answer}");
 }
 
-/// Checks a condition again and again until it holds.
-#[expect(clippy::disallowed_methods, reason = "this test waits for a real process")]
-fn soon(mut is_so: impl FnMut() -> bool) {
-    let began = Instant::now();
-    while !is_so() {
-        assert!(began.elapsed() < PATIENCE, "timed out");
-        std::thread::yield_now();
-    }
+#[test]
+fn the_ready_line_has_the_addresses_that_the_servers_have_bound() {
+    let agent = Process::start(&mut node("a", &["--http", ANY_PORT, "--dns", ANY_PORT]));
+    let ready = agent.until("ready", |_| true);
+    let [http, dns] = ["http", "dns"].map(|field| ready[field].as_str().expect("an address"));
+    let _connection = TcpStream::connect(dns).expect("it listens");
+    eventually("the agent has counted the connection", || get(http, "/v2/stats")["stats"]["dns_connections"] == 1);
 }
 
 fn run(more: &[&str]) -> Command {
-    let mut command = tidings(&["run", "--name", "r", "--cluster", "test", "--bind", "127.0.0.1:0"]);
+    let mut command = tidings(&["run", "--name", "r", "--cluster", cluster(), "--bind", ANY_PORT]);
     command.args(more);
     command
 }
@@ -63,7 +63,8 @@ fn a_run_ends_with_its_commands_code() {
     assert_eq!(code(&["sh", "-c", "kill -9 $$"]), Some(137));
     assert_eq!(code(&["/no/such/command"]), Some(127));
     assert_eq!(code(&["/"]), Some(126));
-    let (_, _, stderr) = output(&mut run(&["web:80", "--", "sh", "-c", "exit 7"]));
+    let web = reserve();
+    let (_, _, stderr) = output(&mut run(&[&format!("web:{}", web.addr.port()), "--", "sh", "-c", "exit 7"]));
     assert!(stderr.ends_with("tidings: the command has ended with exit status: 7\n"), "{stderr}");
 }
 
@@ -132,7 +133,8 @@ fn a_run_tells_its_user_when_the_service_is_unhealthy_and_why() {
         format!("exec:\"sh -c 'test -e {} || {{ echo the sign is gone; exit 2; }}'\" interval=50ms", sign.display());
     let mut command = run(&["web:8080", "--check", &check, "--", "sleep", "60"]);
     let running = Process::start(command.stderr(Stdio::piped()));
-    assert_eq!(running.line(), "tidings: r is the first member of the cluster test and offers web at 127.0.0.1:8080");
+    let first = format!("tidings: r is the first member of the cluster {} and offers web at 127.0.0.1:8080", cluster());
+    assert_eq!(running.line(), first);
     assert_eq!(running.line(), "tidings: web at 127.0.0.1:8080 is healthy");
     std::fs::remove_file(&sign).expect("it is there");
     let line = running.line();
@@ -145,13 +147,13 @@ fn a_run_tells_its_user_when_the_service_is_unhealthy_and_why() {
 #[test]
 fn a_run_without_a_check_is_healthy_once_its_address_accepts_connections() {
     let (b, addr) = Process::node("b", &[]);
-    let web = free();
-    let service = format!("name=web,addr={web},id=w");
+    let web = reserve();
+    let service = format!("name=web,addr={},id=w", web.addr);
     let running =
         Process::start(&mut run(&["--join", &addr, "--service", &service, "--", "sh", "-c", "echo up; sleep 60"]));
     let up = b.until("service_up", |line| line["instance"] == "w");
     assert_eq!(up["record"]["status"]["state"], "critical");
-    let _listener = std::net::TcpListener::bind(&web).expect("it is free");
+    let _listener = std::net::TcpListener::bind(web.addr).expect("it is reserved");
     b.until("service_changed", |line| line["record"]["status"]["state"] == "passing");
     drop(running);
     let service = "name=web,addr=127.0.0.1:9,id=v";
@@ -173,7 +175,7 @@ fn a_run_that_is_the_first_process_leaves_no_zombie() {
     // Three shells exit before their `sleep` ends, so the first process inherits it. The script then runs until there
     // is neither a `sleep` nor a zombie.
     let script = "for n in 1 2 3; do sh -c 'sleep 0.01 &'; done; echo up; \
-        while grep -l '^State:.Z' /proc/[0-9]*/status 2>/dev/null || pgrep sleep; do :; done >/dev/null; exit 7";
+        while grep -l '^State:.Z' /proc/[0-9]*/status 2>/dev/null || pgrep sleep; do sleep 0.01; done >/dev/null; exit 7";
     let inner = run(&["--", "sh", "-c", script]);
     let mut command = Command::new("unshare");
     command.args(["--pid", "--fork", "--kill-child", "--mount-proc"]).arg(inner.get_program());
@@ -202,7 +204,7 @@ fn a_service_manager_is_notified_of_join_watchdog_reload_and_stop() {
     let socket = UnixDatagram::bind(&path).expect("a socket");
     socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
     let mut command =
-        tidings(&["node", "--name", "a", "--cluster", "test", "--bind", "127.0.0.1:0", "--service", "name=w,addr=h:1"]);
+        tidings(&["node", "--name", "a", "--cluster", cluster(), "--bind", ANY_PORT, "--service", "name=w,addr=h:1"]);
     let node = Process::start(command.env("NOTIFY_SOCKET", &path).env("WATCHDOG_USEC", "600000"));
     let ready = told(&socket, &["READY=1", "STATUS="]);
     assert!(ready.contains("STATUS=1 member reachable of 1"), "{ready}");
@@ -275,14 +277,13 @@ fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     const NEW: &str = "0123456789abcdef-new";
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (settings, tokens) = (dir.path().join("tidings.toml"), dir.path().join("tokens"));
-    let http = free();
     let config = |more: &str| {
         let tokens = tokens.display();
-        write(&settings, &format!("bind = \"127.0.0.1:0\"\nhttp = \"{http}\"\nhttp_tokens = \"{tokens}\"\n{more}"));
+        write(&settings, &format!("bind = \"127.0.0.1:0\"\nhttp = \"{ANY_PORT}\"\nhttp_tokens = \"{tokens}\"\n{more}"));
     };
     config("");
     write(&tokens, &format!("{OLD} write\n"));
-    let (node, _) = Process::node("a", &["--config", settings.to_str().expect("text")]);
+    let (node, http) = Process::agent("a", &["--config", settings.to_str().expect("text")]);
     let status = |token: &str| ask(&http, "GET", "/v2/members", token, &Value::Null).0;
     assert_eq!((status(OLD), status(NEW), status("")), (200, 401, 401));
 
@@ -315,8 +316,7 @@ fn a_sighup_reads_the_certificate_again_and_a_broken_one_is_tried_again_while_th
     let (first, second) = (localhost(), localhost());
     write_pem(&certificate, "CERTIFICATE", first.cert.der());
     write_pem(&key, "PRIVATE KEY", &first.signing_key.serialize_der());
-    let http = free();
-    let (node, _) = Process::node("a", &["--http", &http, "--http-cert", &certificate, "--http-key", &key]);
+    let (node, http) = Process::agent("a", &["--http-cert", &certificate, "--http-key", &key]);
     let port = http.rsplit(':').next().expect("a port");
     let trusts = |pair: &rcgen::CertifiedKey<rcgen::KeyPair>| {
         let ca = path("ca.pem");
@@ -341,16 +341,15 @@ fn a_sighup_reads_the_certificate_again_and_a_broken_one_is_tried_again_while_th
 fn a_failed_reload_is_retried_and_keeps_services_replaced_over_http() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let settings = dir.path().join("tidings.toml");
-    let http = free();
     let config = |services: &[(&str, &str)]| {
         let of = |(name, check): &(&str, &str)| {
             format!("[[service]]\nname = \"{name}\"\nid = \"{name}\"\naddr = \"127.0.0.1:80\"\n{check}\n")
         };
         let services: String = services.iter().map(of).collect();
-        write(&settings, &format!("bind = \"127.0.0.1:0\"\nhttp = \"{http}\"\n{services}"));
+        write(&settings, &format!("bind = \"127.0.0.1:0\"\nhttp = \"{ANY_PORT}\"\n{services}"));
     };
     config(&[("web", ""), ("api", "")]);
-    let (node, _) = Process::node("a", &["--config", settings.to_str().expect("text")]);
+    let (node, http) = Process::agent("a", &["--config", settings.to_str().expect("text")]);
     let address = serde_json::json!({ "host": "127.0.0.1", "port": 81 });
     let check = serde_json::json!({ "kind": "ttl", "ttl_ms": 600_000, "id": "beat" });
     let of_door = |service: &str| serde_json::json!({ "service": service, "address": address, "checks": [check] });
@@ -374,12 +373,11 @@ fn services_registered_over_http_survive_kill_9_with_their_checks() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let data = dir.path().join("data");
     let (b, seed) = Process::node("b", &[]);
-    let http = free();
     let start = || {
-        let more = ["--join", &seed, "--http", &http, "--data-dir", data.to_str().expect("text")];
-        Process::node("a", &[&more[..], &["--service", "name=own,addr=127.0.0.1:82,id=own"]].concat()).0
+        let more = ["--join", &seed, "--data-dir", data.to_str().expect("text")];
+        Process::agent("a", &[&more[..], &["--service", "name=own,addr=127.0.0.1:82,id=own"]].concat())
     };
-    let mut a = start();
+    let (mut a, http) = start();
     let register = |name: &str, ttl: &str| {
         let check = serde_json::json!({ "TTL": ttl });
         put(&http, "/v1/agent/service/register", &serde_json::json!({ "Name": name, "Port": 80, "Check": check }));
@@ -389,11 +387,13 @@ fn services_registered_over_http_survive_kill_9_with_their_checks() {
     put(&http, "/v1/agent/check/pass/service:web", &Value::Null);
     // The status of a check is saved a moment after the response.
     let kept = data.join("services.jsonl");
-    soon(|| std::fs::read_to_string(&kept).is_ok_and(|kept| kept.contains("\"level\":\"passing\"")));
+    eventually("the status is saved", || {
+        std::fs::read_to_string(&kept).is_ok_and(|kept| kept.contains("\"level\":\"passing\""))
+    });
     a.child.kill().expect("it runs");
     a.child.wait().expect("it is ours");
 
-    let again = start();
+    let (again, http) = start();
     let mine = get(&http, "/v1/agent/services");
     let ids: Vec<&String> = mine.as_object().expect("an object").keys().collect();
     assert_eq!(ids, ["db", "own", "web"], "all services are restored before the ready event");
@@ -444,7 +444,9 @@ fn change(http: &str, client: &str, allowed: &mut Allowed, answered: &AtomicUsiz
 #[test]
 fn every_confirmed_change_survives_kill_9() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let http = free();
+    // The clients call until they get no answer, so no other test may get the port after the kill.
+    let port = reserve();
+    let http = port.addr.to_string();
     let start = || Process::node("k", &["--http", &http, "--data-dir", dir.path().to_str().expect("text")]).0;
     let mut node = start();
     let mut clients = [Allowed::new(), Allowed::new()];
@@ -455,7 +457,7 @@ fn every_confirmed_change_survives_kill_9() {
                 let (http, answered) = (&http, &answered);
                 scope.spawn(move || change(http, &format!("{n}.{round}"), allowed, answered));
             }
-            soon(|| answered.load(Ordering::Relaxed) >= 20);
+            eventually("20 requests are answered", || answered.load(Ordering::Relaxed) >= 20);
             node.child.kill().expect("it runs");
             node.child.wait().expect("it is ours");
         });
@@ -471,8 +473,7 @@ fn every_confirmed_change_survives_kill_9() {
 
 #[test]
 fn without_a_data_directory_registrations_are_reported_as_not_saved() {
-    let http = free();
-    let (_node, _) = Process::node("a", &["--http", &http]);
+    let (_node, http) = Process::agent("a", &[]);
     let address = serde_json::json!({ "host": "127.0.0.1", "port": 81 });
     put(&http, "/v2/registrations/web", &serde_json::json!({ "service": "web", "address": address }));
     assert_eq!(get(&http, "/v2/registrations/web")["registration"]["kept"], false);
@@ -593,13 +594,12 @@ fn with_descriptors(most: u32, command: &Command) -> Command {
 
 #[test]
 fn idle_connections_do_not_use_up_the_file_descriptors() {
-    let http = free();
     let service = "name=web,addr=127.0.0.1:80,check=exec:true interval=50ms";
-    let agent = node("a", &["--http", &http, "--service", service]);
+    let agent = node("a", &["--http", ANY_PORT, "--service", service]);
     let node = Process::start(&mut with_descriptors(200, &agent));
-    node.until("ready", |_| true);
+    let http = node.ready("http");
     let is_passing = || get(&http, "/v2/checks")["checks"][0]["status"] == "passing";
-    soon(is_passing);
+    eventually("the check passes", is_passing);
 
     let mut events = TcpStream::connect(&http).expect("it listens");
     events.set_read_timeout(Some(PATIENCE)).expect("it can be set");
@@ -610,7 +610,7 @@ fn idle_connections_do_not_use_up_the_file_descriptors() {
 
     let figure = |name: &str| get(&http, "/v2/stats")["stats"][name].as_u64().expect("a number");
     let before = figure("agent_check_results");
-    soon(|| figure("agent_check_results") > before + 3);
+    eventually("more checks have run", || figure("agent_check_results") > before + 3);
     assert_eq!(figure("agent_checks_not_run"), 0);
     assert!(is_passing());
     put(&http, "/v2/maintenance", &serde_json::json!({ "reason": "disk" }));
@@ -633,18 +633,19 @@ fn ask_on(stream: &mut BufReader<TcpStream>, path: &str) -> Value {
 #[test]
 fn a_check_that_cannot_be_run_keeps_its_status() {
     use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
-    let http = free();
     let service = "name=web,addr=127.0.0.1:80,check=exec:true interval=20ms";
-    let (node, _) = Process::node("a", &["--http", &http, "--service", service]);
+    let (node, http) = Process::agent("a", &["--service", service]);
     let stream = TcpStream::connect(&http).expect("it listens");
     stream.set_read_timeout(Some(PATIENCE)).expect("it can be set");
     let mut stream = BufReader::new(stream);
-    soon(|| ask_on(&mut stream, "/v2/checks")["checks"][0]["status"] == "passing");
+    eventually("the check passes", || ask_on(&mut stream, "/v2/checks")["checks"][0]["status"] == "passing");
     // From now on the agent cannot open any file or socket.
     let pid = Pid::from_raw(i32::try_from(node.child.id()).expect("a process id"));
     let none = Rlimit { current: Some(3), maximum: getrlimit(Resource::Nofile).maximum };
     prlimit(pid, Resource::Nofile, none).expect("it is our own child");
-    soon(|| ask_on(&mut stream, "/v2/stats")["stats"]["agent_checks_not_run"].as_u64() > Some(5));
+    eventually("the check cannot be run", || {
+        ask_on(&mut stream, "/v2/stats")["stats"]["agent_checks_not_run"].as_u64() > Some(5)
+    });
     let check = ask_on(&mut stream, "/v2/checks")["checks"][0].clone();
     assert_eq!(check["status"], "passing", "{check}");
     assert!(check["output"].as_str().expect("text").starts_with("could not be run, and stays passing: "), "{check}");

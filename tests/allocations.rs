@@ -1,5 +1,7 @@
 //! Lookups, picks and their outcomes allocate no memory. The tests prove this with an allocator that counts.
 
+pub mod support;
+
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -85,7 +87,7 @@ async fn waiting_for_a_service_that_is_there_allocates_nothing() {
     use std::pin::pin;
     use std::task::{Context, Waker};
 
-    let registry = tidings::Registry::builder("allocations-test", "a").start().await.expect("it starts");
+    let registry = tidings::Registry::builder(support::cluster(), "a").start().await.expect("it starts");
     let web = Instance::new("web", SocketAddr::from(([127, 0, 0, 1], 80))).expect("a valid instance");
     let _web = registry.register(web).await.expect("it is registered");
     assert!(registry.lookup("web").is_ok());

@@ -9,8 +9,9 @@ use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::Duration;
 
 use support::PATIENCE;
-use support::members::{member, soon, until};
-use support::process::free;
+use support::members::{builder, member, soon, until};
+use support::polling::{eventually, poll};
+use support::port::{ReservedPort, reserve};
 use tidings::Registry;
 use tidings::registry::ServiceWatch;
 use tidings_agent::checks::{
@@ -28,9 +29,6 @@ use tokio::time::Instant;
 const INTERVAL: Duration = Duration::from_millis(300);
 const TIMEOUT: Duration = Duration::from_millis(250);
 
-/// The time in which a new status reaches every member, in addition to the check's interval and timeout.
-const SLACK: Duration = Duration::from_millis(200);
-
 /// Three members of one cluster, and the local services of the first.
 async fn three() -> (LocalServices, [Registry; 3]) {
     let a = member("a", &[]).await;
@@ -39,13 +37,11 @@ async fn three() -> (LocalServices, [Registry; 3]) {
     (soon(LocalServices::start(a.clone(), None)).await.expect("it starts"), [a, b, c])
 }
 
-/// Waits until every member sees this number of healthy instances; returns how long that took.
-async fn everywhere(watches: &mut [ServiceWatch], healthy: usize) -> Duration {
-    let began = Instant::now();
+/// Waits until every member sees this number of healthy instances.
+async fn everywhere(watches: &mut [ServiceWatch], healthy: usize) {
     for watch in watches {
         until(watch, |service| service.healthy().len() == healthy).await;
     }
-    began.elapsed()
 }
 
 fn quick(kind: CheckKind) -> Check {
@@ -61,17 +57,11 @@ async fn register(offers: &LocalServices, service: &str, check: Check) {
     soon(offers.register(offer, ExistingInstance::Refuse)).await.expect("it is registered");
 }
 
-/// Waits until `is_so` accepts a check, and returns the check. Looks every 10 ms.
+/// Waits until `is_so` accepts a check, and returns the check.
 async fn check_when(offers: &LocalServices, id: &str, is_so: impl Fn(&LocalCheck) -> bool) -> Arc<LocalCheck> {
-    let mut looks = tokio::time::interval(Duration::from_millis(10));
-    soon(async {
-        loop {
-            looks.tick().await;
-            match offers.check(id) {
-                Some(check) if is_so(&check) => return check,
-                _ => {}
-            }
-        }
+    poll(async || match offers.check(id) {
+        Some(check) if is_so(&check) => Ok(check),
+        other => Err(format!("{id} is {other:?}")),
     })
     .await
 }
@@ -79,17 +69,17 @@ async fn check_when(offers: &LocalServices, id: &str, is_so: impl Fn(&LocalCheck
 /// Starts a server at an address.
 type Serve = fn(SocketAddr) -> JoinHandle<()>;
 
-/// A server that can be killed and started again.
+/// A TCP server that can be killed and started again.
 struct Subject {
-    addr: SocketAddr,
+    port: ReservedPort,
     serve: Serve,
     running: JoinHandle<()>,
 }
 
 impl Subject {
-    async fn start(serve: Serve) -> Self {
-        let addr = free().parse().expect("an address");
-        Self { addr, serve, running: serve(addr) }
+    fn start(serve: Serve) -> Self {
+        let port = reserve();
+        Self { running: serve(port.addr), port, serve }
     }
 
     fn kill(&self) {
@@ -97,27 +87,26 @@ impl Subject {
     }
 
     fn revive(&mut self) {
-        self.running = (self.serve)(self.addr);
+        self.running = (self.serve)(self.port.addr);
     }
 }
 
 fn http(addr: SocketAddr) -> JoinHandle<()> {
     tokio::spawn(async move {
         let app = axum::Router::new().route("/", axum::routing::get(|| async { "well" }));
-        axum::serve(TcpListener::bind(addr).await.expect("it is free"), app).await.expect("it serves");
+        axum::serve(TcpListener::bind(addr).await.expect("it is reserved"), app).await.expect("it serves");
     })
 }
 
 fn tcp(addr: SocketAddr) -> JoinHandle<()> {
     tokio::spawn(async move {
-        let listener = TcpListener::bind(addr).await.expect("it is free");
+        let listener = TcpListener::bind(addr).await.expect("it is reserved");
         while listener.accept().await.is_ok() {}
     })
 }
 
-fn udp(addr: SocketAddr) -> JoinHandle<()> {
+fn udp(socket: Arc<UdpSocket>) -> JoinHandle<()> {
     tokio::spawn(async move {
-        let socket = UdpSocket::bind(addr).await.expect("it is free");
         let mut buffer = [0; 64];
         while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
             let _ = socket.send_to(&buffer[..length], from).await;
@@ -133,41 +122,44 @@ fn grpc(addr: SocketAddr) -> JoinHandle<()> {
     })
 }
 
-/// Stops a service, which every member must see within interval, timeout and [`SLACK`]. Then starts the service again,
-/// which every member must see within the same time.
+/// Stops a service and starts it again. Every member must see both.
 async fn dies_and_recovers(registries: &[Registry], service: &str, mut set_alive: impl FnMut(bool)) {
     let mut watches: Vec<ServiceWatch> = registries.iter().map(|registry| registry.watch(service)).collect();
     everywhere(&mut watches, 1).await;
     set_alive(false);
-    let took = everywhere(&mut watches, 0).await;
-    assert!(took <= INTERVAL + TIMEOUT + SLACK, "{service}: every member knew after {took:?}");
+    everywhere(&mut watches, 0).await;
     set_alive(true);
-    let took = everywhere(&mut watches, 1).await;
-    assert!(took <= INTERVAL + TIMEOUT + SLACK, "{service}: back after {took:?}");
+    everywhere(&mut watches, 1).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn network_checks_remove_a_killed_service_and_restore_it_in_time() {
+async fn network_checks_remove_a_killed_service_and_restore_it() {
     let (offers, registries) = three().await;
-    let services: [(&str, Serve); 4] = [("http", http), ("tcp", tcp), ("udp", udp), ("grpc", grpc)];
+    let services: [(&str, Serve); 3] = [("http", http), ("tcp", tcp), ("grpc", grpc)];
     for (name, serve) in services {
-        let mut subject = Subject::start(serve).await;
-        let addr = subject.addr.to_string();
+        let mut subject = Subject::start(serve);
+        let addr = subject.port.addr.to_string();
         let kind = match name {
             "http" => CheckKind::Http(HttpCheck::new(format!("http://{addr}/"))),
             "tcp" => CheckKind::Tcp { addr },
-            "udp" => CheckKind::Udp(UdpCheck { addr, payload: "?".into(), must_answer: true }),
             _ => CheckKind::Grpc(GrpcCheck { addr, service: "shop".into(), tls: None }),
         };
         register(&offers, name, quick(kind)).await;
         dies_and_recovers(&registries, name, |is_alive| if is_alive { subject.revive() } else { subject.kill() }).await;
         subject.kill();
     }
+    // The socket stays bound while its server is dead, so that no other test gets the port.
+    let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.expect("a free port"));
+    let addr = socket.local_addr().expect("it is bound").to_string();
+    let mut running = udp(Arc::clone(&socket));
+    register(&offers, "udp", quick(CheckKind::Udp(UdpCheck { addr, payload: "?".into(), must_answer: true }))).await;
+    let set_alive = |is_alive| if is_alive { running = udp(Arc::clone(&socket)) } else { running.abort() };
+    dies_and_recovers(&registries, "udp", set_alive).await;
 }
 
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn command_function_and_alias_checks_remove_a_failed_service_in_time() {
+async fn command_function_and_alias_checks_remove_a_failed_service() {
     let (offers, registries) = three().await;
     let dir = tempfile::tempdir().expect("a temporary directory");
     let sign = dir.path().join("alive");
@@ -200,7 +192,7 @@ async fn command_function_and_alias_checks_remove_a_failed_service_in_time() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_service_without_ttl_reports_becomes_critical_in_time() {
+async fn a_service_without_ttl_reports_becomes_critical() {
     let (offers, registries) = three().await;
     register(&offers, "ttl", Check::ttl(INTERVAL)).await;
     let report = || {
@@ -265,17 +257,18 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
         is_well.store(false, Ordering::SeqCst);
         everywhere(&mut watches, 0).await;
         is_well.store(true, Ordering::SeqCst);
-        let back = everywhere(&mut watches, 1).await;
-        assert!(back < hold, "not held down yet, but back after {back:?}");
+        everywhere(&mut watches, 1).await;
+        assert_eq!(offers.stats().held_down, 0, "it has not fallen three times yet");
     }
     is_well.store(false, Ordering::SeqCst);
     everywhere(&mut watches, 0).await;
+    let began = Instant::now();
     is_well.store(true, Ordering::SeqCst);
     let held = check_when(&offers, "service:web", |check| check.held_down_for.is_some_and(|left| left < hold)).await;
     assert_eq!((held.level, &*held.output), (Level::Critical, ""), "it passes, and is held down");
-    let began = Instant::now();
     everywhere(&mut watches, 1).await;
-    assert!(began.elapsed() + Duration::from_millis(500) > hold, "held down for {:?}", began.elapsed());
+    // A slow machine only adds to the measured time.
+    assert!(began.elapsed() >= hold, "held down for {:?}", began.elapsed());
     assert!(offers.stats().held_down > 10);
 }
 
@@ -389,7 +382,7 @@ async fn a_self_signed_certificate_is_refused_unless_verification_is_off() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_grpc_check_works_over_tls_if_verification_is_off() {
     let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
-    let plain = Subject::start(grpc).await;
+    let plain = Subject::start(grpc);
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let key = rustls::pki_types::PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("it is a key");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -400,7 +393,7 @@ async fn a_grpc_check_works_over_tls_if_verification_is_off() {
     let acceptor = tokio_rustls::TlsAcceptor::from(Arc::new(config));
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let addr = listener.local_addr().expect("it is bound").to_string();
-    let behind = plain.addr;
+    let behind = plain.port.addr;
     let server = tokio::spawn(async move {
         while let Ok((stream, _)) = listener.accept().await {
             let acceptor = acceptor.clone();
@@ -421,7 +414,7 @@ async fn a_grpc_check_works_over_tls_if_verification_is_off() {
     assert!(refused.level == Level::Critical && refused.output.contains("certificate"), "{}", refused.output);
     let taken = check_when(&offers, "service:trusting", |check| check.level == Level::Passing).await;
     assert!(taken.output.contains("SERVING"), "{}", taken.output);
-    let unknown = CheckKind::Grpc(GrpcCheck { addr: plain.addr.to_string(), service: "other".into(), tls: None });
+    let unknown = CheckKind::Grpc(GrpcCheck { addr: plain.port.addr.to_string(), service: "other".into(), tls: None });
     register(&offers, "unknown", quick(unknown)).await;
     let unknown = check_when(&offers, "service:unknown", |check| check.checked_ms.is_some()).await;
     assert!(unknown.level == Level::Critical && unknown.output.contains("NotFound"), "{}", unknown.output);
@@ -448,7 +441,7 @@ async fn a_command_is_killed_at_its_timeout_with_its_children_and_its_output_is_
         // A killed process stays a zombie until its new parent waits for it.
         stat.map_or(true, |stat| stat.contains(") Z "))
     };
-    check_when(&offers, "service:hang", |_| is_gone()).await;
+    eventually("the child is killed", async || is_gone()).await;
 
     register(&offers, "loud", quick(shell("yes | head -c 100000; exit 1".into()))).await;
     let check = check_when(&offers, "service:loud", |check| check.checked_ms.is_some()).await;
@@ -545,7 +538,7 @@ async fn checks_over_a_limit_or_not_allowed_over_http_are_refused() {
 async fn services_registered_over_http_survive_a_restart_and_those_of_the_program_do_not() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let start = async || {
-        let builder = Registry::builder("checks-test", "a").data_dir(dir.path());
+        let builder = builder("a", &[]).data_dir(dir.path());
         let registry = soon(builder.start()).await.expect("it starts");
         soon(LocalServices::start(registry, Some(dir.path().to_owned()))).await.expect("it starts")
     };

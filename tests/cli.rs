@@ -4,12 +4,11 @@ pub mod support;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
-use std::sync::mpsc;
-use std::time::Duration;
 
 use serde_json::Value;
-use support::PATIENCE;
-use support::process::{Process, node, outcome, output, tidings};
+use support::blocking::{eventually, poll};
+use support::cluster;
+use support::process::{ANY_PORT, Process, node, outcome, output, tidings};
 
 /// The second key of a key rotation. Its id is 34.
 const SECOND_KEY: &str = "tdk1_BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwdLsG-O";
@@ -59,7 +58,7 @@ fn every_option_has_an_environment_variable() {
 
 #[test]
 fn a_wrong_argument_ends_with_code_2_and_says_what_is_wrong() {
-    let base = ["node", "--name", "a", "--cluster", "c"];
+    let base = ["node", "--name", "a", "--cluster", cluster()];
     let cases: &[(&[&str], &[&str])] = &[
         (&["--bind", "localhost"], &["--bind", "localhost"]),
         (&["--join", "nowhere"], &["--join", "\"nowhere\"", "HOST:PORT"]),
@@ -83,7 +82,7 @@ fn a_wrong_argument_ends_with_code_2_and_says_what_is_wrong() {
         }
     }
     for arguments in
-        [&[][..], &["nod"], &["node"], &["node", "--name", "", "--cluster", "c"], &["demo", "--nodes", "2"]]
+        [&[][..], &["nod"], &["node"], &["node", "--name", "", "--cluster", cluster()], &["demo", "--nodes", "2"]]
     {
         assert_eq!(run(arguments).0, Some(2), "{arguments:?}");
     }
@@ -126,8 +125,7 @@ fn commands_of_consul_and_etcd_are_answered_in_one_line_with_code_2() {
 
 /// Starts `tidings dev` on free ports. Returns it with the lines that it prints before the first event.
 fn dev(more: &[&str]) -> (Process, Vec<String>) {
-    let free_port = "127.0.0.1:0";
-    let mut command = tidings(&["dev", "--bind", free_port, "--http", free_port, "--dns", free_port]);
+    let mut command = tidings(&["dev", "--bind", ANY_PORT, "--http", ANY_PORT, "--dns", ANY_PORT]);
     let dev = Process::start(command.args(more).stderr(Stdio::piped()));
     let greeting = std::iter::from_fn(|| Some(dev.line())).take_while(|line| !line.starts_with("Only this machine"));
     let greeting = greeting.collect();
@@ -136,16 +134,18 @@ fn dev(more: &[&str]) -> (Process, Vec<String>) {
 
 #[test]
 fn a_dev_member_says_where_everything_is_and_how_others_join() {
-    let (_dev, greeting) = dev(&["--name", "laptop"]);
+    let (_dev, greeting) = dev(&["--name", "laptop", "--cluster", cluster()]);
     let of = |what: &str| {
         let found = greeting.iter().find_map(|line| line.trim_start().strip_prefix(what));
         found.unwrap_or_else(|| panic!("{what}: {greeting:#?}")).trim()
     };
-    assert!(greeting.iter().any(|line| line == "laptop is a member of the cluster dev."), "{greeting:#?}");
+    assert!(greeting.contains(&format!("laptop is a member of the cluster {}.", cluster())), "{greeting:#?}");
+    let (_by_default, of_default) = dev(&["--name", "laptop"]);
+    assert!(of_default.iter().any(|line| line == "laptop is a member of the cluster dev."), "{of_default:#?}");
     // Events go to another stream, and may come first. Their lines begin with the date.
     assert!(
-        greeting.iter().all(|line| line.starts_with(char::is_numeric) || line.chars().count() <= 80),
-        "{greeting:#?}"
+        of_default.iter().all(|line| line.starts_with(char::is_numeric) || line.chars().count() <= 80),
+        "{of_default:#?}"
     );
     assert!(of("page").ends_with("/ui/") && of("DNS").starts_with("127.0.0.1:"));
     // The printed command, with free ports for HTTP and DNS, because the default ones may be in use.
@@ -240,11 +240,7 @@ fn saved_services_are_restored_once_with_their_checks_after_a_kill() {
     // The status of a check is saved a moment after the response.
     let kept = dir.path().join("services.jsonl");
     let is_kept = || std::fs::read_to_string(&kept).is_ok_and(|text| text.contains(r#""level":"passing""#));
-    let was_kept = (0..LOOKS_MAX).any(|_| {
-        a.ask("stats", "stats");
-        is_kept()
-    });
-    assert!(was_kept, "the level was not saved");
+    eventually("the level is saved", is_kept);
     drop(a);
 
     let (again, _) = Process::node("a", &["--data-dir", &data, "--service", service, "--join", &seed]);
@@ -285,23 +281,16 @@ fn a_closed_pipe_is_a_normal_end() {
     // end it. The command is repeated because a process that another test starts can hold this pipe between its fork
     // and its exec, and receive a response in that time.
     let mut stdin = child.stdin.take().unwrap();
-    let (end, ended) = mpsc::channel::<()>();
-    let asking = std::thread::spawn(move || {
-        for _ in 0..PATIENCE.as_millis() / 50 {
-            let is_over = ended.recv_timeout(Duration::from_millis(50)) != Err(mpsc::RecvTimeoutError::Timeout);
-            if is_over || stdin.write_all(b"view\n").is_err() {
-                return;
-            }
-        }
+    eventually("the node has ended", || {
+        let _ = stdin.write_all(b"view\n");
+        child.try_wait().unwrap().is_some()
     });
     assert_eq!(outcome(child), (Some(0), String::new(), String::new()));
-    drop(end);
-    asking.join().unwrap();
 }
 
 #[test]
 fn a_table_into_a_pipe_is_lines_without_colour() {
-    let arguments = ["node", "--name", "a", "--cluster", "test", "--bind", "127.0.0.1:0", "--service"];
+    let arguments = ["node", "--name", "a", "--cluster", cluster(), "--bind", ANY_PORT, "--service"];
     let mut command = tidings(&arguments);
     let node = Process::start(command.arg("name=web,addr=127.0.0.1:80,tag=v1").env("CLICOLOR_FORCE", "0"));
     let lines: Vec<String> = (0..4).map(|_| node.line()).collect();
@@ -323,18 +312,14 @@ fn only_an_unreachable_member_can_be_forgotten() {
     drop(b);
     a.until("member_unreachable", |line| line["member"] == "b");
     // A member cannot be forgotten while the last message from it is recent, so the command is repeated.
-    let forgotten = (0..LOOKS_MAX).any(|_| {
+    eventually("b is forgotten", || {
         a.say("forget b");
         let answer = a.find(|line| line["event"] == "forgotten" || line["event"] == "error");
         answer["event"] == "forgotten" && answer["member"] == "b"
     });
-    assert!(forgotten, "b was never forgotten");
     let story = a.ask("explain b", "explanation");
     assert_eq!((story["state"].as_str(), story["finding"].as_str()), (Some("down"), Some("forgotten")), "{story}");
 }
-
-/// The most times that a test repeats a command while it waits for a change.
-const LOOKS_MAX: usize = 100_000;
 
 /// Asks for the view until `is_wanted` accepts it. `is_wanted` gets the members as (name, state), the instances as
 /// (member, id).
@@ -342,36 +327,31 @@ fn view_until(node: &Process, is_wanted: impl Fn(&[(String, String)], &[(String,
     let pairs = |list: &[&Value], a: &str, b: &dyn Fn(&Value) -> Value| -> Vec<(String, String)> {
         list.iter().map(|v| (v[a].as_str().unwrap().to_owned(), b(v).as_str().unwrap().to_owned())).collect()
     };
-    for _ in 0..LOOKS_MAX {
+    poll(|| {
         let view = node.ask("view", "view");
         let members: Vec<&Value> = view["members"].as_array().unwrap().iter().collect();
         let services = view["services"].as_array().unwrap();
         let instances: Vec<&Value> = services.iter().flat_map(|s| s["instances"].as_array().unwrap()).collect();
         let members = pairs(&members, "member", &|v| v["state"].clone());
         let instances = pairs(&instances, "member", &|v| v["record"]["id"].clone());
-        if is_wanted(&members, &instances) {
-            return;
-        }
-    }
-    panic!("the view never matched");
+        is_wanted(&members, &instances).then_some(()).ok_or_else(|| format!("the view is {view}"))
+    });
 }
 
 /// Waits until the view lists exactly these instances, as (id, status).
 #[cfg(unix)]
 fn statuses_until(node: &Process, wanted: &[(&str, &str)]) {
-    let mut seen = Vec::new();
-    for _ in 0..LOOKS_MAX {
+    poll(|| {
         let view = node.ask("view", "view");
         let services = view["services"].as_array().unwrap().clone();
         let instances = services.iter().flat_map(|service| service["instances"].as_array().unwrap().clone());
         let text = |value: &Value| value.as_str().unwrap().to_owned();
-        seen = instances.map(|one| (text(&one["record"]["id"]), text(&one["record"]["status"]["state"]))).collect();
+        let mut seen: Vec<_> =
+            instances.map(|one| (text(&one["record"]["id"]), text(&one["record"]["status"]["state"]))).collect();
         seen.sort_unstable();
-        if seen.iter().map(|(id, status)| (id.as_str(), status.as_str())).eq(wanted.iter().copied()) {
-            return;
-        }
-    }
-    panic!("the view never matched; the last was {seen:?}");
+        let is_wanted = seen.iter().map(|(id, status)| (id.as_str(), status.as_str())).eq(wanted.iter().copied());
+        is_wanted.then_some(()).ok_or_else(|| format!("the view has {seen:?}, not {wanted:?}"))
+    });
 }
 
 #[test]
@@ -465,7 +445,8 @@ fn a_port_in_use_is_named() {
 #[test]
 fn another_clusters_member_is_not_joined_and_both_say_why() {
     let (a, seed) = Process::node("a", &[]);
-    let arguments = ["--cluster", "other", "--join", &seed, "--join-timeout", "2s"];
+    let other = format!("other-{}", cluster());
+    let arguments = ["--cluster", &other, "--join", &seed, "--join-timeout", "2s"];
     let (code, _, stderr) = output(&mut node("b", &arguments));
     assert_eq!(code, Some(6), "{stderr}");
     let error = a.until("error", |_| true);
@@ -527,7 +508,8 @@ fn a_config_check_accepts_and_refuses_the_services_that_a_node_does() {
 #[test]
 fn a_run_does_not_take_the_settings_of_this_machines_agent() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    std::fs::write(dir.path().join("tidings.toml"), "cluster = \"main\"\nname = \"agent\"\n").expect("it is written");
+    let settings = format!("cluster = \"{}\"\nname = \"agent\"\n", cluster());
+    std::fs::write(dir.path().join("tidings.toml"), settings).expect("it is written");
     for (file, joined) in [(&[][..], "cluster dev"), (&["--config", "tidings.toml"], "agent is the first member")] {
         let mut command = tidings(&["run", "--bind", "127.0.0.1:0"]);
         let (code, _, stderr) = output(command.args(file).args(["--", "true"]).current_dir(dir.path()));
@@ -540,12 +522,16 @@ fn a_run_does_not_take_the_settings_of_this_machines_agent() {
 fn a_node_runs_on_what_a_file_says() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let path = dir.path().join("t.toml");
-    let text = "cluster = \"c\"\nname = \"a\"\nbind = \"127.0.0.1:0\"\njoin = [\"127.0.0.1:9\"]\njoin_timeout = \"100ms\"\n\
-                output = \"jsonl\"\nlog_format = \"json\"\n";
+    let silent = std::net::UdpSocket::bind(ANY_PORT).unwrap();
+    let (cluster, seed) = (cluster(), silent.local_addr().unwrap().to_string());
+    let text = format!(
+        "cluster = \"{cluster}\"\nname = \"a\"\nbind = \"{ANY_PORT}\"\njoin = [\"{seed}\"]\njoin_timeout = \"100ms\"\n\
+         output = \"jsonl\"\nlog_format = \"json\"\n"
+    );
     std::fs::write(&path, text).expect("it is written");
     let (code, stdout, stderr) = run(&["node", "--config", path.to_str().expect("a plain path")]);
     assert_eq!(code, Some(6), "the seed must not answer: {stdout} {stderr}");
-    assert!(stdout.contains("127.0.0.1:9"), "{stdout}");
+    assert!(stdout.contains(&seed), "{stdout}");
 }
 
 #[test]

@@ -10,7 +10,8 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 use support::certificates::{localhost, pem};
-use support::process::{Process, free, output, tidings_at};
+use support::port::reserve;
+use support::process::{Process, output, tidings_at};
 
 /// A request that the test server has received.
 #[derive(Clone, Debug)]
@@ -224,7 +225,8 @@ fn a_service_is_checked_by_exit_code_alone() {
 
 #[test]
 fn an_agent_that_is_not_there_is_code_5_with_what_to_do() {
-    let nobody = free();
+    let port = reserve();
+    let nobody = port.addr.to_string();
     let (code, _, stderr) = output(&mut tidings_at(&nobody, &["services"]));
     assert_eq!(code, Some(5), "{stderr}");
     assert!(stderr.contains(&nobody) && stderr.contains("TIDINGS_HTTP_ADDR"), "{stderr}");

@@ -5,6 +5,7 @@ pub mod support;
 use std::net::SocketAddr;
 
 use support::members::{builder, member, soon, until, web};
+use support::polling::eventually;
 use tidings_agent::dns::{DnsError, DnsServer, DnsServerConfig, TCP_CONNECTIONS_MAX};
 use tidings_core::records::Instance;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -114,12 +115,8 @@ async fn the_near_option_orders_by_own_zone_then_by_measured_distance() {
         a.register(web(81)).await.expect("it is registered"),
     ];
     let asked = question(7, "web.service.tidings", SRV);
-    let measured = async {
-        while priorities(&over_udp(dns.addr(), &asked).await) != [1, 2, 3] {
-            tokio::task::yield_now().await;
-        }
-    };
-    soon(measured).await;
+    let is_measured = async || priorities(&over_udp(dns.addr(), &asked).await) == [1, 2, 3];
+    eventually("the other zone is measured", is_measured).await;
 }
 
 #[tokio::test]
@@ -182,12 +179,7 @@ async fn a_connection_with_an_invalid_query_is_closed_and_counted() {
         // A connection that is closed before everything was read may also be reset.
         assert!(!matches!(soon(stream.read(&mut [0; 64])).await, Ok(1..)));
     }
-    soon(async {
-        while dns.stats().connections_open > 0 {
-            tokio::task::yield_now().await;
-        }
-    })
-    .await;
+    eventually("both are closed", async || dns.stats().connections_open == 0).await;
     assert_eq!((dns.stats().connections, dns.stats().connections_broken), (2, 2));
 }
 
@@ -201,12 +193,7 @@ async fn at_the_limit_of_connections_the_one_that_was_idle_for_longest_is_closed
     while dns.stats().connections_evicted == 0 {
         assert!(streams.len() <= TCP_CONNECTIONS_MAX, "there is no limit");
         streams.push(soon(TcpStream::connect(dns.addr())).await.expect("it listens"));
-        soon(async {
-            while dns.stats().connections < streams.len() as u64 {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        eventually("it is accepted", async || dns.stats().connections >= streams.len() as u64).await;
     }
     assert!(!matches!(soon(streams[0].read(&mut [0; 64])).await, Ok(1..)), "it is closed");
     let last = streams.last_mut().expect("there are many");
@@ -228,10 +215,8 @@ async fn a_service_in_capitals_that_comes_later_is_found_soon() {
     let dns = DnsServer::open(&a, plan()).expect("it opens");
     let shop = Instance::new("WebShop", SocketAddr::from(([127, 0, 0, 1], 80))).expect("it is right");
     let _offered = a.register(shop).await.expect("it is registered");
-    soon(async {
-        while Header::of(&over_udp(dns.addr(), &question(1, "webshop.service.tidings", A)).await).answers == 0 {}
-    })
-    .await;
+    let asked = question(1, "webshop.service.tidings", A);
+    eventually("it is found", async || Header::of(&over_udp(dns.addr(), &asked).await).answers > 0).await;
 }
 
 #[tokio::test]

@@ -7,19 +7,18 @@ pub mod support;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
-use std::process::{Command, Stdio};
-use std::sync::mpsc::RecvTimeoutError;
-use std::time::Duration;
+use std::process::Command;
+use std::sync::mpsc::TryRecvError;
 
-use support::PATIENCE;
+use support::blocking::{eventually, poll};
+use support::cluster;
 use support::files::{File, files, none, root};
-use support::process::{LINES_MAX, Process, free, output, tidings, without_settings};
+use support::port::{ReservedPort, reserve};
+use support::process::{ANY_PORT, Process, output, tidings, without_settings};
 
-/// The ports in the commands of the documentation. The test that runs these commands replaces them by free ones.
+/// The ports in the commands of the documentation: gossip, the web server, HTTP and DNS. The test that runs these
+/// commands replaces them by its own.
 const PORTS: [&str; 4] = ["7900", "8080", "8500", "8600"];
-
-/// Time between two attempts of a command, and between two signals to programs that shall end.
-const RETRY_EVERY: Duration = Duration::from_millis(50);
 
 #[test]
 fn every_link_leads_to_a_file_and_a_heading() {
@@ -252,59 +251,58 @@ fn is_installed(program: &str) -> bool {
     found
 }
 
-/// The programs that a code block starts in the background. They end when this is dropped.
+/// The agent and the web server that a code block starts in the background. They end when this is dropped.
 struct DocumentedServers {
-    shell: Process,
-    /// Free ports, in the order of [`PORTS`].
+    agent: Process,
+    web: Process,
+    /// Their ports, in the order of [`PORTS`].
     ports: Vec<String>,
+    _web_port: ReservedPort,
 }
 
 impl DocumentedServers {
     fn start(block: &str) -> Self {
-        let mut ports = BTreeSet::new();
-        while ports.len() < PORTS.len() {
-            ports.extend(free().rsplit(':').next().map(str::to_owned));
-        }
-        let ports: Vec<String> = ports.into_iter().collect();
-        // The default ports are written out, to be replaced as well.
-        let dev = "tidings dev --bind 127.0.0.1:7900 --http 127.0.0.1:8500 --dns 127.0.0.1:8600";
-        let run = "tidings run --bind 127.0.0.1:0 --join 127.0.0.1:7900";
-        let block = with_ports(&block.replace("tidings dev", dev).replace("tidings run", run), &ports);
-        // `tidings run` starts its command in a process group of its own. So the shell passes signals on to its jobs,
-        // and `tidings run` ends the web server.
-        let script = format!("trap 'kill $(jobs -p)' INT TERM\n{block}\nuntil wait; do :; done");
-        Self { shell: Process::start(bash(&script, &ports).stderr(Stdio::piped())), ports }
+        let jobs: Vec<&str> = block.lines().map(|line| line.strip_suffix(" &").expect("a background job")).collect();
+        let [dev, run] = jobs[..] else { panic!("these are not an agent and a web server: {block}") };
+        let start = |job: &str, settings: &[(&str, &str)]| {
+            let mut command = bash(&format!("exec {job}"));
+            command.env("TIDINGS_CLUSTER", cluster()).env("TIDINGS_BIND", ANY_PORT).envs(settings.iter().copied());
+            Process::start(&mut command)
+        };
+        let agent = start(&format!("{dev} --http {ANY_PORT} --dns {ANY_PORT} --output jsonl"), &[]);
+        let ready = agent.until("ready", |_| true);
+        let [gossip, http, dns] = ["addr", "http", "dns"].map(|field| ready[field].as_str().expect("an address"));
+        let web_port = reserve();
+        let port = |addr: &str| addr.rsplit(':').next().expect("it has a port").to_owned();
+        let ports = [gossip, &web_port.addr.to_string(), http, dns].map(port).to_vec();
+        let web = start(&format!("{} 2>&1", with_ports(run, &ports)), &[("TIDINGS_JOIN", gossip)]);
+        Self { agent, web, ports, _web_port: web_port }
     }
 
     /// Runs a command until it succeeds and prints the port of the web server.
-    #[track_caller]
     fn ask(&self, command: &str) {
-        let web = with_ports("8080", &self.ports);
-        let command = with_ports(command, &self.ports);
-        let (mut answer, mut log) = (String::new(), Vec::new());
-        for _ in 0..PATIENCE.as_millis() / RETRY_EVERY.as_millis() {
-            let (code, stdout, stderr) = output(&mut bash(&command, &self.ports));
-            answer = stdout + &stderr;
+        let [command, web, http] = [command, "8080", "127.0.0.1:8500"].map(|text| with_ports(text, &self.ports));
+        let mut log = Vec::new();
+        poll(|| {
+            let (code, stdout, stderr) = output(bash(&command).env("TIDINGS_HTTP_ADDR", &http));
+            let answer = stdout + &stderr;
             if code == Some(0) && answer.contains(&web) {
-                return;
+                return Ok(());
             }
-            log.extend(self.shell.lines.recv_timeout(RETRY_EVERY));
-        }
-        panic!("{command}\ndoes not find the web server at port {web}: {answer}\nOutput of the servers: {log:#?}");
+            log.extend(self.agent.lines.try_iter().chain(self.web.lines.try_iter()));
+            Err(format!("{command}\nfinds no web server at port {web}: {answer}\nOutput of the servers: {log:#?}"))
+        });
     }
 }
 
 impl Drop for DocumentedServers {
     fn drop(&mut self) {
-        // The first signal starts a drain, the second one ends it. The output ends with the last program.
-        self.shell.signal("TERM");
-        for _ in 0..LINES_MAX {
-            match self.shell.lines.recv_timeout(RETRY_EVERY) {
-                Ok(_) => {}
-                Err(RecvTimeoutError::Timeout) => self.shell.signal("TERM"),
-                Err(RecvTimeoutError::Disconnected) => break,
-            }
-        }
+        // `tidings run` must end the web server, which is in a process group of its own. The output ends with both.
+        self.web.signal("TERM");
+        eventually("the web server has ended", || {
+            self.web.lines.try_iter().for_each(drop);
+            self.web.lines.try_recv() == Err(TryRecvError::Disconnected)
+        });
     }
 }
 
@@ -316,12 +314,11 @@ fn with_ports(text: &str, ports: &[String]) -> String {
     ports.iter().enumerate().fold(marked, |text, (place, port)| text.replace(&mark(place), port))
 }
 
-/// A shell that runs a script. It finds the tested `tidings`, which uses these ports instead of its default ports.
-fn bash(script: &str, ports: &[String]) -> Command {
+/// A shell that runs a script. It finds the tested `tidings`.
+fn bash(script: &str) -> Command {
     let programs = Path::new(env!("CARGO_BIN_EXE_tidings")).parent().expect("it is in a directory").display();
     let path = std::env::var("PATH").unwrap_or_default();
     let mut command = without_settings("bash");
     command.args(["-c", script]).env("PATH", format!("{programs}:{path}"));
-    command.env("TIDINGS_HTTP_ADDR", with_ports("127.0.0.1:8500", ports));
     command
 }

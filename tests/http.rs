@@ -12,9 +12,10 @@ use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use serde_json::{Value, json};
-use support::PATIENCE;
 use support::certificates::{localhost, pem};
 use support::members::{builder, member, soon, web};
+use support::polling::{eventually, poll};
+use support::{PATIENCE, cluster};
 use tidings::registry::{JoinPolicy, Registry};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::Tokens;
@@ -70,7 +71,7 @@ impl Answer {
 }
 
 fn plan() -> HttpServerConfig {
-    let mut plan = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), "test");
+    let mut plan = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), cluster());
     plan.apis.eureka = true;
     plan
 }
@@ -120,18 +121,18 @@ impl Caller {
     /// Repeats a blocking query (`index` and `wait`) until the response has the status 200 and `is_such` accepts its
     /// body.
     async fn until(&self, path: &str, is_such: impl Fn(&Value) -> bool) -> Answer {
-        let (began, mut index) = (Instant::now(), 0);
-        loop {
+        let mut index = 0;
+        poll(async || {
             let mark = if path.contains('?') { '&' } else { '?' };
             let answer = self.get(&format!("{path}{mark}index={index}&wait=1s")).await;
             if answer.status == 200 && is_such(&answer.json()) {
-                return answer;
+                return Ok(answer);
             }
-            assert!(began.elapsed() < PATIENCE, "{path}: {}", answer.text());
             let header = answer.headers.get("x-consul-index").or(answer.headers.get("x-tidings-index"));
             index = header.and_then(|text| text.parse().ok()).unwrap_or(0);
-            tokio::task::yield_now().await;
-        }
+            Err(format!("{path}: {}", answer.text()))
+        })
+        .await
     }
 
     fn poll(&self, path: &str) -> JoinHandle<(Answer, Duration)> {
@@ -145,11 +146,8 @@ impl Caller {
 
     /// Waits until the agent reports this number of open long polls.
     async fn waiting(&self, polls: u64) {
-        let began = Instant::now();
-        while self.get("/v2/stats").await.json()["http"]["http_polls_open"] != polls {
-            assert!(began.elapsed() < PATIENCE, "there were never {polls} open polls");
-            tokio::task::yield_now().await;
-        }
+        let are_open = async || self.get("/v2/stats").await.json()["http"]["http_polls_open"] == polls;
+        eventually(&format!("{polls} polls are open"), are_open).await;
     }
 }
 
@@ -290,17 +288,16 @@ async fn a_poll_is_never_answered_later_than_it_asked_for() {
         // The agent waits up to a sixteenth less than the request says. A slow machine only adds to the measured time.
         assert!(took >= Duration::from_millis(wait * 15 / 16), "{took:?} of {wait}");
     }
-    let (_, took) = a.poll("/v1/health/service/web?index=0&wait=30s").await.unwrap();
-    assert!(took < Duration::from_secs(10), "0 does not wait");
+    // The index 0 does not wait. If it did, the client would time out.
+    assert_eq!(a.get("/v1/health/service/web?index=0&wait=5m").await.status, 200);
     // No service can have a name that is too long or contains a line break, so the agent refuses the request at once
     // and does not wait for a change.
     let long = "x".repeat(tidings_core::records::limits::NAME_BYTES_MAX + 1);
     for path in
         [format!("/v1/health/service/{long}"), "/v1/catalog/service/a%0Ab".into(), format!("/v2/services/{long}")]
     {
-        let (answer, took) = a.poll(&format!("{path}?index={index}&wait=5m")).await.unwrap();
+        let answer = a.get(&format!("{path}?index={index}&wait=5m")).await;
         assert!(answer.status == 400 && answer.text().contains("service"), "{path}: {}", answer.text());
-        assert!(took < Duration::from_secs(10), "{path}");
     }
     for wrong in ["index=1&wait=30", "index=x", "passing=maybe", "filter=Service.Nope==1", "filter=("] {
         assert_eq!(a.get(&format!("/v1/health/service/web?{wrong}")).await.status, 400, "{wrong}");
@@ -607,7 +604,7 @@ async fn a_token_allows_only_its_scope() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nothing_is_served_to_other_machines_or_to_web_pages_by_mistake() {
     let a = agent("a", &[]).await;
-    let mut open = HttpServerConfig::new("0.0.0.0:0".parse().unwrap(), "test");
+    let mut open = HttpServerConfig::new("0.0.0.0:0".parse().unwrap(), cluster());
     let refused = HttpServer::open(a.offers.clone(), open.clone()).unwrap_err();
     assert!(matches!(refused, HttpError::NotLoopback { .. }), "{refused}");
     open.tokens = Some(Tokens::parse(&format!("{READER} read")).unwrap());
@@ -617,7 +614,7 @@ async fn nothing_is_served_to_other_machines_or_to_web_pages_by_mistake() {
     );
     open.is_insecure = true;
     assert!(HttpServer::open(a.offers.clone(), open).is_ok());
-    let taken = HttpServer::open(a.offers.clone(), HttpServerConfig::new(a.http.addr(), "test")).unwrap_err();
+    let taken = HttpServer::open(a.offers.clone(), HttpServerConfig::new(a.http.addr(), cluster())).unwrap_err();
     assert!(taken.to_string().contains(&a.http.addr().to_string()), "{taken}");
     let rebound = a.send("GET", "/v2/members", &[("host", "evil.example")], "").await;
     assert_eq!((rebound.status, &rebound.json()["error"]["code"]), (403, &json!("wrong_host")));
@@ -1071,15 +1068,9 @@ async fn https_is_served_with_a_certificate_from_files_which_can_be_replaced() {
 impl Caller {
     /// Waits until the agent has kept this many events of the service `web`, and returns them.
     async fn history_of_web(&self, count: usize) -> Vec<Value> {
-        let mut attempts = tokio::time::interval(Duration::from_millis(10));
-        soon(async {
-            loop {
-                attempts.tick().await;
-                match self.get("/v2/history?service=web").await.json()["events"].take() {
-                    Value::Array(events) if events.len() >= count => return events,
-                    _ => {}
-                }
-            }
+        poll(async || match self.get("/v2/history?service=web").await.json()["events"].take() {
+            Value::Array(events) if events.len() >= count => Ok(events),
+            events => Err(format!("fewer than {count} events: {events}")),
         })
         .await
     }

@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use support::members::{soon, web};
-use support::{PATIENCE, certificates};
+use support::polling::eventually;
+use support::{PATIENCE, certificates, cluster};
 use tidings::net::tls::{ClusterTls, MEMBER_NAME};
 use tidings::registry::{
     Builder, ClusterKey, EventStream, JoinPolicy, KeysError, PemFiles, Plaintext, Registry, StartError, Stats,
@@ -23,7 +24,7 @@ fn key(byte: u8) -> ClusterKey {
 }
 
 fn builder(name: &str) -> Builder {
-    Registry::builder("prod", name).join_policy(JoinPolicy::Background)
+    Registry::builder(cluster(), name).join_policy(JoinPolicy::Background)
 }
 
 async fn start(builder: Builder) -> Registry {
@@ -34,24 +35,9 @@ fn addr(member: &Registry) -> String {
     member.local_addr().to_string()
 }
 
-/// Waits until `is_so` holds. Checks after every event of `member`, and every 50 ms without one.
-async fn until(what: &str, member: &Registry, mut is_so: impl AsyncFnMut() -> bool) {
-    let mut events = member.events();
-    let wait = async {
-        for _ in 0..ROUNDS_MAX {
-            if is_so().await {
-                return;
-            }
-            let _ = tokio::time::timeout(Duration::from_millis(50), events.next()).await;
-        }
-        panic!("not within {ROUNDS_MAX} rounds: {what}");
-    };
-    tokio::time::timeout(PATIENCE, wait).await.unwrap_or_else(|_| panic!("not in time: {what}"));
-}
-
 async fn together(members: &[&Registry]) {
     for member in members {
-        until("every member lists all others", member, async || {
+        eventually("every member lists all others", async || {
             member.members().iter().filter(|one| one.state.is_present()).count() == members.len()
         })
         .await;
@@ -100,7 +86,7 @@ async fn members_with_one_key_find_each_other_and_nothing_is_in_clear() {
     let b = start(builder("b").key(key(1)).join([addr(&a)])).await;
     together(&[&a, &b]).await;
     let _web = a.register(web(80)).await.unwrap();
-    until("the instance arrives", &b, async || b.lookup("web").is_ok()).await;
+    eventually("the instance arrives", async || b.lookup("web").is_ok()).await;
     for member in [&a, &b] {
         let seal = stats(member).await.seal;
         assert!(seal.sealed > 0 && seal.opened > 0);
@@ -130,7 +116,8 @@ async fn a_key_against_no_key_is_turned_away_and_both_sides_say_so() {
 async fn another_cluster_with_the_same_key_is_turned_away_by_name() {
     let a = start(builder("a").key(key(1))).await;
     let mut events = a.events();
-    let b = Registry::builder("test", "b").join_policy(JoinPolicy::Background).key(key(1)).join([addr(&a)]);
+    let other = format!("other-{}", cluster());
+    let b = Registry::builder(&other, "b").join_policy(JoinPolicy::Background).key(key(1)).join([addr(&a)]);
     let b = start(b).await;
     let next = async {
         for _ in 0..ROUNDS_MAX {
@@ -140,8 +127,8 @@ async fn another_cluster_with_the_same_key_is_turned_away_by_name() {
         }
         panic!("no warning");
     };
-    assert_eq!(soon(next).await, (cluster_tag("test"), cluster_tag("prod")));
-    until("the other side is refused", &b, async || stats(&b).await.node.refusals_received > 0).await;
+    assert_eq!(soon(next).await, (cluster_tag(&other), cluster_tag(cluster())));
+    eventually("the other side is refused", async || stats(&b).await.node.refusals_received > 0).await;
     assert_eq!((a.members().len(), b.members().len()), (1, 1));
 }
 
@@ -150,7 +137,7 @@ async fn a_sender_with_an_old_wire_version_gets_the_supported_ones() {
     let a = start(builder("a").key(key(1))).await;
     let old = UdpSocket::bind("127.0.0.1:0").unwrap();
     old.set_read_timeout(Some(PATIENCE)).unwrap();
-    let mut header = Header::new(DatagramKind::Hello, cluster_tag("prod"), &a.peer(), 1);
+    let mut header = Header::new(DatagramKind::Hello, cluster_tag(cluster()), &a.peer(), 1);
     (header.version, header.key) = (0, key(1).id());
     let mut bytes = Vec::new();
     header.write(&mut bytes);
@@ -186,17 +173,17 @@ async fn keys_rotate_in_a_running_cluster_and_reach_members_that_join_later() {
     assert_eq!(b.keys().await.unwrap().ours, status.ours);
     let status = b.use_key(key(2).id()).await.unwrap();
     assert!(status.ours.iter().any(|one| one.is_in_use && one.id == key(2).id()));
-    until("both use it", &a, async || a.keys().await.unwrap().ours == status.ours).await;
+    eventually("both use it", async || a.keys().await.unwrap().ours == status.ours).await;
 
     // This member has only the old key, which the others still accept.
     let away = start(builder("away").key(key(1)).join([addr(&a)])).await;
     together(&[&a, &b, &away]).await;
-    until("the returned member has the new keys", &away, async || away.keys().await.unwrap().ours == status.ours).await;
+    eventually("the returned member has the new keys", async || away.keys().await.unwrap().ours == status.ours).await;
 
     let status = a.remove_key(key(1).id()).await.unwrap();
     assert_eq!(status.ours.len(), 1);
     for member in [&b, &away] {
-        until("all have removed the old key", member, async || member.keys().await.unwrap().ours == status.ours).await;
+        eventually("all have removed the old key", async || member.keys().await.unwrap().ours == status.ours).await;
     }
     // Streams use the new key too: a large record is sent over one.
     let mut large = Instance::new("large", "127.0.0.1:80".parse::<SocketAddr>().unwrap()).unwrap();
@@ -204,7 +191,7 @@ async fn keys_rotate_in_a_running_cluster_and_reach_members_that_join_later() {
         large = large.with_meta(format!("key-{n}"), "x".repeat(200));
     }
     let _large = b.register(large).await.unwrap();
-    until("the large record arrives", &away, async || away.lookup("large").is_ok()).await;
+    eventually("the large record arrives", async || away.lookup("large").is_ok()).await;
     let late = start(builder("late").key(key(1))).await;
     let mut events = late.events();
     late.join([a.local_addr()]).unwrap();
@@ -221,7 +208,7 @@ async fn a_member_restarted_with_an_old_key_file_joins_with_its_saved_keyring() 
     a.add_key(key(2)).await.unwrap();
     a.use_key(key(2).id()).await.unwrap();
     let status = a.remove_key(key(1).id()).await.unwrap();
-    until("b has the new keys", &b, async || b.keys().await.unwrap().ours == status.ours).await;
+    eventually("b has the new keys", async || b.keys().await.unwrap().ours == status.ours).await;
     b.leave().await.unwrap();
 
     let b = start(again(1)).await;
@@ -233,7 +220,7 @@ async fn a_member_restarted_with_an_old_key_file_joins_with_its_saved_keyring() 
     let mut events = a.events();
     let b = start(again(3)).await;
     assert_eq!(key_warning(&mut events).await, KeyProblem::Unknown { id: key(3).id() });
-    until("it is refused", &b, async || stats(&b).await.node.refusals_received > 0).await;
+    eventually("it is refused", async || stats(&b).await.node.refusals_received > 0).await;
     assert_eq!(b.keys().await.unwrap().ours[0].id, key(3).id());
 }
 
@@ -252,9 +239,9 @@ async fn a_member_without_a_key_and_one_that_accepts_plaintext_talk_over_streams
     let b = builder("b").key(key(1)).accept_plaintext(Plaintext::AcceptAndSend).join([addr(&a)]);
     let b = start(b).await;
     let c = start(builder("c").key(key(1)).accept_plaintext(Plaintext::Accept).join([addr(&b)])).await;
-    until("the members find each other", &b, async || b.members().len() >= 2 && c.members().len() >= 2).await;
-    until("plaintext is counted", &b, async || stats(&b).await.seal.opened_clear > 0).await;
-    until("b is ready", &b, async || stats(&b).await.streams.handshakes_failed == 0 && b.ready().await.is_ok()).await;
+    eventually("the members find each other", async || b.members().len() >= 2 && c.members().len() >= 2).await;
+    eventually("plaintext is counted", async || stats(&b).await.seal.opened_clear > 0).await;
+    eventually("b is ready", async || stats(&b).await.streams.handshakes_failed == 0 && b.ready().await.is_ok()).await;
 }
 
 /// Writes a certificate authority and one certificate signed by it. The certificate is valid until `until_year` begins.
@@ -310,14 +297,15 @@ async fn a_certificate_that_expires_while_running_ends_streams_and_not_the_membe
     let a = start(builder("a").key(key(1)).tls_pem(files[0].clone())).await;
     let b = start(builder("b").key(key(1)).tls_pem(files[1].clone()).join([addr(&a)])).await;
     together(&[&a, &b]).await;
-    until("b is ready", &b, async || b.ready().await.is_ok()).await;
-    until("it expires", &a, async || unix() > until_unix).await;
+    eventually("b is ready", async || b.ready().await.is_ok()).await;
+    eventually("it expires", async || unix() > until_unix).await;
 
     let c = start(builder("c").key(key(1)).tls_pem(files[1].clone()).join([addr(&a)])).await;
-    until("its handshakes with the expired one fail", &c, async || stats(&c).await.streams.handshakes_failed > 0).await;
+    eventually("its handshakes with the expired one fail", async || stats(&c).await.streams.handshakes_failed > 0)
+        .await;
     let _web = a.register(web(80)).await.unwrap();
     for member in [&b, &c] {
-        until("gossip goes on", member, async || member.lookup("web").is_ok()).await;
+        eventually("gossip goes on", async || member.lookup("web").is_ok()).await;
     }
     assert_eq!(stats(&b).await.node.members_down, 0);
     let error = start_error(builder("a").key(key(1)).tls_pem(files[0].clone())).await;
@@ -331,9 +319,9 @@ async fn only_members_with_certificates_of_the_same_authority_open_streams() {
     let a = start(builder("a").key(key(1)).tls_pem(ours.clone())).await;
     let b = start(builder("b").key(key(1)).tls_pem(ours).join([addr(&a)])).await;
     together(&[&a, &b]).await;
-    until("b is ready", &b, async || b.ready().await.is_ok()).await;
+    eventually("b is ready", async || b.ready().await.is_ok()).await;
     let c = start(builder("c").key(key(1)).tls_pem(foreign).join([addr(&a)])).await;
-    until("its handshakes fail", &c, async || stats(&c).await.streams.handshakes_failed > 0).await;
+    eventually("its handshakes fail", async || stats(&c).await.streams.handshakes_failed > 0).await;
     assert_eq!(c.status(), tidings::registry::Status::Joining);
     assert!(stats(&a).await.streams.inbound_failed > 0);
 }

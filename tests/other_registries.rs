@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use prost::Message;
 use serde_json::{Value, json};
+use support::cluster;
 use support::members::{builder, member, soon, until};
+use support::polling::eventually;
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::etcd::messages::*;
@@ -40,7 +42,7 @@ async fn agent_with(configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
 }
 
 async fn open(services: LocalServices, configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
-    let mut config = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), "test");
+    let mut config = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), cluster());
     (config.apis.etcd, config.apis.eureka, config.apis.xds) = (true, true, true);
     configure(&mut config);
     let http = HttpServer::open(services.clone(), config).unwrap();
@@ -266,12 +268,9 @@ async fn a_client_that_moves_leaves_nothing_behind_and_can_return() {
     a.put("web/1", "h:1", id).await.unwrap();
     b.until_web(|web| !web.all().is_empty()).await;
     assert_refused(b.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await, "belong to the agent a");
-    soon(async {
-        let mut renewals = tokio::time::interval(Duration::from_millis(100));
-        while !a.services.instances().is_empty() {
-            renewals.tick().await;
-            b.keep_alive(id).await;
-        }
+    eventually("the first agent has given up the lease", async || {
+        b.keep_alive(id).await;
+        a.services.instances().is_empty()
     })
     .await;
     assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (2, 1));

@@ -14,7 +14,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 use support::PATIENCE;
-use support::process::{LINES_MAX, Process, free, node, output, tidings};
+use support::process::{LINES_MAX, Process, node, output, tidings};
 use support::request::request;
 
 /// The environment variable that makes this test write the list instead of comparing with it.
@@ -105,10 +105,9 @@ struct Agent {
 impl Agent {
     fn start() -> Self {
         let (_, key, _) = output(&mut tidings(&["keygen"]));
-        let http = free();
-        let mut command = node("a", &["--http", &http, "--dns", &free()]);
+        let mut command = node("a", &["--http", "127.0.0.1:0", "--dns", "127.0.0.1:0"]);
         let process = Process::start(command.env("TIDINGS_KEY", key.trim()).stdin(Stdio::piped()));
-        process.until("ready", |_| true);
+        let http = process.ready("http");
         let mut agent = Self { process, http, refusal: String::new() };
         agent.refusal = agent.get("/v2/events?event=none");
         agent

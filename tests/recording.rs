@@ -5,6 +5,7 @@ pub mod support;
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use support::cluster;
 use support::members::{until, web};
 use tidings::net::keys::ClusterKey;
 use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
@@ -16,7 +17,7 @@ const KEY: [u8; 32] = *b"never in any recording, not once";
 fn builder(dir: &Path, name: &str) -> (Builder, PathBuf) {
     let path = dir.join(name);
     let plan = RecordPlan { path: path.clone(), bytes_max: RECORDING_BYTES_MAX };
-    (Registry::builder("recorded", name).key(ClusterKey::new(KEY)).record(plan), path)
+    (Registry::builder(cluster(), name).key(ClusterKey::new(KEY)).record(plan), path)
 }
 
 /// Waits until `member` sees `count` healthy instances of `web`, whose weights have the sum `weight`.

@@ -4,21 +4,11 @@ pub mod support;
 
 use std::sync::{Arc, Mutex};
 
-use support::members::{self, soon};
-use tidings::registry::{Builder, JoinPolicy, Registration, Registry};
+use support::members::{self, builder, member, soon};
+use tidings::registry::{JoinPolicy, Registration, Registry};
 use tidings::select::Picker;
 use tidings::select::chain::{Chain, When};
 use tidings_core::view::{KeepReason, LookupError, Service, Status};
-
-/// Each test has a cluster of its own. Survivors keep calling the ports of crashed members, and a member of another
-/// test may get such a port.
-fn builder(cluster: &str, name: &str, others: &[&Registry]) -> Builder {
-    Registry::builder(cluster, name).join(others.iter().map(|other| other.local_addr().to_string()))
-}
-
-async fn member(cluster: &str, name: &str, others: &[&Registry]) -> Registry {
-    soon(builder(cluster, name, others).start()).await.expect("it starts")
-}
 
 async fn web(member: &Registry, port: u16) -> Registration {
     soon(member.register(members::web(port))).await.expect("it is registered")
@@ -35,11 +25,11 @@ fn sizes(web: &Service) -> (usize, usize) {
 }
 
 /// Twenty members with an instance of `web` each. The first member already lists all of them.
-async fn twenty(cluster: &str) -> Vec<(Registry, Registration)> {
+async fn twenty() -> Vec<(Registry, Registration)> {
     let mut members: Vec<(Registry, Registration)> = Vec::new();
     for n in 0..20 {
         let seeds: Vec<&Registry> = members.iter().map(|(first, _)| first).take(1).collect();
-        let member = member(cluster, &format!("member-{n}"), &seeds).await;
+        let member = member(&format!("member-{n}"), &seeds).await;
         let registration = web(&member, 1_000 + n).await;
         members.push((member, registration));
     }
@@ -49,7 +39,7 @@ async fn twenty(cluster: &str) -> Vec<(Registry, Registration)> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn fifteen_of_twenty_that_crash_at_once_are_kept_as_stale() {
-    let mut members = twenty("crashed").await;
+    let mut members = twenty().await;
     for (member, registration) in members.drain(5..) {
         // Dropping the last handle ends the member without a leave message, as in a crash.
         registration.keep();
@@ -64,7 +54,7 @@ async fn fifteen_of_twenty_that_crash_at_once_are_kept_as_stale() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn fifteen_of_twenty_that_are_withdrawn_are_gone_and_the_last_five_as_well() {
-    let mut members = twenty("withdrawn").await;
+    let mut members = twenty().await;
     let reader = members[0].0.clone();
     for left in [5, 0] {
         let mut kept = Vec::new();
@@ -82,9 +72,9 @@ async fn fifteen_of_twenty_that_are_withdrawn_are_gone_and_the_last_five_as_well
 #[tokio::test(flavor = "multi_thread")]
 async fn an_isolated_member_keeps_its_last_view_even_after_a_restart() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let b = member("isolated", "b", &[]).await;
-    let c = member("isolated", "c", &[&b]).await;
-    let restart = builder("isolated", "a", &[&b, &c]).data_dir(dir.path());
+    let b = member("b", &[]).await;
+    let c = member("c", &[&b]).await;
+    let restart = builder("a", &[&b, &c]).data_dir(dir.path());
     let a = soon(restart.clone().start()).await.expect("it starts");
     let (of_b, of_c) = (web(&b, 80).await, web(&c, 81).await);
     until(&a, |web| web.healthy().len() == 2).await;
@@ -118,7 +108,7 @@ async fn an_isolated_member_keeps_its_last_view_even_after_a_restart() {
     assert!(chain.pick().is_ok(), "the saved view stays in use");
 
     // A new process of member b starts at its old address.
-    let back = soon(builder("isolated", "b", &[&alone]).bind(addr).start()).await.expect("it starts");
+    let back = soon(builder("b", &[&alone]).bind(addr).start()).await.expect("it starts");
     let _web = web(&back, 82).await;
     until(&alone, |web| web.healthy().len() == 1).await;
     let pick = chain.pick().expect("it is healthy");

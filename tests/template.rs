@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use support::PATIENCE;
-use support::process::{LINES_MAX, Process, free, output, tidings_at};
+use support::port::{ReservedPort, reserve};
+use support::process::{LINES_MAX, Process, output, tidings_at};
 
 impl Process {
     /// The next output line that contains `what`.
@@ -47,14 +48,17 @@ fn offer(http: &str, id: &str, more: &str) {
 /// output to `runs`.
 struct Folder {
     dir: tempfile::TempDir,
+    /// The address of the agent, which some tests start after the command, or twice.
     http: String,
+    _port: ReservedPort,
 }
 
 impl Folder {
     fn new(template: &str) -> Self {
         let dir = tempfile::tempdir().expect("a temporary directory");
         std::fs::write(dir.path().join("in.j2"), template).expect("it can be written");
-        Self { dir, http: free() }
+        let port = reserve();
+        Self { dir, http: port.addr.to_string(), _port: port }
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -199,8 +203,7 @@ fn once_renders_the_file_once_and_dry_writes_nothing() {
 
 #[test]
 fn the_shipped_templates_can_be_rendered() {
-    let http = free();
-    let _agent = agent(&http);
+    let (_agent, http) = Process::agent("a", &[]);
     offer(&http, "w1", ",weight=5");
     ask(&http, &["register", "name=an odd; name,addr=db.example:5432"]);
     let all = Path::new(env!("CARGO_MANIFEST_DIR")).join("contrib/templates");

@@ -16,6 +16,20 @@ impl File {
     fn code(&self) -> impl Iterator<Item = (usize, String)> {
         self.lines().map(|(number, line)| (number, code_of(line)))
     }
+
+    /// The first line of the tests in this file. If there are none, a number above all lines.
+    fn first_test_line(&self) -> usize {
+        if self.name.split('/').any(|part| ["tests", "tests.rs", "fixture.rs"].contains(&part)) {
+            return 1;
+        }
+        let mut pairs = self.code().zip(self.code().skip(1));
+        let opening = pairs.find(|((_, before), (_, code))| before.trim() == "#[cfg(test)]" && opens_module(code));
+        opening.map_or(usize::MAX, |(_, (line, _))| line)
+    }
+}
+
+fn opens_module(code: &str) -> bool {
+    code.starts_with("mod ") && code.ends_with('{')
 }
 
 /// Every Rust file of the repository except this one, which contains the names that it forbids.
@@ -86,27 +100,52 @@ fn no_line_is_longer_than_a_screen_is_wide() {
 }
 
 #[test]
-fn no_test_sleeps() {
-    let mut breaches = Vec::new();
+fn only_one_function_of_the_tests_sleeps() {
+    let (mut breaches, mut allowed) = (Vec::new(), 1);
     for file in rust_files() {
-        let is_test_file = file.name.starts_with("tests/") || file.name.contains("/tests/");
-        let first = if is_test_file {
-            1
-        } else {
-            let mut before = String::new();
-            file.code()
-                .find(|(_, code)| {
-                    let opens_tests = before.trim() == "#[cfg(test)]" && code.starts_with("mod ");
-                    before.clone_from(code);
-                    opens_tests
-                })
-                .map_or(usize::MAX, |(line, _)| line)
-        };
-        let sleeping = file.code().filter(|(line, code)| *line >= first && code.contains("sleep("));
-        breaches
-            .extend(sleeping.map(|(line, _)| file.breach(line, "wait for a condition instead")).collect::<Vec<_>>());
+        for (line, _) in file.code().skip(file.first_test_line() - 1).filter(|(_, code)| code.contains("sleep(")) {
+            if file.name == "tests/support/polling.rs" && allowed > 0 {
+                allowed -= 1;
+            } else {
+                breaches.push(file.breach(line, "wait for an event, or call `poll` or `eventually`"));
+            }
+        }
     }
-    none("no test sleeps", breaches);
+    none("only one function of the tests sleeps", breaches);
+}
+
+/// The files whose tests can use the fixtures of `tests/support`.
+fn files_with_fixtures() -> impl Iterator<Item = File> {
+    let has_fixtures = |file: &File| ["tests/"].iter().any(|dir| file.name.starts_with(dir));
+    rust_files().into_iter().filter(has_fixtures)
+}
+
+#[test]
+fn no_test_waits_in_a_busy_loop() {
+    let mut breaches = Vec::new();
+    for file in files_with_fixtures() {
+        let tests: Vec<_> = file.code().skip(file.first_test_line() - 1).collect();
+        for ((_, before), (line, code)) in tests.iter().zip(tests.iter().skip(1)) {
+            if names(code, "yield_now") && (names(before, "while") || names(before, "loop")) {
+                breaches.push(file.breach(*line, "call `poll` or `eventually`"));
+            }
+        }
+    }
+    none("no test waits in a busy loop", breaches);
+}
+
+#[test]
+fn no_test_writes_out_the_name_of_its_cluster() {
+    let has_name = |text: &str| {
+        let rest = ["Registry::builder(\"", "\"--cluster\", \""].iter().find_map(|start| text.split_once(start));
+        rest.is_some_and(|(_, name)| !name.starts_with('"'))
+    };
+    let mut breaches = Vec::new();
+    for file in files_with_fixtures() {
+        let named = file.lines().skip(file.first_test_line() - 1).filter(|(_, text)| has_name(text));
+        breaches.extend(named.map(|(line, _)| file.breach(line, "call `cluster()`")));
+    }
+    none("each test has a cluster of its own, because clusters of one name merge through a reused port", breaches);
 }
 
 #[test]

@@ -1,6 +1,9 @@
 //! Tests of services registered at an agent, with real members on loopback: what the agent and other members see.
 
 #[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
+#[path = "../../tests/support/cluster.rs"]
+mod cluster;
+#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
 #[path = "../../tests/support/members.rs"]
 mod members;
 

@@ -42,7 +42,8 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Every file below `dir` whose name ends with `ending`, except build output and hidden files.
+/// Every file below `dir` whose name ends with `ending`, except build output, hidden files and the frozen files of
+/// releases.
 pub fn files(dir: &str, ending: &str) -> Vec<File> {
     let mut found = Vec::new();
     let mut dirs = vec![root().join(dir)];
@@ -54,7 +55,9 @@ pub fn files(dir: &str, ending: &str) -> Vec<File> {
         for path in paths {
             let name = path.file_name().expect("entries have names").to_string_lossy().into_owned();
             if path.is_dir() {
-                if name != "target" && (!name.starts_with('.') || name == ".ci") {
+                let is_hidden = name.starts_with('.') && name != ".ci" && name != ".github";
+                let is_frozen = dir == root().join("tests/releases");
+                if name != "target" && !is_hidden && !is_frozen {
                     dirs.push(path);
                 }
             } else if name.ends_with(ending) {

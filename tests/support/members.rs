@@ -6,6 +6,8 @@ use std::time::Duration;
 use tidings::registry::{Builder, Registry, Service, ServiceWatch};
 use tidings_core::records::Instance;
 
+use super::cluster::cluster;
+
 /// The longest time that a test waits for anything. Far more than any test needs.
 pub const PATIENCE: Duration = Duration::from_secs(30);
 
@@ -14,9 +16,9 @@ pub async fn soon<T>(what: impl Future<Output = T>) -> T {
     tokio::time::timeout(PATIENCE, what).await.expect("timed out")
 }
 
-/// A member that joins the others when it starts.
+/// A member of the test's own cluster that joins the others when it starts.
 pub fn builder(name: &str, others: &[&Registry]) -> Builder {
-    Registry::builder("test", name).join(others.iter().map(|other| other.local_addr().to_string()))
+    Registry::builder(cluster(), name).join(others.iter().map(|other| other.local_addr().to_string()))
 }
 
 /// Starts a member that joins the others.

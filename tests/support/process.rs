@@ -7,10 +7,13 @@ use std::sync::mpsc;
 
 use serde_json::Value;
 
-use super::PATIENCE;
+use super::{PATIENCE, cluster};
 
 /// The most lines or messages that a test reads while it looks for one.
 pub const LINES_MAX: usize = 10_000;
+
+/// An address to bind, for which the system chooses a free port.
+pub const ANY_PORT: &str = "127.0.0.1:0";
 
 /// The `tidings` command, without the `TIDINGS_` variables of the environment.
 pub fn tidings(arguments: &[&str]) -> Command {
@@ -27,21 +30,23 @@ pub fn tidings_at(http: &str, arguments: &[&str]) -> Command {
 }
 
 /// A node that prints JSON lines and takes commands on standard input. Unless `more` says otherwise, it is in the
-/// cluster `test` and gets a free port. If `more` names a configuration file, the address comes from there.
+/// test's own cluster and gets a free port. If `more` names a configuration file, the address comes from there.
 pub fn node(name: &str, more: &[&str]) -> Command {
     let mut command = tidings(&["node", "--name", name, "--output", "jsonl", "--control", "stdin"]);
     if !more.contains(&"--cluster") {
-        command.args(["--cluster", "test"]);
+        command.args(["--cluster", cluster()]);
     }
     if !more.contains(&"--bind") && !more.contains(&"--config") {
-        command.args(["--bind", "127.0.0.1:0"]);
+        command.args(["--bind", ANY_PORT]);
     }
     command.args(more);
     command
 }
 
-/// A command without the `TIDINGS_` variables of the environment, and without input.
+/// A command without the `TIDINGS_` variables of the environment, without input, and with no signal ignored.
 pub fn without_settings(program: impl AsRef<OsStr>) -> Command {
+    #[cfg(unix)]
+    catch_ignored_signals();
     let mut command = Command::new(program);
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with("TIDINGS_") {
@@ -50,6 +55,30 @@ pub fn without_settings(program: impl AsRef<OsStr>) -> Command {
     }
     command.env_remove("RUST_LOG").env_remove("NOTIFY_SOCKET").stdin(Stdio::null());
     command
+}
+
+/// A shell starts a background job with SIGINT and SIGQUIT ignored, and `nohup` ignores SIGHUP. Children inherit that a
+/// signal is ignored, but not that it is caught. So this process catches those signals, and does nothing with them.
+#[cfg(unix)]
+fn catch_ignored_signals() {
+    use tokio::signal::unix::{SignalKind, signal};
+
+    static ONCE: std::sync::Once = std::sync::Once::new();
+    let is_ignored = |name: &str| {
+        let child = Command::new("sh").args(["-c", &format!("kill -{name} $$")]).status();
+        child.expect("there is a shell").success()
+    };
+    let catch = async move {
+        // SIGQUIT is not tried by itself, because it dumps core.
+        let kinds = [("INT", SignalKind::interrupt()), ("INT", SignalKind::quit()), ("HUP", SignalKind::hangup())];
+        let ignored: Vec<_> = kinds.into_iter().filter(|(name, _)| is_ignored(name)).collect();
+        for (_, kind) in ignored {
+            // The handler stays after its stream is dropped.
+            drop(signal(kind).expect("the signal can be caught"));
+        }
+    };
+    // In a thread, because the caller may be inside a runtime.
+    ONCE.call_once(|| std::thread::spawn(|| super::blocking::block_on(catch)).join().expect("it does not panic"));
 }
 
 /// Runs a command to its end. Returns its [`outcome`].
@@ -76,12 +105,6 @@ pub fn outcome(child: Child) -> (Option<i32>, String, String) {
 fn signal(name: &str, process: u32) {
     let status = Command::new("kill").args([&format!("-{name}"), &process.to_string()]).status();
     assert!(status.expect("there is such a command").success());
-}
-
-/// A free local address. Another process may take it before the agent binds it; the agent then reports an error.
-pub fn free() -> String {
-    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-    listener.local_addr().expect("it is bound").to_string()
 }
 
 /// A child process. It is killed when dropped.
@@ -116,9 +139,29 @@ impl Process {
     #[track_caller]
     pub fn node(name: &str, more: &[&str]) -> (Self, String) {
         let node = Self::start(node(name, more).stdin(Stdio::piped()));
-        let ready = node.until("ready", |_| true);
+        let addr = node.ready("addr");
+        (node, addr)
+    }
+
+    /// Starts a [`node`] that serves HTTP on a free port, and waits until it is ready. Returns it with that address. If
+    /// `more` names a configuration file, the setting `http` comes from there.
+    #[track_caller]
+    pub fn agent(name: &str, more: &[&str]) -> (Self, String) {
+        let mut command = node(name, more);
+        if !more.contains(&"--config") {
+            command.args(["--http", ANY_PORT]);
+        }
+        let agent = Self::start(command.stdin(Stdio::piped()));
+        let http = agent.ready("http");
+        (agent, http)
+    }
+
+    /// Waits until a [`node`] is ready. Returns one of the addresses that it has bound: `addr`, `http` or `dns`.
+    #[track_caller]
+    pub fn ready(&self, field: &str) -> String {
+        let ready = self.until("ready", |_| true);
         assert_eq!(ready["schema"], 1);
-        (node, ready["addr"].as_str().expect("text").to_owned())
+        ready[field].as_str().unwrap_or_else(|| panic!("there is no {field} in {ready}")).to_owned()
     }
 
     /// The next line.
