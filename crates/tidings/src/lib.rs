@@ -24,9 +24,10 @@
 //! - [`registry`]: start a member, register, look up, watch, drain and leave.
 //! - [`select`]: choose an instance for each call, retry on another instance, and avoid instances that fail.
 //!
-//! Features, all off by default: `tower` (a layer that drains, a stream of instances), `http` (an HTTP client), `tonic`
-//! (a gRPC channel), `srv` (find members through SRV records).
+//! Features: `tower` (a layer that drains, a stream of instances), `http` (an HTTP client), `tonic` (a gRPC channel),
+//! `srv` (find members through SRV records). Only `srv` is on by default.
 
+mod compat;
 #[doc(hidden)]
 pub mod net;
 pub mod registry;
