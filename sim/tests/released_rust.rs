@@ -1,0 +1,22 @@
+//! Rust programs that were written against the simulator of a release still compile. `tests/released_rust.rs` in the
+//! root of the repository says what to do about an error.
+
+#[path = "../../tests/releases/frozen_rust.rs"]
+mod frozen_rust;
+#[allow(dead_code, reason = "the checks of the simulator need only a part of it")]
+#[path = "../../tests/releases/type_checks.rs"]
+mod type_checks;
+
+use std::path::Path;
+
+use frozen_rust::{assert_each_release_is_included, include_releases};
+
+include_releases! {
+    release_f32790b = "../../tests/releases/f32790b/rust/tidings_sim.rs",
+}
+
+#[test]
+fn the_rust_of_every_release_is_compiled() {
+    let releases = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/releases");
+    assert_each_release_is_included(&releases, INCLUDED, "tidings_sim.rs");
+}
