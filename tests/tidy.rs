@@ -116,7 +116,7 @@ fn only_one_function_of_the_tests_sleeps() {
 
 /// The files whose tests can use the fixtures of `tests/support`.
 fn files_with_fixtures() -> impl Iterator<Item = File> {
-    let has_fixtures = |file: &File| ["tests/"].iter().any(|dir| file.name.starts_with(dir));
+    let has_fixtures = |file: &File| ["tests/", "crates/tidings/src/"].iter().any(|dir| file.name.starts_with(dir));
     rust_files().into_iter().filter(has_fixtures)
 }
 

@@ -191,12 +191,7 @@ mod tests {
             rustix::process::kill_process(left, Signal::KILL).expect("it lives, and is ours");
             return does;
         }
-        soon(async {
-            while lives() {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        crate::registry::fixture::eventually("it is killed", async || !lives()).await;
         false
     }
 

@@ -255,6 +255,7 @@ mod tests {
     use tidings_core::membership::Generation;
 
     use super::*;
+    use crate::registry::fixture::{cluster, eventually, poll, reserve};
 
     fn peer(id: u64) -> Peer {
         let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, 7900));
@@ -264,28 +265,15 @@ mod tests {
     #[tokio::test]
     async fn a_member_counts_strangers_and_closes_its_tcp_port_when_it_ends() {
         // The port must be free for TCP too, and other tests use TCP ports.
-        let free = TcpListener::bind("127.0.0.1:0").await.and_then(|free| free.local_addr()).expect("a port is free");
-        let member = crate::Registry::builder("neighbours", "a").bind(free).start().await.expect("it starts");
+        let port = reserve();
+        let member = crate::Registry::builder(cluster(), "a").bind(port.addr).start().await.expect("it starts");
         let addr = member.local_addr();
-        let connected = async {
-            loop {
-                match TcpStream::connect(addr).await {
-                    Ok(stream) => return stream,
-                    Err(_) => tokio::task::yield_now().await,
-                }
-            }
-        };
-        let mut stranger = timeout(Duration::from_secs(30), connected).await.expect("the member listens");
+        let mut stranger = poll(async || TcpStream::connect(addr).await.map_err(|error| error.to_string())).await;
         stranger.write_all(&[7; INTRODUCTION_BYTES]).await.expect("the connection is open");
         assert_eq!(stranger.read(&mut [0]).await.ok(), Some(0));
         assert_eq!(member.stats().await.expect("it runs").driver.neighbours_refused, 1);
         member.leave().await.expect("it leaves");
-        let is_free = async {
-            while TcpListener::bind(addr).await.is_err() {
-                tokio::task::yield_now().await;
-            }
-        };
-        timeout(Duration::from_secs(30), is_free).await.expect("the port becomes free");
+        eventually("the port is free", async || TcpListener::bind(addr).await.is_ok()).await;
     }
 
     #[test]

@@ -249,12 +249,8 @@ mod tests {
         let command = Target::Command(["sh", "-c", &script].map(str::to_owned).to_vec());
         assert_eq!(command.resolve().await, Ok(vec!["127.0.0.1:5".parse().unwrap()]));
         let stat = format!("/proc/{}/stat", std::fs::read_to_string(left).expect("it is there").trim());
-        let gone = async {
-            // A killed process that is not waited for yet is a zombie.
-            while std::fs::read_to_string(&stat).is_ok_and(|stat| !stat.contains(") Z ")) {
-                tokio::task::yield_now().await;
-            }
-        };
-        timeout(EXEC_MAX, gone).await.expect("it is killed");
+        // A killed process that is not waited for yet is a zombie.
+        let lives = || std::fs::read_to_string(&stat).is_ok_and(|stat| !stat.contains(") Z "));
+        crate::registry::fixture::eventually("it is killed", async || !lives()).await;
     }
 }

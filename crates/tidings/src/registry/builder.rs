@@ -348,7 +348,7 @@ mod tests {
     use crate::net::data_dir::DataDirError;
     use crate::net::driver::{MemberClock, unix_ms};
     use crate::net::socket::BindError;
-    use crate::registry::fixture::{is_free, member, silent, soon, until, web};
+    use crate::registry::fixture::{cluster, eventually, is_free, member, silent, soon, until, web};
     use tidings_core::membership::NodeId;
     use tidings_core::time::Time;
     use tidings_core::view::{LookupError, Status};
@@ -359,7 +359,7 @@ mod tests {
         let (taken, bind) = silent();
         drop(taken);
         let wait = Duration::from_millis(100);
-        let builder = Registry::builder("registry-test", "a").bind(bind).join([seed.to_string()]);
+        let builder = Registry::builder(cluster(), "a").bind(bind).join([seed.to_string()]);
         let error = soon(builder.clone().join_policy(JoinPolicy::Require(wait)).start()).await.unwrap_err();
         assert!(matches!(&error, StartError::NotJoined { waited, .. } if *waited == wait));
         assert!(error.to_string().contains(&seed.to_string()));
@@ -373,13 +373,13 @@ mod tests {
     #[tokio::test]
     async fn a_member_that_only_warns_is_ready_alone_and_joins_when_a_seed_is_there() {
         let (socket, seed) = silent();
-        let builder = Registry::builder("registry-test", "a").join([seed.to_string()]);
+        let builder = Registry::builder(cluster(), "a").join([seed.to_string()]);
         let a = soon(builder.join_policy(JoinPolicy::Warn(Duration::from_millis(100))).start()).await.unwrap();
         assert_eq!((a.status(), a.reader().is_alone()), (Status::Ready, true));
         assert_eq!(a.lookup("web").unwrap_err(), LookupError::Alone);
         let mut watch = a.watch("web");
         drop(socket);
-        let b = soon(Registry::builder("registry-test", "b").bind(seed).start()).await.unwrap();
+        let b = soon(Registry::builder(cluster(), "b").bind(seed).start()).await.unwrap();
         soon(b.register(web(80))).await.unwrap().keep();
         until(&mut watch, |web| web.healthy().len() == 1).await;
         assert!(!a.reader().is_alone());
@@ -387,7 +387,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_name_that_cannot_be_resolved_does_not_make_a_member_the_first() {
-        let builder = Registry::builder("registry-test", "a").join(["no-such-host.invalid:7000"]);
+        let builder = Registry::builder(cluster(), "a").join(["no-such-host.invalid:7000"]);
         let lost = soon(builder.join_policy(JoinPolicy::Background).start()).await.unwrap();
         assert_eq!(lost.status(), Status::Joining);
         // The member `lost` becomes ready when another member joins through it.
@@ -399,15 +399,15 @@ mod tests {
     async fn a_start_names_what_is_wrong() {
         let error = async |builder: Builder| soon(builder.start()).await.expect_err("it must not start").to_string();
         let a = member("a", &[]).await;
-        let free = || Registry::builder("registry-test", "b");
+        let free = || Registry::builder(cluster(), "b");
         assert!(error(free().bind(a.local_addr())).await.contains(&a.local_addr().to_string()));
         assert!(error(free().bind("0.0.0.0:0".parse().unwrap())).await.contains("0.0.0.0:0"));
         assert!(error(free().advertise("192.0.2.1:7".parse().unwrap())).await.contains("192.0.2.1:7"));
         assert!(error(free().join(["nowhere"])).await.contains("nowhere"));
         assert!(error(free().join(vec!["127.0.0.1:1"; JOIN_MAX + 1])).await.contains("257"));
         assert!(error(Registry::builder("", "b")).await.contains("cluster name"));
-        assert!(error(Registry::builder("c", "b\n")).await.contains("member name"));
-        assert!(error(Registry::builder("c", &"b".repeat(200))).await.contains("200"));
+        assert!(error(Registry::builder(cluster(), "b\n")).await.contains("member name"));
+        assert!(error(Registry::builder(cluster(), &"b".repeat(200))).await.contains("200"));
         let taken = soon(free().bind(a.local_addr()).start()).await.unwrap_err();
         assert!(matches!(taken, StartError::Drive(DriverStartError::Bind(BindError::InUse { .. }))));
     }
@@ -420,8 +420,7 @@ mod tests {
         std::fs::write(&list, format!("# seeds\n{}\n", a.local_addr())).expect("it is written");
         for (name, target) in [("b", format!("file:{}", list.display())), ("c", format!("exec:cat {}", list.display()))]
         {
-            let start =
-                Registry::builder("registry-test", name).join(["file:/no/such/file".to_owned(), target]).start();
+            let start = Registry::builder(cluster(), name).join(["file:/no/such/file".to_owned(), target]).start();
             let joined = soon(start).await.expect("one target that works is enough");
             assert!(joined.members().len() >= 2);
         }
@@ -430,7 +429,7 @@ mod tests {
     #[tokio::test]
     async fn a_data_directory_makes_a_restart_the_same_member() {
         let dir = tempfile::tempdir().expect("a temporary directory");
-        let start = async || soon(Registry::builder("registry-test", "a").data_dir(dir.path()).start()).await;
+        let start = async || soon(Registry::builder(cluster(), "a").data_dir(dir.path()).start()).await;
         let first = start().await.unwrap();
         let b = member("b", &[&first]).await;
         let (id, epoch) = (first.id(), first.peer().epoch());
@@ -456,7 +455,7 @@ mod tests {
 
         let dir = tempfile::tempdir().expect("a temporary directory");
         let b = member("b", &[]).await;
-        let builder = Registry::builder("registry-test", "a").data_dir(dir.path()).join([b.local_addr().to_string()]);
+        let builder = Registry::builder(cluster(), "a").data_dir(dir.path()).join([b.local_addr().to_string()]);
         let first = soon(builder.clone().start()).await.unwrap();
         assert!(first.saved_view().is_none());
         let mut seen = first.watch("web");
@@ -484,7 +483,7 @@ mod tests {
     #[tokio::test]
     async fn a_start_with_a_copied_data_directory_takes_a_new_id_and_leaves_the_original_alone() {
         let (original, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let keyed = |name| Registry::builder("registry-test", name).key(ClusterKey::new([7; 32]));
+        let keyed = |name| Registry::builder(cluster(), name).key(ClusterKey::new([7; 32]));
         let seed = soon(keyed("seed").start()).await.unwrap();
         let start = async |name: &'static str, dir: &tempfile::TempDir| {
             let builder = keyed(name).data_dir(dir.path()).join([seed.local_addr().to_string()]);
@@ -511,9 +510,7 @@ mod tests {
     /// Waits until the data directory names the address of its member.
     async fn until_saved(dir: &tempfile::TempDir, member: &Registry) {
         let saved = || std::fs::read_to_string(dir.path().join("member.jsonl")).unwrap();
-        while !saved().contains(&member.local_addr().to_string()) {
-            soon(member.stats()).await.expect("the member runs");
-        }
+        eventually("it is saved", async || saved().contains(&member.local_addr().to_string())).await;
     }
 
     #[tokio::test]
@@ -527,7 +524,7 @@ mod tests {
         kept(ahead);
         // The members have a key, because this also tests that they can seal datagrams after an epoch has changed at
         // runtime.
-        let keyed = |name| Registry::builder("registry-test", name).key(ClusterKey::new([7; 32]));
+        let keyed = |name| Registry::builder(cluster(), name).key(ClusterKey::new([7; 32]));
         let b = soon(keyed("b").start()).await.unwrap();
         let builder = keyed("a").data_dir(dir.path()).join([b.local_addr().to_string()]);
         let first = soon(builder.clone().start()).await.unwrap();

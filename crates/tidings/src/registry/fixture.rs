@@ -1,5 +1,15 @@
 //! Members for the tests of this crate.
 
+#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
+#[path = "../../../../tests/support/cluster.rs"]
+mod cluster;
+#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
+#[path = "../../../../tests/support/polling.rs"]
+mod polling;
+#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
+#[path = "../../../../tests/support/port.rs"]
+mod port;
+
 use std::future::Future;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,6 +17,10 @@ use std::time::Duration;
 use super::{Registry, ServiceWatch};
 use tidings_core::records::Instance;
 use tidings_core::view::Service;
+
+pub(crate) use cluster::cluster;
+pub(crate) use polling::{eventually, poll};
+pub(crate) use port::reserve;
 
 /// The limit for every wait in these tests. It is so long that a test that reaches it is stuck, even on a slow machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
@@ -17,7 +31,7 @@ pub(crate) async fn soon<T>(what: impl Future<Output = T>) -> T {
 
 pub(crate) async fn member(name: &str, join: &[&Registry]) -> Registry {
     let join = join.iter().map(|seed| seed.local_addr().to_string());
-    soon(Registry::builder("registry-test", name).join(join).start()).await.expect("it starts")
+    soon(Registry::builder(cluster(), name).join(join).start()).await.expect("it starts")
 }
 
 pub(crate) fn web(port: u16) -> Instance {

@@ -566,7 +566,7 @@ pub enum ForgetError {
 mod tests {
     use super::*;
     use crate::registry::StartError;
-    use crate::registry::fixture::{PATIENCE, is_free, member, soon, until, web};
+    use crate::registry::fixture::{PATIENCE, cluster, eventually, is_free, member, soon, until, web};
 
     #[test]
     fn handles_can_be_sent_and_shared() {
@@ -653,16 +653,16 @@ mod tests {
     #[tokio::test]
     async fn members_measure_how_long_gossip_takes() {
         let every = Duration::from_millis(20);
-        let start = |name| Registry::builder("registry-test", name).canary_every(every);
+        let start = |name| Registry::builder(cluster(), name).canary_every(every);
         let a = soon(start("a").start()).await.unwrap();
         let b = soon(start("b").join([a.local_addr().to_string()]).start()).await.unwrap();
         let came = async |of: &Registry| of.stats().await.unwrap().propagation.counts().iter().sum::<u64>();
         // One of the two members sends canaries, and the other one receives them.
-        soon(async { while came(&a).await + came(&b).await == 0 {} }).await;
+        eventually("a canary has come", async || came(&a).await + came(&b).await > 0).await;
         let made = async |of: &Registry| of.stats().await.unwrap().node.canaries_sent;
         let (of_a, of_b) = (made(&a).await, made(&b).await);
         assert!((of_a == 0) != (of_b == 0), "{of_a} {of_b}: only the lowest id sends them");
-        let never = Registry::builder("registry-test", "c").canary_every(Duration::ZERO);
+        let never = Registry::builder(cluster(), "c").canary_every(Duration::ZERO);
         let c = soon(never.join([a.local_addr().to_string()]).start()).await.unwrap();
         assert_eq!(made(&c).await, 0);
     }
@@ -682,7 +682,7 @@ mod tests {
     #[tokio::test]
     async fn two_clusters_live_in_one_process() {
         let a = member("a", &[]).await;
-        let other = soon(Registry::builder("another", "a").start()).await.unwrap();
+        let other = soon(Registry::builder(&format!("other-{}", cluster()), "a").start()).await.unwrap();
         let _web = soon(a.register(web(80))).await.unwrap();
         assert_eq!((a.services().len(), other.services().len()), (1, 0));
     }

@@ -102,6 +102,7 @@ fn offer(service: &Arc<str>, now: &BTreeSet<SocketAddr>, known: &mut BTreeSet<So
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::registry::fixture::{eventually, poll};
 
     /// Waits until the healthy instances have exactly these addresses.
     async fn until(names: &ResolvedService, expected: &[&str]) {
@@ -109,12 +110,7 @@ mod tests {
             let Ok(web) = names.reader().lookup("web") else { return Vec::new() };
             web.healthy().iter().map(|o| o.instance.address.to_string()).collect()
         };
-        let waited = timeout(Duration::from_secs(20), async {
-            while offered() != expected {
-                tokio::task::yield_now().await;
-            }
-        });
-        waited.await.unwrap_or_else(|_| panic!("{:?}, not {expected:?}", offered()));
+        poll(async || (offered() == expected).then_some(()).ok_or(format!("{:?}, not {expected:?}", offered()))).await;
     }
 
     #[tokio::test]
@@ -130,9 +126,7 @@ mod tests {
         until(&names, &["127.0.0.1:81", "127.0.0.1:82"]).await;
         std::fs::remove_file(&path).expect("it is there");
         let failures = names.failures();
-        while names.failures() == failures {
-            tokio::task::yield_now().await;
-        }
+        eventually("the file is missed", async || names.failures() > failures).await;
         until(&names, &["127.0.0.1:81", "127.0.0.1:82"]).await;
         assert!(ResolvedService::follow("", "127.0.0.1:1".parse().unwrap()).is_err());
     }

@@ -243,7 +243,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::registry::fixture::{member, silent, soon, until, web};
+    use crate::registry::fixture::{cluster, member, silent, soon, until, web};
     use crate::registry::{JoinPolicy, Registry, Status};
     use crate::select::fixture::{Fleet, instance};
     use tidings_core::membership::MemberState;
@@ -349,7 +349,7 @@ mod tests {
     #[tokio::test]
     async fn a_worker_that_has_not_joined_holds_no_key() {
         let (_silent, seed) = silent();
-        let builder = Registry::builder("registry-test", "alone").join([seed.to_string()]);
+        let builder = Registry::builder(cluster(), "alone").join([seed.to_string()]);
         let alone = soon(builder.join_policy(JoinPolicy::Background).start()).await.unwrap();
         let _instance = soon(alone.register(web(80))).await.unwrap();
         until(&mut alone.watch("web"), |web| web.all().len() == 1).await;

@@ -305,12 +305,7 @@ mod tests {
     }
 
     async fn until(is_true: impl Fn() -> bool) {
-        let waiting = async {
-            while !is_true() {
-                tokio::task::yield_now().await;
-            }
-        };
-        timeout(BOUND, waiting).await.unwrap();
+        crate::registry::fixture::eventually("the condition holds", async || is_true()).await;
     }
 
     fn tls(tag: u32) -> ClusterTls {
