@@ -34,6 +34,8 @@
 //! # Ok::<(), tidings_core::effect::InputError>(())
 //! ```
 
+#[doc(hidden)]
+pub mod compat;
 pub mod counters;
 pub mod detector;
 pub mod duration;

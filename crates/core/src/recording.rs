@@ -13,14 +13,15 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::Xxh3;
 
+use crate::compat;
 use crate::effect::{Datagram, Input, InputError, Outbox, StreamReply, StreamRequest};
 use crate::membership::NodeId;
 use crate::node::{Config, Node, Tuning};
 use crate::settings::{self, SETTINGS, SettingError, SettingValue};
 use crate::time::Time;
 use crate::wire::{
-    RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, WireError, decode_recorded,
-    encode_recorded, recorded_head,
+    FrameDecoder, RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, WireError,
+    decode_recorded, encode_recorded, recorded_head,
 };
 
 /// The version of this program and a hash of the source code of its core. Only the build that made a recording replays
@@ -197,6 +198,7 @@ pub enum RecordingError {
 pub struct Replay<R> {
     source: R,
     read: u64,
+    decode: FrameDecoder,
     /// The build that made the recording, see [`BUILD`].
     pub build: String,
     /// The configuration of the recorded node.
@@ -252,9 +254,11 @@ impl<R: Read> Replay<R> {
         }
         let mut read = magic.len() as u64;
         let damaged = |what: &str| RecordingError::Damaged { at: RECORDING_MAGIC.len() as u64, what: what.to_owned() };
-        let Some((_, RecordedFrame::Config(birth))) = next_frame(&mut source, &mut read)? else {
+        let decode: FrameDecoder = decode_recorded::<RecordedInput>;
+        let Some((_, RecordedFrame::Config(mut birth))) = next_frame(&mut source, &mut read, decode)? else {
             return Err(damaged("it does not contain the member's configuration"));
         };
+        let decode = compat::recording::upgrade(&mut birth).unwrap_or(decode);
         let mut tuning = Tuning::default();
         for (name, bits) in &birth.settings {
             let knob = settings::setting(name)?;
@@ -277,7 +281,7 @@ impl<R: Read> Replay<R> {
         let started = Time::from_nanos(birth.started);
         let node = Node::new(config.clone(), started);
         let out = Outbox::default();
-        Ok(Self { source, read, build: birth.build, config, started, node, out, inputs: 0, read_ahead: None })
+        Ok(Self { source, read, decode, build: birth.build, config, started, node, out, inputs: 0, read_ahead: None })
     }
 
     /// The node in its current state.
@@ -291,7 +295,7 @@ impl<R: Read> Replay<R> {
     /// See [`RecordingError`].
     pub fn peek(&mut self) -> Result<Option<Time>, RecordingError> {
         if self.read_ahead.is_none() {
-            self.read_ahead = next_frame(&mut self.source, &mut self.read)?;
+            self.read_ahead = next_frame(&mut self.source, &mut self.read, self.decode)?;
         }
         Ok(match &self.read_ahead {
             Some((_, RecordedFrame::Input { at, .. })) => Some(Time::from_nanos(*at)),
@@ -322,7 +326,7 @@ impl<R: Read> Replay<R> {
         self.inputs += 1;
         self.out.clear();
         let result = self.node.handle(now, input.clone(), &mut self.out);
-        let then = match next_frame(&mut self.source, &mut self.read)? {
+        let then = match next_frame(&mut self.source, &mut self.read, self.decode)? {
             Some((_, RecordedFrame::Outcome(hash))) => Some(hash),
             other => {
                 self.read_ahead = other;
@@ -337,7 +341,11 @@ impl<R: Read> Replay<R> {
 
 /// Reads the next frame, and returns it with its position. Returns `None` if the recording ends before this frame or
 /// breaks off within it.
-fn next_frame(source: &mut impl Read, read: &mut u64) -> Result<Option<(u64, RecordedFrame)>, RecordingError> {
+fn next_frame(
+    source: &mut impl Read,
+    read: &mut u64,
+    decode: FrameDecoder,
+) -> Result<Option<(u64, RecordedFrame)>, RecordingError> {
     let at = *read;
     let damaged = |what: String| RecordingError::Damaged { at, what };
     let mut head = [0; RECORDED_HEAD_BYTES];
@@ -350,7 +358,7 @@ fn next_frame(source: &mut impl Read, read: &mut u64) -> Result<Option<(u64, Rec
         return Ok(None);
     }
     *read += (head.len() + len) as u64;
-    match decode_recorded(&bytes, hash) {
+    match decode(&bytes, hash) {
         Ok(Some(frame)) => Ok(Some((at, frame))),
         Ok(None) => Err(damaged("its hash is wrong".to_owned())),
         Err(error) => Err(damaged(error.to_string())),

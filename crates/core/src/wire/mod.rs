@@ -51,7 +51,7 @@ pub(crate) use record::{BodyRef, OWN_VERSION_MAX, content_hash};
 pub use record::{PROOF_BYTES_MAX, Proof, Record, RecordBody};
 pub use record_content::{decode_content, encode_instance, encode_member};
 pub(crate) use recording::{
-    RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, decode_recorded,
+    FrameDecoder, RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, decode_recorded,
     encode_recorded, recorded_head,
 };
 pub(crate) use section::{CanaryMessage, DatagramRefusal, Fingerprints, Hello, RefusalReason, Section, Sections};

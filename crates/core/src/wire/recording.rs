@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -46,13 +47,14 @@ pub(crate) struct RecordedConfig {
     pub(crate) started: u64,
 }
 
-/// One frame of a recording.
+/// One frame of a recording. `I` is the form in which its inputs are stored.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
-pub(crate) enum RecordedFrame {
+#[expect(clippy::large_enum_variant, reason = "frames are handled one at a time")]
+pub(crate) enum RecordedFrame<I = RecordedInput> {
     /// The first frame: the configuration of the node.
     Config(RecordedConfig),
     /// An input of the node, with its time in nanoseconds.
-    Input { at: u64, input: RecordedInput },
+    Input { at: u64, input: I },
     /// The hash of the node's outputs for the last input.
     Outcome(u64),
     /// The last frame: the number of the reason for which the recording ends. This frame is missing if the process was
@@ -60,7 +62,8 @@ pub(crate) enum RecordedFrame {
     End(u8),
 }
 
-/// An input of the node, in the form in which it is stored.
+/// An input of the node, in the form in which it is stored. The position of a variant is its number in the file, so a
+/// new variant goes to the end. Any other change needs a new version of the format, and a reader for the old one.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub(crate) enum RecordedInput {
     Wake,
@@ -206,15 +209,26 @@ pub(crate) fn recorded_head(head: [u8; RECORDED_HEAD_BYTES]) -> Result<(usize, u
     Ok((len, u64::from_le_bytes(hash)))
 }
 
-/// Decodes a frame; `None` if its hash is wrong.
+/// [`decode_recorded`] for one form of inputs.
+pub(crate) type FrameDecoder = fn(&[u8], u64) -> Result<Option<RecordedFrame>, WireError>;
+
+/// Decodes a frame whose input is stored as `I`; `None` if its hash is wrong.
 ///
 /// # Errors
 /// [`WireError`] if the hash is right but the frame cannot be decoded.
-pub(crate) fn decode_recorded(bytes: &[u8], hash: u64) -> Result<Option<RecordedFrame>, WireError> {
+pub(crate) fn decode_recorded<I>(bytes: &[u8], hash: u64) -> Result<Option<RecordedFrame>, WireError>
+where
+    I: DeserializeOwned + Into<RecordedInput>,
+{
     if xxh3_64(bytes) != hash {
         return Ok(None);
     }
-    take_all(bytes, "recorded input").map(Some)
+    Ok(Some(match take_all::<RecordedFrame<I>>(bytes, "recorded input")? {
+        RecordedFrame::Config(config) => RecordedFrame::Config(config),
+        RecordedFrame::Input { at, input } => RecordedFrame::Input { at, input: input.into() },
+        RecordedFrame::Outcome(hash) => RecordedFrame::Outcome(hash),
+        RecordedFrame::End(reason) => RecordedFrame::End(reason),
+    }))
 }
 
 #[cfg(test)]
@@ -222,6 +236,40 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+    use crate::recording::{EndReason, Replay, end};
+    use crate::wire::take;
+
+    impl RecordedConfig {
+        /// A configuration in which all fields differ.
+        pub(crate) fn example() -> Self {
+            let settings = [
+                ("probe_interval", 630_000_000),
+                ("probe_timeout", 93_000_000),
+                ("probe_attempts", 2),
+                ("indirect_probes", 4),
+                ("evict_after", 2_000_000_000),
+            ];
+            Self {
+                build: "b".to_owned(),
+                cluster: "c".into(),
+                name: "n".into(),
+                zone: "z".into(),
+                addr: addr(),
+                id: 2,
+                epoch: 3,
+                nonce: 4,
+                seed: 5,
+                seeds: vec![addr()],
+                must_join: true,
+                remembered: Vec::new(),
+                settings: settings.map(|(name, value)| (name.to_owned(), value)).into(),
+                started: 6,
+            }
+        }
+    }
+
+    /// The bytes of [`addr`].
+    const ADDR: &[u8] = b"\x00\x0a\x00\x00\x01\xfb\xdc\x1e";
 
     fn addr() -> SocketAddr {
         ([10, 0, 0, 1], 7_900).into()
@@ -235,16 +283,93 @@ mod tests {
         let (head, body) = bytes.split_first_chunk().expect("it has a head");
         let (len, hash) = recorded_head(*head).expect("small");
         assert_eq!(len, body.len());
-        assert_eq!(decode_recorded(body, hash), Ok(Some(frame)));
+        assert_eq!(decode_recorded::<RecordedInput>(body, hash), Ok(Some(frame)));
         let mut damaged = body.to_vec();
         damaged[3] ^= 1;
-        assert_eq!(decode_recorded(&damaged, hash), Ok(None));
+        assert_eq!(decode_recorded::<RecordedInput>(&damaged, hash), Ok(None));
         assert!(recorded_head([0xff; RECORDED_HEAD_BYTES]).is_err());
+    }
+
+    /// Asserts that a frame has these bytes after its head. Releases wrote them, so they never change.
+    #[track_caller]
+    fn assert_golden(frame: RecordedFrame, parts: &[&[u8]]) -> Vec<u8> {
+        let body = parts.concat();
+        let whole = [&(body.len() as u32).to_le_bytes()[..], &xxh3_64(&body).to_le_bytes(), &body].concat();
+        assert_eq!(encode_recorded(&frame).as_ref(), Ok(&whole), "{frame:?}");
+        assert_eq!(decode_recorded::<RecordedInput>(&body, xxh3_64(&body)), Ok(Some(frame)));
+        whole
+    }
+
+    #[test]
+    fn every_input_of_format_1_keeps_its_number_and_its_bytes() {
+        let (from, bytes) = (addr(), || Bytes::from_static(b"b"));
+        let inputs: Vec<(RecordedInput, &[&[u8]])> = vec![
+            (RecordedInput::Wake, &[]),
+            (RecordedInput::Datagram { from, bytes: bytes() }, &[ADDR, b"\x01b"]),
+            (RecordedInput::PortClosed(from), &[ADDR]),
+            (RecordedInput::Doubt(NodeId(7)), &[b"\x07"]),
+            (RecordedInput::Request { from, token: 7, bytes: bytes() }, &[ADDR, b"\x07\x01b"]),
+            (RecordedInput::Response { token: 7, bytes: bytes() }, &[b"\x07\x01b"]),
+            (RecordedInput::Failure { token: 7, why: 2 }, &[b"\x07\x02"]),
+            (RecordedInput::Register { key: "k".into(), content: bytes() }, &[b"\x01k\x01b"]),
+            (RecordedInput::Withdraw("k".into()), &[b"\x01k"]),
+            (RecordedInput::Seeds { addrs: vec![from], are_all: true }, &[b"\x01", ADDR, b"\x01"]),
+            (RecordedInput::Readdress(from), &[ADDR]),
+            (RecordedInput::Leave, &[]),
+            (RecordedInput::Forget(NodeId(7)), &[b"\x07"]),
+            (RecordedInput::Drain(7), &[b"\x07"]),
+            (RecordedInput::Survey, &[]),
+            (RecordedInput::Canary, &[]),
+            (RecordedInput::StartAlone, &[]),
+            (RecordedInput::Confirm("k".into(), 7), &[b"\x01k\x07"]),
+        ];
+        // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
+        let next = [&[inputs.len() as u8][..], &[0; 64]].concat();
+        assert!(take::<RecordedInput>(&mut &next[..], "input").is_err(), "add the new input to the end of this list");
+        for (number, (input, fields)) in (0..).zip(inputs) {
+            assert_golden(RecordedFrame::Input { at: 9, input }, &[&[1, 9, number], &fields.concat()]);
+        }
+    }
+
+    #[test]
+    fn the_beginning_of_format_1_keeps_its_bytes_and_opens() {
+        let settings: &[&[u8]] = &[
+            b"\x05\x0eprobe_interval\xfc\x80\x09\x8d\x25",
+            b"\x0dprobe_timeout\xfc\x40\x11\x8b\x05",
+            b"\x0eprobe_attempts\x02",
+            b"\x0findirect_probes\x04",
+            b"\x0bevict_after\xfc\x00\x94\x35\x77",
+        ];
+        let config = assert_golden(
+            RecordedFrame::Config(RecordedConfig::example()),
+            &[
+                b"\x00\x01b\x01c\x01n\x01z",
+                ADDR,
+                b"\x02\x03\x04\x05\x01",
+                ADDR,
+                b"\x01\x00",
+                &settings.concat(),
+                b"\x06",
+            ],
+        );
+        let file = [b"tidings\x01", &config[..]].concat();
+        let replay = Replay::open(&file[..]).expect("every setting is still known");
+        assert_eq!(replay.config.tuning.detector.probe_interval, Duration::from_millis(630));
+    }
+
+    #[test]
+    fn outcomes_and_ends_of_format_1_keep_their_bytes() {
+        use EndReason::{NotEncodable, Overflow, Panicked, SizeLimit, Stopped};
+        assert_golden(RecordedFrame::Outcome(7), &[b"\x02\x07"]);
+        for (number, reason) in (0..).zip([Stopped, Panicked, SizeLimit, Overflow, NotEncodable]) {
+            assert_eq!(end(reason), assert_golden(RecordedFrame::End(number), &[&[3, number]]));
+        }
     }
 
     #[test]
     fn every_failure_keeps_its_number() {
-        for (number, failure) in FAILURES.into_iter().enumerate() {
+        use StreamFailure::{Connection, Refused, Timeout, TooLong};
+        for (number, failure) in [Connection, Timeout, TooLong, Refused].into_iter().enumerate() {
             let input = Input::Response { token: 1, result: Err(failure) };
             assert_eq!(RecordedInput::new(&input), Ok(RecordedInput::Failure { token: 1, why: number as u8 }));
         }
@@ -254,7 +379,8 @@ mod tests {
     proptest! {
         #[test]
         fn any_bytes_give_a_frame_or_an_error(bytes in proptest::collection::vec(any::<u8>(), 0..300)) {
-            if let Ok(Some(RecordedFrame::Input { input, .. })) = decode_recorded(&bytes, xxh3_64(&bytes)) {
+            let frame = decode_recorded::<RecordedInput>(&bytes, xxh3_64(&bytes));
+            if let Ok(Some(RecordedFrame::Input { input, .. })) = frame {
                 let _ = input.input();
             }
         }
