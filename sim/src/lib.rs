@@ -36,6 +36,8 @@
 
 pub mod check;
 pub mod compare;
+#[doc(hidden)]
+pub mod compat;
 pub mod event_view;
 pub mod experiment;
 pub mod fault;

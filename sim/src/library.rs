@@ -4,6 +4,7 @@ use std::fs;
 use std::io::ErrorKind;
 use std::time::Duration;
 
+use crate::compat;
 use crate::scenario::{ModeName, Scenario, ScenarioError, about, first_sentence};
 
 /// Maximum number of members of a short scenario, which takes about a second to run. The next two constants limit its
@@ -110,6 +111,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
 
 /// The text of a scenario of the library.
 pub fn text(name: &str) -> Option<&'static str> {
+    let name = compat::names::scenario(name);
     LIBRARY.iter().find(|(other, _)| *other == name).map(|(_, text)| *text)
 }
 

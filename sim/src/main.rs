@@ -28,7 +28,7 @@ use tidings_sim::sweep::{self, Axis};
 use tidings_sim::tune::{self, MemberSettings, NetworkSource, TuneRequest};
 use tidings_sim::units::{Rate, Share, Span};
 use tidings_sim::world::HOSTS_MAX;
-use tidings_sim::{HostSoftware, library, oracle};
+use tidings_sim::{HostSoftware, compat, library, oracle};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
 ///
@@ -72,7 +72,8 @@ enum SimCommand {
     Report(ReportArgs),
     /// Replay a recording of a live member, and compare the outputs.
     ///
-    /// Exit code 0: all outputs are the same. 1: an output differs. 2: the file is not a valid recording.
+    /// The outputs of a recording from another build are not compared. Exit code 0: no output differs. 1: an output
+    /// differs. 2: the file is not a valid recording.
     Replay(ReplayArgs),
     /// Run an experiment and check its targets (`all` runs all experiments)
     Experiment(ExperimentArgs),
@@ -360,23 +361,32 @@ fn list_command(name: Option<&str>) -> Result<bool, CommandFailure> {
     Ok(true)
 }
 
+/// Warns of the settings in the text of a scenario and on the command line that are not used as they were given.
+fn warn_of_settings(scenario: &str, axes: &[Axis]) {
+    for warning in compat::names::setting_warnings(scenario, axes) {
+        eprintln!("tidings-sim: warning: {warning}");
+    }
+}
+
 fn run_command(args: &RunArgs) -> Result<bool, CommandFailure> {
     if args.scenario != "all" {
-        return run_one(&args.scenario, args);
+        let text = library::read(&args.scenario).map_err(CommandFailure::Wrong)?;
+        warn_of_settings(&text, &args.set);
+        return run_one(&args.scenario, &text, args);
     }
+    warn_of_settings("", &args.set);
     let mut all_hold = true;
-    for (name, _) in library::LIBRARY {
-        all_hold &= run_one(name, args)?;
+    for (name, text) in library::LIBRARY {
+        all_hold &= run_one(name, text, args)?;
     }
     Ok(all_hold)
 }
 
-fn run_one(name: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
-    let text = library::read(name).map_err(CommandFailure::Wrong)?;
+fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
     let mut point: Vec<(String, String)> = Vec::new();
     point.extend(args.nodes.map(|nodes| ("topology.nodes".to_owned(), nodes.to_string())));
     point.extend(args.set.iter().map(|axis| (axis.name.clone(), axis.values.join(","))));
-    let scenario = sweep::at_point(&text, name, &point).map_err(|error| CommandFailure::Wrong(error.to_string()))?;
+    let scenario = sweep::at_point(text, name, &point).map_err(|error| CommandFailure::Wrong(error.to_string()))?;
     if args.seeds > 1 {
         let shows = io::stderr().is_terminal();
         let summary = RunSummary::of_seeds(name, &scenario, args.seed, args.seeds, shows);
@@ -395,7 +405,7 @@ fn run_one(name: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
     let summary = RunSummary { name, scenario: &scenario, outcomes: vec![outcome] };
     write!(io::stdout(), "{}{speed}", summary.metrics())?;
     if let Some(path) = &args.result {
-        let result = RunResult::new(&text, point, &scenario, summary.outcomes[0].clone());
+        let result = RunResult::new(text, point, &scenario, summary.outcomes[0].clone());
         fs::write(path, serde_json::to_vec(&result).map_err(io::Error::from)?)?;
     }
     write!(io::stdout(), "{summary}")?;
@@ -404,6 +414,7 @@ fn run_one(name: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
 
 fn sweep_command(args: &SweepArgs) -> Result<bool, CommandFailure> {
     let text = library::read(&args.scenario).map_err(CommandFailure::Wrong)?;
+    warn_of_settings(&text, &args.grid);
     let shows = io::stderr().is_terminal();
     let rows = sweep::sweep(&text, &args.scenario, &args.grid, args.from, args.seeds, shows);
     let rows = rows.map_err(|error| CommandFailure::Wrong(error.to_string()))?;
@@ -500,7 +511,7 @@ fn tune_command(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let is_over = || begin.elapsed() >= args.time_max.0;
     let answer = tune::tune(&question, io::stderr().is_terminal(), &is_over).map_err(CommandFailure::Wrong)?;
     if let Some(path) = &args.out {
-        fs::write(path, serde_json::to_vec(&answer.file()).map_err(io::Error::from)?)?;
+        fs::write(path, compat::results::with_old_keys(&answer.file()).to_string())?;
     }
     write!(io::stdout(), "{answer}")?;
     Ok(answer.chosen.is_some())

@@ -64,14 +64,19 @@ pub enum ReplayEnd {
 }
 
 impl Replayed {
-    /// Whether all outputs were the same as in the recording.
+    /// Whether the outputs were compared with the recording. Only the build that made a recording repeats its outputs.
+    pub fn is_compared(&self) -> bool {
+        self.build == BUILD
+    }
+
+    /// Whether no output was found to differ from the recording. See [`is_compared`](Self::is_compared).
     pub fn is_equal(&self) -> bool {
         self.first_difference.is_none()
     }
 }
 
-/// Replays a recording up to `until`, or up to the first output that differs. `lines` receives one line of text for
-/// every input and output.
+/// Replays a recording up to `until`, or up to the first output that differs. The outputs of a recording from
+/// another build are not compared. `lines` receives one line of text for every input and output.
 ///
 /// # Errors
 /// See [`RecordingError`].
@@ -98,7 +103,8 @@ pub fn replay(
         let next = replay.replay_next(|retold, _| {
             trace.input(retold.now, 0, &retold.input);
             trace.outbox(retold.now, 0, retold.out);
-            let what = (retold.is_equal == Some(false)).then(|| format!("{:?}: {:?}", retold.input, retold.result));
+            let differs = replayed.is_compared() && retold.is_equal == Some(false);
+            let what = differs.then(|| format!("{:?}: {:?}", retold.input, retold.result));
             (retold.number, retold.now, what)
         })?;
         match next {
@@ -168,8 +174,12 @@ fn state(node: &Node) -> String {
 impl fmt::Display for Replayed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.member)?;
-        if self.build != BUILD {
-            writeln!(f, "  recorded by build {}, but this is {BUILD}: outputs may differ", self.build)?;
+        if !self.is_compared() {
+            writeln!(
+                f,
+                "  recorded by build {}, but this is {BUILD}: outputs and state are those of this build",
+                self.build
+            )?;
         }
         let lasted = self.lasted.as_secs_f64();
         match self.end {
@@ -181,6 +191,9 @@ impl fmt::Display for Replayed {
             }
         }
         match &self.first_difference {
+            None if !self.is_compared() => {
+                writeln!(f, "read: {} inputs over {lasted:.3} s, outputs are not compared", self.inputs)?;
+            }
             None => writeln!(f, "same: {} inputs over {lasted:.3} s, every output as recorded", self.inputs)?,
             Some((number, now, what)) => {
                 writeln!(f, "DIFFERENT at input {number}, {}: {what}", DisplayTime(*now))?;
@@ -262,15 +275,36 @@ mod tests {
         assert!("tomorrow".parse::<Until>().is_err());
     }
 
-    #[test]
-    fn the_first_input_with_other_outputs_is_reported() {
-        // A node asks its seeds again after some time. The times in this recording are too short for that, so the
-        // outputs differ.
-        let bytes = recorded(|number, told| {
+    /// A recording that this build does not repeat. A node asks its seeds again after some time, and the times in this
+    /// recording are too short for that.
+    fn recorded_with_other_outputs() -> Vec<u8> {
+        recorded(|number, told| {
             if number >= 2 {
                 *told = Time::ZERO + Duration::from_secs(1) + Duration::from_millis(number);
             }
-        });
+        })
+    }
+
+    #[test]
+    fn a_recording_of_another_build_is_read_to_its_end_and_not_compared() {
+        let mut bytes = recorded_with_other_outputs();
+        // After 8 fixed bytes come the length, the hash and the body of the first frame, which names the build.
+        let end = 20 + u32::from_le_bytes(bytes[8..12].try_into().expect("four bytes")) as usize;
+        let build = bytes.windows(BUILD.len()).position(|text| text == BUILD.as_bytes()).expect("it is named");
+        bytes[build] = b'x';
+        let hash = xxhash_rust::xxh3::xxh3_64(&bytes[20..end]);
+        bytes[12..20].copy_from_slice(&hash.to_le_bytes());
+
+        let replayed = replay(&bytes[..], None, None).expect("it is whole");
+        assert!(!replayed.is_compared() && replayed.is_equal());
+        assert_eq!((replayed.inputs, replayed.end), (10, ReplayEnd::Recording(EndReason::Stopped)));
+        let text = replayed.to_string();
+        assert!(text.contains("outputs are not compared") && !text.contains("same:"), "{text}");
+    }
+
+    #[test]
+    fn the_first_input_with_other_outputs_is_reported() {
+        let bytes = recorded_with_other_outputs();
         let replayed = replay(&bytes[..], None, None).expect("it is whole");
         let (number, _, what) = replayed.first_difference.clone().expect("it is another time");
         assert!(number >= 2 && what.starts_with("Wake"), "{number}: {what}");

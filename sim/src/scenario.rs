@@ -41,6 +41,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tidings_core::compat;
 use tidings_core::node::Tuning;
 use tidings_core::settings::{self, SETTINGS, Setting, SettingValue};
 use toml::Spanned;
@@ -190,15 +191,16 @@ impl TuningSpec {
 impl<'de> Deserialize<'de> for TuningSpec {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let table = BTreeMap::<String, TomlSettingValue>::deserialize(deserializer)?;
-        let read = |(name, written): (String, TomlSettingValue)| {
+        let text = |(name, written): (String, TomlSettingValue)| {
             let text = match written {
                 TomlSettingValue::Text(text) => text,
                 TomlSettingValue::Whole(number) => number.to_string(),
                 TomlSettingValue::Number(number) => number.to_string(),
             };
-            settings::parse(&format!("{name}={text}")).map_err(serde::de::Error::custom)
+            format!("{name}={text}")
         };
-        Ok(Self(table.into_iter().map(read).collect::<Result<_, _>>()?))
+        let texts: Vec<String> = table.into_iter().map(text).collect();
+        Ok(Self(compat::settings::parse(&texts).map_err(serde::de::Error::custom)?.values))
     }
 }
 

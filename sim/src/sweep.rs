@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use indicatif::{ParallelProgressIterator, ProgressBar, ProgressStyle};
 use rayon::prelude::*;
 use serde::Serialize;
-use tidings_core::settings;
+use tidings_core::{compat, settings};
 
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::{Scenario, ScenarioError};
@@ -106,6 +106,8 @@ pub fn at_point(text: &str, origin: &str, point: &[(String, String)]) -> Result<
         line: 0,
         what: error.message().to_owned(),
     })?;
+    // The file's settings are written back as they were understood, so that the point replaces them by name.
+    table.insert("tuning".to_owned(), toml::Value::try_from(&scenario.tuning).expect("settings have a form in TOML"));
     for (name, value) in point {
         let set = path(name).and_then(|path| set(&mut table, &path, value));
         set.map_err(|what| ScenarioError { origin: origin.to_owned(), line: 0, what })?;
@@ -119,6 +121,9 @@ pub fn at_point(text: &str, origin: &str, point: &[(String, String)]) -> Result<
 fn path(name: &str) -> Result<String, String> {
     if name.contains('.') || TOP_LEVEL.contains(&name) {
         return Ok(name.to_owned());
+    }
+    if compat::settings::is_old(name) {
+        return Ok(format!("tuning.{name}"));
     }
     let knob = settings::setting(name).map_err(|error| match settings::suggestion(name) {
         Some(_) => error.to_string(),

@@ -10,6 +10,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+use crate::compat;
 use crate::glossary::{meaning, with_unit};
 use crate::run::RunFrames;
 use crate::sweep::SHOWN;
@@ -38,7 +39,8 @@ impl ResultFile {
     pub fn read(path: &Path) -> Result<(String, Self), String> {
         let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
         let text = fs::read(path).map_err(|error| wrong(&error))?;
-        let result = serde_json::from_slice(&text).map_err(|error| wrong(&error))?;
+        let result = serde_json::from_slice(&text).map(compat::results::upgrade);
+        let result = result.and_then(serde_json::from_value).map_err(|error| wrong(&error))?;
         Ok((path.with_extension("").display().to_string(), result))
     }
 }

@@ -1,0 +1,59 @@
+//! The old keys in the file that `tune --out` writes.
+
+use serde_json::{Value, json};
+
+use crate::tune::{MemberSettings, TuneFile, TuneRow};
+
+/// Adds the keys that a result of 948440e lacks. That release always compared with the shipped settings.
+pub(crate) fn upgrade(mut result: Value) -> Value {
+    let rows = result.get_mut("candidates").and_then(Value::as_array_mut).into_iter().flatten();
+    for row in rows.filter_map(Value::as_object_mut) {
+        if let Some(is_shipped) = row.get("is_shipped").cloned() {
+            row.entry("is_in_use").or_insert(is_shipped);
+        }
+    }
+    result
+}
+
+/// The file as JSON, with the keys that 948440e wrote too.
+pub fn with_old_keys(file: &TuneFile) -> Value {
+    let mut result = json!(file);
+    for (place, row) in file.candidates.iter().enumerate() {
+        let written = &mut result["candidates"][place];
+        written["is_shipped"] = json!(row.settings == MemberSettings::default().to_string());
+        written["is_front"] = json!(!file.candidates.iter().any(|other| dominates(other, row)));
+    }
+    result
+}
+
+/// Whether `one` is better than `other` in some figure, and worse in none.
+fn dominates(one: &TuneRow, other: &TuneRow) -> bool {
+    let figures = |row: &TuneRow| [row.detect_p99_ms.unwrap_or(f64::INFINITY), row.false_per_month, row.bytes_per_s];
+    let (one, other) = (figures(one), figures(other));
+    one != other && one.iter().zip(other).all(|(one, other)| *one <= other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_file_is_read_and_written_again_with_its_keys() {
+        let row = |settings: &str, detect_p99_ms: Option<f64>, bytes_per_s: f64, is_front: bool| {
+            json!({
+                "settings": settings, "detect_p99_ms": detect_p99_ms, "false_per_month": 0.0, "is_chosen": false,
+                "bytes_per_s": bytes_per_s, "is_front": is_front, "is_shipped": settings == "profile = \"lan\"",
+            })
+        };
+        let wishes = json!({ "detect_p99_ms": 1e4, "false_per_month": 1.0, "bytes_per_s": 2500.0 });
+        let rows = [
+            row("profile = \"lan\"", Some(1500.0), 240.0, true),
+            row("faster", Some(460.0), 350.0, true),
+            row("worse", None, 350.0, false),
+        ];
+        let upgraded = upgrade(json!({ "wishes": wishes, "candidates": rows }));
+        let file: TuneFile = serde_json::from_value(upgraded.clone()).expect("it has every key");
+        assert_eq!(file.candidates.iter().map(|row| row.is_in_use).collect::<Vec<_>>(), [true, false, false]);
+        assert_eq!(with_old_keys(&file), upgraded);
+    }
+}
