@@ -340,7 +340,11 @@ async fn a_closed_api_names_its_flag() {
     let a = agent_with(|config| config.apis = Default::default()).await;
     assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "--etcd");
     assert_refused(a.stream::<_, ()>(ADS, tokio_stream::once(())).await, "--xds");
-    assert!(a.eureka("GET", "apps", &Value::Null).1.contains("--eureka"));
+    assert_eq!(a.eureka("GET", "apps", &Value::Null).0, 200);
+    for (method, path) in [("POST", "apps/WEB"), ("PUT", "apps/WEB/1"), ("DELETE", "v2/apps/WEB/1/status")] {
+        let (status, text) = a.eureka(method, path, &Value::Null);
+        assert!(status == 501 && text.contains("--eureka"), "{method} {path}: {status} {text}");
+    }
 }
 
 #[tokio::test]

@@ -53,7 +53,7 @@ pub(super) struct HttpArgs {
     #[arg(long, env = "TIDINGS_ETCD")]
     etcd: bool,
 
-    /// Serve the API of Eureka under /eureka
+    /// Let clients of Eureka register under /eureka; reading needs no flag
     #[arg(long, env = "TIDINGS_EUREKA")]
     eureka: bool,
 

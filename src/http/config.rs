@@ -29,7 +29,7 @@ pub struct HttpsFiles {
 pub struct OptionalApis {
     /// Whether the API of etcd is open.
     pub etcd: bool,
-    /// Whether the API of Eureka is open.
+    /// Whether the API of Eureka accepts writes. Reading is always open.
     pub eureka: bool,
     /// Whether xDS is open.
     pub xds: bool,

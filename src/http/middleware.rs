@@ -81,7 +81,8 @@ async fn serve_grpc(http: &HttpState, api: GrpcApi, request: Request, next: Next
     let response = if request.version() != Version::HTTP_2 || request.headers().contains_key(header::ORIGIN) {
         ErrorResponse::bad_request("this path is for gRPC clients, over HTTP/2").into_response()
     } else if !api.is_open {
-        tonic::Status::unimplemented(closed_api(api.flag)).into_http()
+        tonic::Status::unimplemented(format!("this API is closed; start the tidings agent with {}", api.flag))
+            .into_http()
     } else if request.extensions().get::<MatchedPath>().is_none() {
         let text = format!("tidings does not serve {}; it serves xDS only as ADS, version 3", request.uri().path());
         tonic::Status::unimplemented(text).into_http()
@@ -92,10 +93,6 @@ async fn serve_grpc(http: &HttpState, api: GrpcApi, request: Request, next: Next
         http.counters.grpc_errors.fetch_add(1, Ordering::Relaxed);
     }
     response
-}
-
-fn closed_api(flag: &str) -> String {
-    format!("this API is closed; start the tidings agent with {flag}")
 }
 
 /// Turns an error response into JSON, as `/v2` sends it. The HTTP library may have made the response.
@@ -121,8 +118,13 @@ fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, Que
     }
     let query = query?;
     let is_eureka = path.starts_with("/eureka/");
-    if is_eureka && !http.apis.eureka {
-        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, closed_api("--eureka")));
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+    if is_eureka && !cfg!(feature = "eureka") {
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, "this agent was built without the feature eureka"));
+    }
+    if is_eureka && !is_read && !http.apis.eureka {
+        let text = "this API is open only for reading; start the tidings agent with --eureka";
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
     }
     let basic = basic_token(request.headers()).filter(|_| is_eureka);
     let token = token(request.headers(), &query).or(basic.as_deref());
@@ -133,7 +135,6 @@ fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, Que
     }
     let Some(tokens) = tokens else { return Ok(()) };
     // The web page is served without a token, because the page itself asks its user for one.
-    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     if is_read && ui::is_page(path) {
         return Ok(());
     }

@@ -7,7 +7,8 @@
 //! - `/ui`, a page that displays the cluster in a browser;
 //! - `/livez`, `/readyz`, and `/metrics` for Prometheus;
 //! - `/v1/sd/prometheus`, service discovery for Prometheus;
-//! - if they are [opened](server::OptionalApis): `/eureka`, and over gRPC the API of etcd and xDS.
+//! - `/eureka`, for reading;
+//! - if they are [opened](server::OptionalApis): writes to `/eureka`, and over gRPC the API of etcd and xDS.
 //!
 //! [`crate::dns`] answers DNS queries.
 
@@ -79,7 +80,7 @@ fn router(http: Arc<HttpState>) -> Router {
         .with_state(http)
 }
 
-/// The routes of the optional APIs that are open.
+/// The routes of the optional APIs that are open. Those of Eureka are always there, because reading needs no flag.
 #[allow(unused_mut, unused_variables, reason = "all features may be off")]
 fn optional_routes(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let mut routes = Router::new();
@@ -88,7 +89,7 @@ fn optional_routes(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         routes = routes.merge(etcd::router(http));
     }
     #[cfg(feature = "eureka")]
-    if http.apis.eureka {
+    {
         routes = routes.merge(eureka::router(http));
     }
     #[cfg(feature = "xds")]
