@@ -8,6 +8,8 @@
 //! - [`dns`] answers DNS queries from the view.
 
 pub mod checks;
+#[doc(hidden)]
+pub mod compat;
 pub mod dns;
 pub mod http;
 pub mod services;

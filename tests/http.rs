@@ -427,7 +427,8 @@ async fn metrics_are_served_in_both_text_formats() {
     assert_eq!((consul.status, value(&consul.text(), "tidings_cluster_size")), (200, 2.0));
 }
 
-/// `docs/metrics.md` and `/metrics` must list the same families, with the same types and help texts.
+/// `docs/metrics.md` and `/metrics` must list the same families, with the same types and help texts. Only
+/// `/metrics` has deprecated names.
 #[cfg(target_os = "linux")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn docs_and_metrics_page_list_the_same_families() {
@@ -447,7 +448,8 @@ async fn docs_and_metrics_page_list_the_same_families() {
         };
         format!("| `{name}{ending}` | {kind} | {help} |")
     };
-    let shown: std::collections::BTreeSet<String> = told("HELP").iter().map(row).collect();
+    let shown: std::collections::BTreeSet<String> =
+        told("HELP").iter().filter(|(_, help)| !help.starts_with("Deprecated: ")).map(row).collect();
     let text = include_str!("../docs/metrics.md");
     let written = text.lines().filter(|line| line.starts_with("| `")).map(str::to_owned).collect();
     let lines = |rows: Vec<&String>| rows.into_iter().map(|row| format!("\n{row}")).collect::<String>();

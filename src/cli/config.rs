@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command};
+use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::node::Tuning;
@@ -260,7 +261,8 @@ struct ProtocolSettings {
 fn protocol_settings(matches: &ArgMatches) -> Result<ProtocolSettings, CliFailure> {
     let profile = matches.get_one::<Profile>("profile").copied().unwrap_or_default();
     let detect_within = matches.get_one("detect_within").copied();
-    let explicit: Vec<_> = matches.get_many("tuning").into_iter().flatten().copied().collect();
+    let texts: Vec<&String> = matches.get_many("tuning").into_iter().flatten().collect();
+    let explicit = compat::arguments::settings(&texts).map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
     let tuning = profile.settings(detect_within, &explicit).map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
     Ok(ProtocolSettings { profile, detect_within, explicit, tuning })
 }

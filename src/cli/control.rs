@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tidings::registry::{Drained, KeyError, Registry};
 use tidings_agent::checks::{CheckOutcome, Level};
+use tidings_agent::compat::lines::TranslatedCommand;
 use tidings_agent::dns::{DnsCountersHandle, DnsStats};
 use tidings_agent::services::{
     ExistingInstance, LocalServiceError, LocalServices, Maintenance, Origin, ServiceDefinition,
@@ -187,14 +188,13 @@ impl<'a> Control<'a> {
         if line.is_empty() {
             return (None, AfterCommand::Continue);
         }
-        match self.try_execute(line).await {
-            Ok((answer, next)) => (Some(answer), next),
-            Err(error) => {
-                let (word, _) = split_word(line);
-                let known = COMMANDS.iter().find(|command| **command == word);
-                (Some(jsonl::error(known.copied(), &error.to_string())), AfterCommand::Continue)
-            }
-        }
+        let command = TranslatedCommand::new(line);
+        let (answer, next) = self.try_execute(&command.line).await.unwrap_or_else(|error| {
+            let (word, _) = split_word(&command.line);
+            let known = COMMANDS.iter().find(|command| **command == word);
+            (jsonl::error(known.copied(), &error.to_string()), AfterCommand::Continue)
+        });
+        (Some(command.answer(answer)), next)
     }
 
     async fn try_execute(&self, line: &str) -> Result<(String, AfterCommand), ControlError> {

@@ -40,6 +40,7 @@ use std::time::Duration;
 
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{CommandFactory as _, FromArgMatches as _};
+use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
 use tidings_core::duration::{DurationSyntax, parse_duration};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -125,7 +126,11 @@ fn long_version() -> String {
 
 /// Runs the command line and returns the exit code. Data goes to standard output, logs and errors to standard error.
 pub(crate) fn run(arguments: &[OsString]) -> Exit {
-    let result = config::parse(Cli::command(), arguments).and_then(|(matches, file)| {
+    let command = compat::arguments::accepting_old_names(Cli::command());
+    let result = config::parse(command, arguments).and_then(|(matches, file)| {
+        if let Some(text) = compat::arguments::output(&matches) {
+            return output::print(text).map(|()| Exit::Success);
+        }
         let settings = config::effective(&Cli::command(), &matches, &file);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
         start_log(cli.log_format, cli.log_level.as_ref());
@@ -191,7 +196,7 @@ fn set_log_level(level: Option<&Targets>) {
 /// Returns the log filter, and an error if `RUST_LOG` is invalid.
 fn log_filter(level: Option<&Targets>) -> (Targets, Option<String>) {
     let (targets, error) = requested_targets(level);
-    (without_dns_warnings(targets), error)
+    (without_dns_warnings(compat::arguments::log_targets(targets)), error)
 }
 
 /// Turns the log lines of `hickory_proto` off, unless the filter names that target. hickory logs a warning for each DNS

@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
+use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::records::{InstanceError, check_name};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::profile::Profile;
-use tidings_core::settings::{self, Setting, SettingValue};
 
 use super::agent::ServerPlans;
 use super::dns::DnsArgs;
@@ -164,9 +164,9 @@ pub(super) struct NodeArgs {
     /// value given here wins over --profile and --detect-within. In the configuration file, these settings are the
     /// table `tuning`. `tidings-sim tune` checks whether they meet your requirements. Use the same values for all
     /// members.
-    #[arg(long, env = "TIDINGS_TUNING", value_name = "NAME=VALUE", value_delimiter = ',', value_parser = settings::parse)]
-    #[arg(help_heading = PROTOCOL)]
-    tuning: Vec<(&'static Setting, SettingValue)>,
+    #[arg(long, env = "TIDINGS_TUNING", value_name = "NAME=VALUE", value_delimiter = ',')]
+    #[arg(value_parser = compat::arguments::check_setting, help_heading = PROTOCOL)]
+    tuning: Vec<String>,
 
     /// How often a canary is sent, an empty update that measures how long gossip takes to reach all members; 0s for
     /// never
@@ -223,7 +223,8 @@ impl NodeArgs {
 
     /// Returns a builder for the member, and an estimate of how the member will work.
     pub(super) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
-        let tuning = self.profile.settings(self.detect_within, &self.tuning);
+        let explicit = compat::arguments::settings(&self.tuning);
+        let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
         let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
         let estimate = Estimate::of(&tuning, &self.profile.conditions());
         let mut builder = Registry::builder(&self.cluster, &self.name)

@@ -24,6 +24,23 @@ pub(super) fn print_to_stderr(text: &str) {
     let _ = std::io::stderr().write_all(text.as_bytes());
 }
 
+/// Writes a text to standard output, and blocks until it is written.
+///
+/// # Errors
+/// As for [`Output::finish`].
+pub(super) fn print(text: &str) -> Result<(), CliFailure> {
+    unless_reader_has_gone(std::io::stdout().write_all(text.as_bytes()))
+}
+
+fn unless_reader_has_gone(written: std::io::Result<()>) -> Result<(), CliFailure> {
+    match written {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => {
+            Err(CliFailure::new(Exit::Failed, format!("standard output: {error}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Writes to standard output.
 #[derive(Debug)]
 pub(super) struct Output {
@@ -74,9 +91,7 @@ impl Output {
     pub(super) async fn finish(self) -> Result<(), CliFailure> {
         drop(self.texts);
         match tokio::time::timeout(FINISH_WAIT_MAX, self.end).await {
-            Ok(Ok(Err(error))) if error.kind() != ErrorKind::BrokenPipe => {
-                Err(CliFailure::new(Exit::Failed, format!("standard output: {error}")))
-            }
+            Ok(Ok(written)) => unless_reader_has_gone(written),
             _ => Ok(()),
         }
     }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use tidings::registry::Registry;
+use tidings_agent::compat;
 use tidings_core::effect::Event;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::Status;
@@ -66,7 +67,11 @@ impl<'a> Printer<'a> {
     /// the estimate goes to the log.
     pub(super) async fn promise(&self, promise: &Estimate) -> Result<(), Closed> {
         match self.mode {
-            PrintMode::Jsonl => self.output.line(jsonl::estimate(promise)).await,
+            PrintMode::Jsonl => {
+                let line = jsonl::estimate(promise);
+                self.output.line(line.clone()).await?;
+                self.output.line(compat::lines::old_estimate(line)).await
+            }
             PrintMode::Lines => self.output.line(table::estimate(promise)).await,
             PrintMode::Screen | PrintMode::Brief => {
                 tracing::info!("{promise}");
@@ -119,7 +124,9 @@ impl<'a> Printer<'a> {
             Ok(reloaded) => {
                 tracing::info!("reloaded: {reloaded}");
                 match self.mode {
-                    PrintMode::Jsonl => self.output.line(jsonl::reloaded(&reloaded)).await,
+                    PrintMode::Jsonl => {
+                        self.output.line(compat::lines::with_old_keys(jsonl::reloaded(&reloaded))).await
+                    }
                     PrintMode::Lines | PrintMode::Brief => self.output.line(table::reloaded(&reloaded)).await,
                     PrintMode::Screen => {
                         self.notice = Some(format!("reloaded: {reloaded}"));

@@ -33,6 +33,7 @@ use super::connections::{ClientConnection, ClientConnections, ClientOrigin, Conn
 use super::slow_clients::MinimumSpeedStream;
 use super::state::HttpState;
 use super::unsent::UnsentResponses;
+use crate::compat;
 use crate::services::LocalServices;
 use tidings::net::panics::Panics;
 
@@ -303,18 +304,19 @@ impl ConnectionHandler {
 /// response begins if that is sooner. It stays in use until the whole response is written.
 fn respond(
     router: TowerToHyperService<Router>,
-    request: Request<Incoming>,
+    mut request: Request<Incoming>,
     connection: Arc<ClientConnection>,
     unsent: UnsentResponses,
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
     let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
+    let old_keys = compat::routes::translate(&mut request);
     let is_http2 = request.version() == Version::HTTP_2;
     let is_open = !request.body().is_end_stream() || open.received();
     let answer = is_open.then(|| router.call(request.map(|body| TrackedRequestBody { body, open: Arc::clone(&open) })));
     async move {
         // The connection is being evicted: its task is about to drop this future.
         let Some(answer) = answer else { return std::future::pending().await };
-        let answer = answer.await?;
+        let answer = old_keys.add_to(answer.await?).await;
         if !open.received() {
             return std::future::pending().await;
         }

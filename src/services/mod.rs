@@ -328,7 +328,7 @@ impl LocalServices {
 }
 
 /// Log target of everything about services registered at this agent.
-const SERVICES_LOG: &str = "tidings::services";
+pub(crate) const SERVICES_LOG: &str = "tidings::services";
 
 #[cfg(test)]
 mod tests;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use tidings_agent::compat::json::OldInstanceKeys;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
@@ -98,6 +99,7 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             fields.remove("evidence_ms");
             fields.remove("is_self");
             fields.remove("kept");
+            OldInstanceKeys::remove_from(fields);
         }
         ((name.unwrap_or_default(), text(row, "/member_id")), lasting)
     });

@@ -10,6 +10,7 @@ use std::time::Duration;
 use hyper::Method;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
+use tidings_agent::compat;
 use tokio::time::Instant;
 
 use super::super::exit::{CliFailure, Exit};
@@ -515,6 +516,7 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         histories.push(history.unwrap_or_else(|failure| json!({ "member_id": id, "failed": failure.to_string() })));
     }
     bundle.insert("histories".to_owned(), Value::Array(histories));
+    compat::json::add_to_debug_file(&mut bundle);
     // If its member has stopped, an agent does not tell the name of the member. The file is then named after the
     // address of the agent.
     let name = match text(&bundle["agent"], "/member/member") {

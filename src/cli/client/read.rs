@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use tidings_agent::compat;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
@@ -354,7 +355,7 @@ async fn unknown_service(api: &AgentClient, service: &str) -> CliFailure {
 
 pub(super) async fn registrations(args: RegistrationsArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get("/v2/registrations").await?;
+    let whole = compat::json::add_to_answer(api.get("/v2/registrations").await?);
     let notice = whole.pointer("/maintenance").map(|maintenance| {
         format!("all instances are in maintenance: {}", table::printable(&text(maintenance, "/reason")))
     });
@@ -456,6 +457,7 @@ pub(super) async fn stats(args: StatsArgs, output: &Output) -> Result<(), CliFai
     let figures: Vec<Value> = figures
         .flatten()
         .filter(|(name, value)| is_wanted(name, value))
+        .filter(|(name, _)| !screen.is_table() || !compat::counters::is_hidden(name, args.name.as_deref()))
         .map(|(name, value)| json!({ "name": name, "value": value }))
         .collect();
     let nothing = "no such counter, or all of them are 0 (--all shows them)";

@@ -5,6 +5,7 @@ use std::time::Duration;
 use hyper::Method;
 use serde_json::{Map, Value, json};
 use tidings_agent::checks::Check;
+use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;
 
 use super::super::exit::{CliFailure, Exit};
@@ -195,7 +196,7 @@ async fn show_result(mut answer: Value, line: &str, screen: &super::Screen<'_>) 
     if screen.is_table() {
         answer = json!({ "done": line });
     }
-    screen.done(&answer).await
+    screen.done(&compat::json::add_to_answer(answer)).await
 }
 
 /// Returns the result of a request about an instance. If the instance is unknown, the error suggests a similar id.

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::text::{MetricFamily, MetricKind, MetricsPage};
+use crate::compat;
 
 /// A metric family, and the counters that it displays.
 #[derive(Clone, Copy, Debug)]
@@ -530,7 +531,13 @@ pub(super) const DISPLAYED: &[DisplayedCounters] = &[
 /// Writes all families of the table. `figures` has the counters by name.
 pub(super) fn write(page: &mut MetricsPage, figures: &BTreeMap<&'static str, u64>) {
     let value = |figure: &str, scale: f64| figures.get(figure).map(|value| *value as f64 * scale);
-    for shown in DISPLAYED {
+    let with_old_name = |shown: &DisplayedCounters| {
+        let old = compat::metrics::old_family(shown.family.name);
+        let old =
+            old.map(|(name, help)| DisplayedCounters { family: MetricFamily { name, help, ..shown.family }, ..*shown });
+        std::iter::once(*shown).chain(old)
+    };
+    for shown in DISPLAYED.iter().flat_map(with_old_name) {
         page.family(shown.family);
         match shown.of {
             CounterLabels::One(figure) => {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::compat::json::OldInstanceKeys;
 use crate::http::state::HttpState;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::net::driver::unix_ms;
@@ -46,6 +47,8 @@ pub(super) struct InstanceJson<'a> {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) kept: bool,
     pub(super) record: &'a Instance,
+    #[serde(flatten)]
+    pub(super) old_keys: OldInstanceKeys,
 }
 
 /// The members on each side of a suspected partition.
@@ -126,16 +129,18 @@ impl<'a> MemberJson<'a> {
 
 impl<'a> InstanceJson<'a> {
     pub(super) fn of(http: &HttpState, offered: &'a ServiceInstance) -> Self {
+        let unhealthy_reason = offered.unhealthy_reason().map(|reason| match reason {
+            UnhealthyReason::Status(status) => status.as_str().to_owned(),
+            UnhealthyReason::Member(state) => format!("member_{state}"),
+        });
         Self {
             member: &offered.member.name,
             member_id: offered.member.peer.id.to_string(),
             member_state: offered.member.state,
             evidence_ms: evidence_ms(http, &offered.member),
             healthy: offered.is_healthy(),
-            unhealthy_reason: offered.unhealthy_reason().map(|reason| match reason {
-                UnhealthyReason::Status(status) => status.as_str().to_owned(),
-                UnhealthyReason::Member(state) => format!("member_{state}"),
-            }),
+            old_keys: OldInstanceKeys::new(unhealthy_reason.clone()),
+            unhealthy_reason,
             kept: offered.is_kept(),
             record: &offered.instance,
         }

@@ -267,7 +267,8 @@ impl<'a> WholeView<'a> {
     }
 
     /// A hash that is equal at members with the same view. It leaves out what differs between members: the age of
-    /// evidence, which member is the local one, and which instances self-preservation keeps.
+    /// evidence, which member is the local one, which instances self-preservation keeps, and keys that not every
+    /// release writes.
     fn fingerprint(&mut self) -> String {
         let mut hasher = Xxh3::new();
         let mut take = |value: Value| {
@@ -279,8 +280,9 @@ impl<'a> WholeView<'a> {
         }
         for listed in &mut self.instances {
             let (age, kept) = (listed.evidence_ms.take(), std::mem::take(&mut listed.kept));
+            let old_keys = std::mem::take(&mut listed.old_keys);
             take(serde_json::to_value(&*listed).expect("keys are text"));
-            (listed.evidence_ms, listed.kept) = (age, kept);
+            (listed.evidence_ms, listed.kept, listed.old_keys) = (age, kept, old_keys);
         }
         format!("{:016x}", hasher.finish())
     }

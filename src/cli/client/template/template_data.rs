@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 use serde_json::Value;
+use tidings_agent::compat::json::OldInstanceKeys;
 use tidings_core::view::scope::LookupScope;
 
 use super::super::show::{rows, text};
@@ -58,6 +59,8 @@ pub(super) struct TemplateInstance {
     pub(super) meta: BTreeMap<String, String>,
     pub(super) ports: BTreeMap<String, u16>,
     pub(super) addresses: BTreeMap<String, String>,
+    #[serde(flatten)]
+    pub(super) old_keys: OldInstanceKeys,
 }
 
 /// A service, as templates see it, with counts of its instances.
@@ -169,6 +172,7 @@ fn instance(listed: &Value, zones: &BTreeMap<&str, &str>) -> Option<TemplateInst
         kept: listed["kept"] == true,
         status: text(record, "/status/state"),
         unhealthy_reason: text(listed, "/unhealthy_reason"),
+        old_keys: OldInstanceKeys::new(Some(text(listed, "/unhealthy_reason"))),
         zone: zone.to_owned(),
         group: text(record, "/group"),
         namespace: text(record, "/namespace"),
