@@ -15,10 +15,17 @@ use std::process::Command;
 
 use frozen_rust::{assert_each_release_is_included, include_releases, release_folders};
 use serde_json::Value;
+use tidings::registry::ForgetRefusal;
+use tidings::select::chain::When;
 
 include_releases! {
+    release_948440e = "releases/948440e/rust/mod.rs",
     release_f32790b = "releases/f32790b/rust/mod.rs",
 }
+
+// Variants of 948440e that are constants today. The frozen checks match references, so they leave these out.
+#[allow(deprecated)]
+const _: (When, ForgetRefusal) = (When::Nobody, ForgetRefusal::Ourselves);
 
 fn releases() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases")

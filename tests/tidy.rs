@@ -84,6 +84,59 @@ fn only_wire_knows_bincode() {
     none("only the module wire uses bincode", breaches);
 }
 
+/// The files that may call into a `compat` module, because old input arrives there or old output is written there.
+const COMPAT_CALLERS: &[&str] = &[
+    // `Channel::new` also takes a picker.
+    "crates/tidings/src/select/grpc.rs",
+    // Old recordings, results, and names of scenarios and experiments.
+    "crates/core/src/recording.rs",
+    "sim/src/experiment/mod.rs",
+    "sim/src/html/mod.rs",
+    "sim/src/library.rs",
+    "sim/src/main.rs",
+    // Old settings, flags and commands.
+    "sim/src/scenario.rs",
+    "sim/src/sweep.rs",
+    "src/cli/config.rs",
+    "src/cli/control.rs",
+    "src/cli/mod.rs",
+    "src/cli/node_args.rs",
+    // Old routes, metrics, counters, events and JSON keys.
+    "src/cli/client/diff.rs",
+    "src/cli/client/doctor.rs",
+    "src/cli/client/read.rs",
+    "src/cli/client/template/template_data.rs",
+    "src/cli/client/write.rs",
+    "src/cli/printer.rs",
+    "src/http/metrics/table.rs",
+    "src/http/server.rs",
+    "src/http/v2/json.rs",
+];
+
+/// So that old names stay in one place, and today's code can be read without them.
+#[test]
+fn nothing_depends_on_a_compat_module() {
+    let is_source = |file: &File| file.name.starts_with("src/") || file.name.contains("/src/");
+    let (mut breaches, mut callers) = (Vec::new(), Vec::new());
+    for file in rust_files().into_iter().filter(|file| is_source(file) && !file.name.contains("/compat/")) {
+        for (line, code) in file.code() {
+            let is_declaration = code.ends_with("mod compat;");
+            let restores_paths = code.starts_with("pub use crate::compat::paths::") && code.ends_with("::*;");
+            if code.contains("(deprecated") {
+                breaches.push(file.breach(line, "use the new name instead of allowing a deprecated one"));
+            } else if names(&code, "compat") && !is_declaration && !restores_paths {
+                callers.push(file.name.clone());
+                if !COMPAT_CALLERS.contains(&file.name.as_str()) {
+                    breaches.push(file.breach(line, "this file is not in COMPAT_CALLERS"));
+                }
+            }
+        }
+    }
+    none("only the listed files depend on a compat module", breaches);
+    let stale: Vec<_> = COMPAT_CALLERS.iter().filter(|listed| !callers.iter().any(|name| name == *listed)).collect();
+    assert!(stale.is_empty(), "remove {stale:?} from COMPAT_CALLERS: they do not call a compat module");
+}
+
 #[test]
 fn no_line_is_longer_than_a_screen_is_wide() {
     let mut breaches = Vec::new();

@@ -20,6 +20,9 @@ use crate::link::DATAGRAM_BYTES_MAX;
 use crate::process::Process;
 use crate::world::{HostIndex, World};
 
+#[doc(hidden)]
+pub use crate::compat::paths::check::*;
+
 /// A live record in a node's view: its owner, its key and its version.
 pub type ListedRecord = (Owner, Key, Version);
 

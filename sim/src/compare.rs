@@ -7,6 +7,9 @@ use std::path::PathBuf;
 
 use crate::report::{ExperimentResults, MeasurementSummary};
 
+#[doc(hidden)]
+pub use crate::compat::paths::compare::*;
+
 /// Smallest ratio of the simulated to the real median at which the two count as alike.
 pub const RATIO_MIN: f64 = 0.7;
 /// Largest ratio of the simulated to the real median at which the two count as alike.

@@ -23,6 +23,9 @@ use crate::sweep::progress;
 use crate::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Register, Reroute, Slow, Step};
 use crate::units::{Rate, Share, Size, Span};
 
+#[doc(hidden)]
+pub use crate::compat::paths::fuzz::*;
+
 /// Minimum number of members in a random scenario. The next constant is the maximum.
 const NODES_MIN: usize = 5;
 const NODES_MAX: usize = 60;

@@ -13,6 +13,9 @@ use crate::process::Process;
 use crate::units::Share;
 use crate::world::{HostIndex, World};
 
+#[doc(hidden)]
+pub use crate::compat::paths::hosts::*;
+
 /// A choice of hosts, as written in a scenario file. Terms are separated by commas, and each adds hosts.
 ///
 /// | term | meaning |

@@ -68,3 +68,6 @@ pub mod world;
 
 pub use link::LinkConfig;
 pub use world::{HostIndex, HostSoftware, World, WorldConfig};
+
+#[doc(hidden)]
+pub use crate::compat::paths::root::*;

@@ -14,6 +14,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::experiment::{Experiment, ExperimentOptions, Measurement, MeasurementLimit};
 
+#[doc(hidden)]
+pub use crate::compat::paths::report::*;
+
 /// The result of an experiment with one seed.
 #[derive(Clone, PartialEq, Debug)]
 pub struct ExperimentOutcome {

@@ -2,7 +2,7 @@
 //!
 //! A scenario is a TOML file. Its first comment says what a reader should see in the results. Unknown keys are errors.
 //! Time spans are text with a unit (`"200ms"`), shares are numbers from 0 to 1 or text in percent, and hosts are chosen
-//! as [`HostSelector`] describes. [`Step`] has everything that can happen in the timeline.
+//! as [`HostSelector`] describes. [`timeline::Step`] has everything that can happen in the timeline.
 //!
 //! ```toml
 //! mode = "tidings"              # or "foca": foca 2.0.0 alone, with [foca] settings
@@ -49,9 +49,12 @@ use toml::Spanned;
 use crate::foca_node::FocaSettings;
 use crate::hosts::HostSelector;
 use crate::link::{LinkConfig, Network, Preset};
-use crate::timeline::Step;
+use crate::timeline;
 use crate::units::{Share, Size, Span};
 use crate::world::{HOSTS_MAX, HostSoftware};
+
+#[doc(hidden)]
+pub use crate::compat::paths::scenario::*;
 
 /// A scenario file after parsing and validation.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -85,7 +88,7 @@ pub struct Scenario {
     pub workload: Workload,
     /// The steps of the timeline: faults and other actions, each with its time.
     #[serde(default)]
-    pub timeline: Vec<Spanned<Step>>,
+    pub timeline: Vec<Spanned<timeline::Step>>,
     /// How soon the cluster must converge after all faults have ended.
     #[serde(default)]
     pub settle: Settle,

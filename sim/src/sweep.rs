@@ -10,6 +10,9 @@ use tidings_core::{compat, settings};
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::{Scenario, ScenarioError};
 
+#[doc(hidden)]
+pub use crate::compat::paths::sweep::*;
+
 /// Maximum number of combinations in one sweep. More would run for days.
 pub const POINTS_MAX: usize = 10_000;
 

@@ -8,6 +8,9 @@ use tidings_core::effect::{Datagram, Input, Outbox, StreamReply, StreamRequest};
 use tidings_core::time::Time;
 use xxhash_rust::xxh3::Xxh3;
 
+#[doc(hidden)]
+pub use crate::compat::paths::trace::*;
+
 /// Records all inputs and outputs of the nodes, and all faults, in order.
 ///
 /// Two runs with equal hashes had equal inputs and outputs, apart from collisions of the 64-bit hash.

@@ -28,6 +28,9 @@ use crate::scenario::{Scenario, TuningSpec};
 use crate::sweep::progress;
 use crate::units::{Rate, Share, Span};
 
+#[doc(hidden)]
+pub use crate::compat::paths::tune::*;
+
 /// Number of crashes in each run. The next constant is the number of seconds between them.
 const CRASHES: u64 = 5;
 const CRASH_EVERY_S: u64 = 8;

@@ -10,10 +10,17 @@ mod type_checks;
 use std::path::Path;
 
 use frozen_rust::{assert_each_release_is_included, include_releases};
+use tidings_sim::replay::ReplayEnd;
+use tidings_sim::report_log::ReportAccuracy;
 
 include_releases! {
+    release_948440e = "../../tests/releases/948440e/rust/tidings_sim.rs",
     release_f32790b = "../../tests/releases/f32790b/rust/tidings_sim.rs",
 }
+
+// Variants of 948440e that are constants today. The frozen checks match references, so they leave these out.
+#[allow(deprecated)]
+const _: (ReplayEnd, ReportAccuracy) = (ReplayEnd::Asked, ReportAccuracy::Across);
 
 #[test]
 fn the_rust_of_every_release_is_compiled() {

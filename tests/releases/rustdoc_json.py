@@ -45,6 +45,7 @@ PUBLIC_MODULES = {
     "tokio::sync::watch::": "tokio::sync::watch",
     "tonic::body::": "tonic::body",
     "tonic::status::": "tonic",
+    "tonic::transport::": "tonic::transport",
     "tower::discover::": "tower::discover",
     "tower_layer::": "tower",
     "tower_service::": "tower",

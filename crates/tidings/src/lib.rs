@@ -38,3 +38,6 @@ pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 pub use tidings_core::records::{Endpoint, Host, Instance, InstanceError, InstanceStatus, Key};
 
 pub use self::registry::{Builder, JoinPolicy, Registration, Registry};
+
+#[doc(hidden)]
+pub use crate::compat::paths::root::*;

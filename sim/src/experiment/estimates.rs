@@ -54,7 +54,7 @@ const TRIALS: [ProfileTrial; 3] = [
 ///
 /// Returns for each profile, in percent: how far the mean detection time and the traffic of an idle member are from the
 /// estimates, and by how much the slowest detection exceeds the estimated worst case.
-pub(super) fn estimate_accuracy(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
+pub(crate) fn estimate_accuracy(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
     let mut figures = Vec::new();
     for trial in TRIALS {
         figures.extend(trial.run(world, nodes)?);

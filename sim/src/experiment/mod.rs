@@ -15,8 +15,11 @@ use tidings_core::time::Time;
 use crate::check;
 use crate::link::Preset;
 use crate::world::{HostIndex, HostTraffic, World, WorldConfig};
-use estimates::estimate_accuracy;
+pub(crate) use estimates::estimate_accuracy;
 use start::start_nodes;
+
+#[doc(hidden)]
+pub use crate::compat::paths::experiment::*;
 
 /// A measurement in a simulated cluster, with its targets.
 #[derive(Clone, Copy, Debug)]

@@ -33,6 +33,9 @@ pub use frames::RunFrames;
 pub use summary::RunSummary;
 pub use timer::PhaseTimer;
 
+#[doc(hidden)]
+pub use crate::compat::paths::run::*;
+
 /// Interval at which each member's view is compared with the members that really run.
 const SAMPLE_EVERY: Duration = Duration::from_secs(1);
 

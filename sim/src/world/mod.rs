@@ -57,6 +57,9 @@ pub use ground_truth::GroundTruth;
 pub use host::HOSTS_MAX;
 pub use machine::Machine;
 
+#[doc(hidden)]
+pub use crate::compat::paths::world::*;
+
 /// The number of a host, from 0, in the order in which hosts were added.
 pub type HostIndex = usize;
 

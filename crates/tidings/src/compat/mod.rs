@@ -1,2 +1,14 @@
 //! What release 948440e named or stored differently. No other code depends on this module, except at the places that
 //! `tests/tidy.rs` lists.
+
+#[cfg(feature = "tower")]
+#[allow(deprecated)]
+mod balance;
+#[allow(deprecated)]
+mod caller;
+#[cfg(feature = "tonic")]
+pub(crate) mod channel;
+#[allow(deprecated)]
+mod methods;
+#[allow(deprecated)]
+pub(crate) mod paths;

@@ -33,5 +33,8 @@ pub mod streams;
 pub mod target;
 pub mod tls;
 
+#[doc(hidden)]
+pub use crate::compat::paths::net::*;
+
 /// The `tracing` target of every line that a member logs.
 pub(crate) const NODE_LOG: &str = "tidings";

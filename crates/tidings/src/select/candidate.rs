@@ -109,6 +109,12 @@ impl Candidate {
         self.token
     }
 
+    /// A pointer that dangles once the picker has forgotten the instance, and its calls have ended.
+    #[cfg(feature = "tower")]
+    pub(crate) fn presence(&self) -> std::sync::Weak<dyn std::any::Any + Send + Sync> {
+        Arc::<CallStats>::downgrade(&self.call_stats)
+    }
+
     /// A hash for choosing instances by key. It is the same at every member and after a restart.
     pub fn hash(&self) -> u64 {
         self.hash

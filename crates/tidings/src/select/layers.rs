@@ -20,6 +20,9 @@ use tidings_core::records::Instance;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{ServiceInstance, StopReason};
 
+#[doc(hidden)]
+pub use crate::compat::paths::select_layers::*;
+
 type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
 /// The healthy instances of a service, as a stream of changes. It implements [`Discover`](tower::discover::Discover),

@@ -45,6 +45,9 @@ use super::selector::Selector;
 use tidings_core::membership::NodeId;
 use tidings_core::view::{Service, ServiceInstance};
 
+#[doc(hidden)]
+pub use crate::compat::paths::select_shard::*;
+
 /// The instances of a service among which keys are divided.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Shards {

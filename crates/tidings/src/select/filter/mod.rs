@@ -313,3 +313,6 @@ impl Fields for ServiceInstance {
 
 #[cfg(test)]
 mod tests;
+
+#[doc(hidden)]
+pub use crate::compat::paths::select_filter::*;
