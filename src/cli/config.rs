@@ -96,9 +96,10 @@ pub(super) struct FileArg {
 /// The configuration file is invalid. If the arguments are invalid, this function does not return, because clap prints
 /// the error and ends the process.
 pub(super) fn parse(command: Command, arguments: &[OsString]) -> Result<(ArgMatches, ConfigFile), CliFailure> {
+    let settings = settings(&command);
     let (command, file) = with_file_defaults(command, arguments)?;
     match command.try_get_matches_from(arguments) {
-        Ok(matches) => Ok((matches, file)),
+        Ok(matches) => check_member_needs(&settings, &matches, &file).map(|()| (matches, file)),
         Err(error) => match hints::hint(&error, arguments) {
             Some(hint) => Err(CliFailure::new(Exit::Usage, hint)),
             None => error.exit(),
@@ -164,6 +165,7 @@ pub(super) fn read_again(arguments: &[OsString]) -> Result<ReloadedConfig, CliFa
     let (filled, file) = with_file_defaults(command.clone(), arguments)?;
     let matches = filled.try_get_matches_from(arguments);
     let matches = matches.map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
+    check_member_needs(&settings, &matches, &file)?;
     let of = matches.subcommand().map_or(&matches, |(_, of)| of);
     let value = |setting: &Arg| {
         let raw = of.try_get_raw(setting.get_id().as_str()).ok().flatten();
@@ -178,12 +180,12 @@ pub(super) fn read_again(arguments: &[OsString]) -> Result<ReloadedConfig, CliFa
 /// nothing for commands that run no member, or if the user asks for help.
 fn with_file_defaults(mut command: Command, arguments: &[OsString]) -> Result<(Command, ConfigFile), CliFailure> {
     let mut used = ConfigFile::default();
-    let runs = arguments.get(1).and_then(|first| first.to_str()).filter(|first| MEMBER_COMMANDS.contains(first));
+    let runs = subcommand_name(&command, arguments).filter(|name| MEMBER_COMMANDS.contains(&name.as_str()));
     let asks_for_help = arguments
         .iter()
         .take_while(|argument| *argument != "--")
         .any(|argument| argument == "--help" || argument == "-h");
-    if let Some(name) = runs.map(str::to_owned).filter(|_| !asks_for_help) {
+    if let Some(name) = runs.filter(|_| !asks_for_help) {
         let settings = settings(&command);
         let named = named(config_argument(arguments));
         if let Some(path) = if name == "node" { find(named)? } else { named } {
@@ -203,6 +205,48 @@ fn with_file_defaults(mut command: Command, arguments: &[OsString]) -> Result<(C
     Ok((command, used))
 }
 
+/// The name of the subcommand, which may follow global options. `None` if the options before it are invalid.
+fn subcommand_name(command: &Command, arguments: &[OsString]) -> Option<String> {
+    let globals = command.get_arguments().map(|global| global.clone().env(None));
+    let before = Command::new("tidings").args(globals).allow_external_subcommands(true);
+    before.try_get_matches_from(arguments).ok()?.subcommand_name().map(str::to_owned)
+}
+
+/// Settings that protect nothing without others. clap cannot check this, because it takes the values of the file for
+/// defaults.
+const NEEDS: [(&str, &[&str]); 6] = [
+    ("http_cert", &["http_key"]),
+    ("http_key", &["http_cert"]),
+    ("xds_client_ca", &["http_cert", "http_key"]),
+    ("tls_ca", &["tls_cert", "tls_key"]),
+    ("tls_cert", &["tls_ca", "tls_key"]),
+    ("tls_key", &["tls_ca", "tls_cert"]),
+];
+
+/// Refuses a part of a TLS setting without the rest. `matches` are those of a command that runs a member.
+fn check_needs(settings: &[Arg], matches: &ArgMatches, file: &ConfigFile) -> Result<(), CliFailure> {
+    let is_set = |id: &str| matches.try_contains_id(id).unwrap_or(false);
+    for (id, needed) in NEEDS.into_iter().filter(|(id, _)| is_set(id)) {
+        let missing: Vec<&str> = needed.iter().copied().filter(|other| !is_set(other)).collect();
+        if missing.is_empty() {
+            continue;
+        }
+        let setting = settings.iter().find(|setting| setting.get_id() == id).expect("NEEDS names only settings");
+        let flags: Vec<String> = missing.iter().map(|other| format!("--{}", other.replace('_', "-"))).collect();
+        let (from, missing, flags) = (origin(setting, matches, file), missing.join(" and "), flags.join(" and "));
+        let text =
+            format!("{id} is set ({from}) without {missing}; add {flags} or the same in the file, or remove {id}");
+        return Err(CliFailure::new(Exit::Usage, text));
+    }
+    Ok(())
+}
+
+/// Like [`check_needs`], for the whole command line.
+fn check_member_needs(settings: &[Arg], matches: &ArgMatches, file: &ConfigFile) -> Result<(), CliFailure> {
+    let member = matches.subcommand().filter(|(name, _)| MEMBER_COMMANDS.contains(name));
+    member.map_or(Ok(()), |(_, matches)| check_needs(settings, matches, file))
+}
+
 /// Runs `tidings config` and returns the text to print.
 ///
 /// # Errors
@@ -216,6 +260,7 @@ pub(super) fn run(args: &ConfigArgs, command: &Command) -> Result<String, CliFai
             };
             let file = ConfigFile::read(&path, &settings).map_err(|errors| failure(&errors))?;
             let matches = parse_options(&settings, &file, &[])?;
+            check_needs(&settings, &matches, &file)?;
             protocol_settings(&matches)?;
             let services: Vec<&ServiceDefinition> = matches.get_many("service").into_iter().flatten().collect();
             check_ids(&services, matches.get_one::<String>("name").map_or("", String::as_str))?;

@@ -38,11 +38,11 @@ pub(super) struct HttpArgs {
     ///
     /// SIGHUP reads the certificate and its key again.
     /// If they are invalid or do not match, the old certificate stays in use, and the node tries again for a minute.
-    #[arg(long, env = "TIDINGS_HTTP_CERT", value_name = "FILE", requires = "http_key")]
+    #[arg(long, env = "TIDINGS_HTTP_CERT", value_name = "FILE")]
     http_cert: Option<PathBuf>,
 
     /// The private key of the HTTPS certificate, in PEM; SIGHUP reads it again
-    #[arg(long, env = "TIDINGS_HTTP_KEY", value_name = "FILE", requires = "http_cert")]
+    #[arg(long, env = "TIDINGS_HTTP_KEY", value_name = "FILE")]
     http_key: Option<PathBuf>,
 
     /// The name of the datacenter in the API /v1, and in DNS names such as web.service.dc1.tidings
@@ -64,7 +64,7 @@ pub(super) struct HttpArgs {
     xds: bool,
 
     /// Serve xDS only to clients with a certificate of this authority, in PEM; SIGHUP reads it again
-    #[arg(long, env = "TIDINGS_XDS_CLIENT_CA", value_name = "FILE", requires = "http_cert")]
+    #[arg(long, env = "TIDINGS_XDS_CLIENT_CA", value_name = "FILE")]
     xds_client_ca: Option<PathBuf>,
 
     /// How long an instance of an etcd or Eureka client stays listed as critical after its lease has run out

@@ -50,15 +50,15 @@ pub(super) struct KeyArgs {
 
     /// Certificates of the authorities to trust for streams between members, in PEM; replaces those made from the
     /// cluster key
-    #[arg(long, env = "TIDINGS_TLS_CA", value_name = "FILE", requires_all = ["tls_cert", "tls_key"])]
+    #[arg(long, env = "TIDINGS_TLS_CA", value_name = "FILE")]
     tls_ca: Option<PathBuf>,
 
     /// This member's certificate in PEM; it must be valid for the name member.tidings.internal
-    #[arg(long, env = "TIDINGS_TLS_CERT", value_name = "FILE", requires_all = ["tls_ca", "tls_key"])]
+    #[arg(long, env = "TIDINGS_TLS_CERT", value_name = "FILE")]
     tls_cert: Option<PathBuf>,
 
     /// The private key of this member's certificate, in PEM
-    #[arg(long, env = "TIDINGS_TLS_KEY", value_name = "FILE", requires_all = ["tls_ca", "tls_cert"])]
+    #[arg(long, env = "TIDINGS_TLS_KEY", value_name = "FILE")]
     tls_key: Option<PathBuf>,
 }
 
