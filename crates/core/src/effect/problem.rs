@@ -20,11 +20,11 @@ pub enum Warning {
         ours: u32,
     },
     /// A process speaks none of the wire versions that this member speaks.
-    #[error("{from} speaks wire versions {theirs:?}, we speak {ours:?}")]
+    #[error("{from} {}", wire_mismatch(*theirs, *ours))]
     WireVersion {
         /// The address that the datagram came from.
         from: SocketAddr,
-        /// The oldest and newest version that the sender speaks.
+        /// The oldest and newest version that the sender speaks. Version 0 is the format of the release 948440e.
         theirs: (u8, u8),
         /// The oldest and newest version that this member speaks.
         ours: (u8, u8),
@@ -96,6 +96,17 @@ pub enum Warning {
         /// The epoch that this member has now.
         taken: Epoch,
     },
+}
+
+fn wire_mismatch(theirs: (u8, u8), ours: (u8, u8)) -> String {
+    match theirs {
+        (0, 0) => {
+            "runs the release 948440e, which cannot be in one cluster with later ones; stop all its members, and \
+                   start them with this version"
+                .to_owned()
+        }
+        _ => format!("speaks wire versions {theirs:?}, we speak {ours:?}"),
+    }
 }
 
 /// Why a datagram was not accepted as that of a member.

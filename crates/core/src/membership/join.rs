@@ -125,6 +125,10 @@ impl Contacts {
         !self.remembered.is_empty()
     }
 
+    pub(crate) fn remembered(&self) -> impl Iterator<Item = SocketAddr> {
+        self.remembered.iter().copied()
+    }
+
     /// Notes that an address is one of this member itself.
     pub(crate) fn add_own_addr(&mut self, addr: SocketAddr) {
         self.own_addrs.insert(addr);

@@ -45,6 +45,7 @@ mod status_updates;
 mod survey;
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
@@ -392,6 +393,17 @@ impl Node {
     /// The addresses of members that are worth remembering over a restart: all known ones that have not left.
     pub fn known_addrs(&self) -> Vec<(NodeId, SocketAddr)> {
         self.roster.iter().filter(|(_, e)| e.state != MemberState::Left).map(|(id, e)| (id, e.peer.addr)).collect()
+    }
+
+    /// The addresses that this member still tries, although no member has answered there. An address is given up when
+    /// its member has left.
+    pub fn sought_addrs(&self) -> impl Iterator<Item = SocketAddr> {
+        self.contacts.remembered()
+    }
+
+    /// The name of the cluster.
+    pub const fn cluster(&self) -> &Arc<str> {
+        &self.config.cluster
     }
 
     /// The lengths of the node's queues.

@@ -12,3 +12,5 @@ pub(crate) mod channel;
 mod methods;
 #[allow(deprecated)]
 pub(crate) mod paths;
+pub(crate) mod state_files;
+pub(crate) mod wire;

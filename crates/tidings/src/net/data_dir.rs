@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::NODE_LOG;
-use super::state_file::{FORMAT, StateFile, move_aside, private, reads_whole, restrict};
+use super::state_file::{FORMAT, StateFile, private, reads_whole, restrict};
 use tidings_core::membership::{EPOCH_MAX, Epoch, NodeId};
 
 /// Limit on members whose addresses are saved. If there are more, only the first ones are saved.
@@ -22,9 +22,6 @@ pub const MEMBER_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 const MEMBER: StateFile = StateFile { name: "member.jsonl", bytes_max: MEMBER_BYTES_MAX };
 const LOCK: &str = "lock";
-
-/// Names of files in the format that was used before the first release.
-const OLD_FILES: [&str; 4] = ["state.json", "offers.json", "keyring.json", "view.json"];
 
 /// Why a data directory cannot be used. Its content is not lost.
 #[derive(Debug, thiserror::Error)]
@@ -109,7 +106,7 @@ impl DataDir {
     pub fn open(path: &Path, fresh: NodeId, now: u64) -> Result<(Self, SavedStart), DataDirError> {
         make_private(path).map_err(io_error("make the directory", path))?;
         let lock = lock(path)?;
-        set_old_files_aside(path, now);
+        crate::compat::state_files::convert(path, now)?;
         let mut dir = Self { path: path.to_owned(), lock: Some(lock), id: fresh, epoch: now, lost: 0 };
         let (mut before, mut address, mut peers) = (None, None, Vec::new());
         for entry in dir.recover(MEMBER, now)? {
@@ -201,16 +198,6 @@ fn lock(dir: &Path) -> Result<File, DataDirError> {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => Err(DataDirError::InUse { path: dir.to_owned() }),
         Err(TryLockError::Error(error)) => Err(io_error("lock", &path)(error)),
-    }
-}
-
-fn set_old_files_aside(dir: &Path, now: u64) {
-    for path in OLD_FILES.map(|name| dir.join(name)).iter().filter(|path| path.exists()) {
-        restrict(path);
-        match move_aside(path, now) {
-            Ok(to) => tracing::warn!(target: NODE_LOG, "{path:?} has an old format and is not used; it is {to:?} now"),
-            Err(error) => tracing::warn!(target: NODE_LOG, "{path:?} has an old format and is not used: {error}"),
-        }
     }
 }
 
@@ -339,16 +326,6 @@ mod tests {
         assert!(matches!(data.save(FRESH, NOW, None, &[]), Err(DataDirError::Io { .. })));
         assert_eq!(fs::read(&path).unwrap(), before);
         assert!(matches!(DataDir::open(dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })), "it is locked");
-    }
-
-    #[test]
-    fn files_of_the_old_format_are_set_aside_and_the_start_goes_on() {
-        let dir = temporary();
-        fs::write(dir.path().join("state.json"), "{\"format\": 1}").unwrap();
-        assert_eq!(open(&dir, FRESH, NOW).1.id, FRESH);
-        let aside = dir.path().join(format!("state.json.old-format-{NOW}-1"));
-        assert_eq!(fs::read_to_string(aside).unwrap(), "{\"format\": 1}");
-        assert!(!dir.path().join("state.json").exists());
     }
 
     #[cfg(unix)]

@@ -17,7 +17,7 @@ pub mod keys;
 pub mod name_counters;
 mod neighbours;
 pub mod panics;
-mod random;
+pub(crate) mod random;
 pub mod recorder;
 pub mod rotate;
 pub mod saved_keyring;

@@ -10,7 +10,7 @@ use super::driver::DriverStartError;
 ///
 /// # Errors
 /// [`DriverStartError::Random`].
-pub(super) fn random() -> Result<u64, DriverStartError> {
+pub(crate) fn random() -> Result<u64, DriverStartError> {
     let mut bytes = [0; 8];
     SystemRandom::new().fill(&mut bytes).map_err(|_| DriverStartError::Random)?;
     Ok(u64::from_le_bytes(bytes))

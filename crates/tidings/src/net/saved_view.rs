@@ -52,7 +52,11 @@ impl SavedView {
     /// # Errors
     /// [`DataDirError`]; the file is not changed.
     pub fn read(dir: &Path, now: u64) -> Result<Option<Self>, DataDirError> {
-        Ok(Self::of(VIEW.read(dir)?.entries, now))
+        let members = match crate::compat::state_files::unconverted_view(dir)? {
+            Some(members) => members,
+            None => VIEW.read(dir)?.entries,
+        };
+        Ok(Self::of(members, now))
     }
 
     fn of(members: Vec<SavedMember>, now: u64) -> Option<Self> {

@@ -96,7 +96,7 @@ impl StateFile {
         if *lost > 0 {
             let path = dir.join(self.name);
             let found = format!("{path:?} is damaged; entries lost: {lost}, entries used: {}", entries.len());
-            let mended = copy_aside(&path, now).and_then(|original| match self.write(dir, entries) {
+            let mended = copy_aside(&path, "damaged", now).and_then(|original| match self.write(dir, entries) {
                 Ok(()) => Ok(original),
                 Err(error) => {
                     // The damaged file stays in place. Its copy is removed, because otherwise every start would add
@@ -118,36 +118,51 @@ impl StateFile {
     /// # Errors
     /// [`DataDirError::Io`]; the file still has its old content.
     pub fn write<T: Serialize>(self, dir: &Path, entries: &[T]) -> Result<(), DataDirError> {
-        let header = line(&StateFileHeader { format: FORMAT, entries: entries.len() as u64 });
-        let lines: Vec<_> = std::iter::once(header).chain(entries.iter().map(line)).collect();
+        self.write_texts(dir, &entries.iter().map(text_of).collect::<Vec<_>>())
+    }
+
+    /// Like [`write`](Self::write), for entries that are JSON already.
+    pub(crate) fn write_texts(self, dir: &Path, entries: &[EntryText]) -> Result<(), DataDirError> {
+        let header = text_of(&StateFileHeader { format: FORMAT, entries: entries.len() as u64 });
+        let lines: Vec<_> = std::iter::once(&header).chain(entries).map(|entry| line(entry)).collect();
         let mut text = Zeroizing::new(String::with_capacity(lines.iter().map(|line| line.len()).sum()));
         lines.iter().for_each(|line| text.push_str(line));
-        let path = dir.join(self.name);
         if text.len() as u64 > self.bytes_max {
             let error = format!("it would have {} bytes, the limit is {}", text.len(), self.bytes_max);
-            return Err(io_error("write", &path)(io::Error::other(error)));
+            return Err(io_error("write", &dir.join(self.name))(io::Error::other(error)));
         }
-        // The temporary file always has the same name, so a crash leaves at most one. Other processes do not write it,
-        // because the directory is locked.
-        let new = dir.join(format!("{}.new", self.name));
-        let written = write_synced(&new, text.as_bytes()).map_err(io_error("write", &new));
-        let replaced = written.and_then(|()| fs::rename(&new, &path).map_err(io_error("replace", &path)));
-        if replaced.is_err() {
-            // On a full disk, this file would take the space that the next write needs.
-            let _ = fs::remove_file(&new);
-        }
-        replaced?;
-        // This makes the rename durable. An error is ignored, because the file has its new content already, and some
-        // systems cannot sync a directory.
-        let _ = File::open(dir).and_then(|dir| dir.sync_all());
-        Ok(())
+        replace(dir, self.name, text.as_bytes())
     }
 }
 
+/// An entry as compact JSON. It may contain keys, so it is overwritten when it is dropped.
+pub(crate) type EntryText = Zeroizing<String>;
+
+/// Replaces the file `name` of the locked directory `dir`, completely or not at all. Only the owner can read it.
+pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
+    // The temporary file always has the same name, so a crash leaves at most one. Other processes do not write it,
+    // because the directory is locked.
+    let (path, new) = (dir.join(name), dir.join(format!("{name}.new")));
+    let written = write_synced(&new, bytes).map_err(io_error("write", &new));
+    let replaced = written.and_then(|()| fs::rename(&new, &path).map_err(io_error("replace", &path)));
+    if replaced.is_err() {
+        // On a full disk, this file would take the space that the next write needs.
+        let _ = fs::remove_file(&new);
+    }
+    replaced?;
+    // This makes the rename durable. An error is ignored, because the file has its new content already, and some
+    // systems cannot sync a directory.
+    let _ = File::open(dir).and_then(|dir| dir.sync_all());
+    Ok(())
+}
+
+fn text_of(entry: &impl Serialize) -> EntryText {
+    Zeroizing::new(serde_json::to_string(entry).expect("entries have only text as keys"))
+}
+
 /// Formats an entry as a line of a file, with its checksum and a line end.
-fn line(entry: &impl Serialize) -> Zeroizing<String> {
-    let entry = Zeroizing::new(serde_json::to_string(entry).expect("entries have only text as keys"));
-    Zeroizing::new(format!("{{\"checksum\":{},\"entry\":{}}}\n", xxh3_64(entry.as_bytes()), *entry))
+fn line(entry: &str) -> Zeroizing<String> {
+    Zeroizing::new(format!("{{\"checksum\":{},\"entry\":{entry}}}\n", xxh3_64(entry.as_bytes())))
 }
 
 /// Parses the bytes of a file. The error is the format number of a newer version.
@@ -180,9 +195,10 @@ fn entry<T: DeserializeOwned>(line: &[u8]) -> Option<T> {
     is_whole.then(|| serde_json::from_str(entry).ok()).flatten()
 }
 
-/// Keeps a damaged file under a second name, so that the next write does not destroy it.
-fn copy_aside(path: &Path, now: u64) -> Result<PathBuf, DataDirError> {
-    let to = free_name(path, "damaged", now)?;
+/// Keeps a file under a second name, so that the next write does not destroy it. `why` becomes part of that name, such
+/// as `damaged`.
+pub(crate) fn copy_aside(path: &Path, why: &str, now: u64) -> Result<PathBuf, DataDirError> {
+    let to = free_name(path, why, now)?;
     // A hard link takes no space on a full disk. Some file systems have no links, so a copy is made there.
     let kept = fs::hard_link(path, &to).or_else(|_| fs::copy(path, &to).map(drop));
     if kept.is_err() {
@@ -191,17 +207,11 @@ fn copy_aside(path: &Path, now: u64) -> Result<PathBuf, DataDirError> {
     kept.map_err(io_error("set aside", path)).map(|()| to)
 }
 
-/// Returns a path beside `path` at which no file exists. `why` becomes part of the new name, such as `damaged`.
+/// Returns a path beside `path` at which no file exists.
 fn free_name(path: &Path, why: &str, now: u64) -> Result<PathBuf, DataDirError> {
     let named = |n| PathBuf::from(format!("{}.{why}-{now}-{n}", path.display()));
     let free = (1..=SET_ASIDE_MAX).map(named).find(|to| fs::symlink_metadata(to).is_err());
     free.ok_or_else(|| io_error("find a free name beside", path)(io::ErrorKind::AlreadyExists.into()))
-}
-
-/// Renames a file of an earlier format to a name that is not in use.
-pub(crate) fn move_aside(path: &Path, now: u64) -> Result<PathBuf, DataDirError> {
-    let to = free_name(path, "old-format", now)?;
-    fs::rename(path, &to).map_err(io_error("set aside", path)).map(|()| to)
 }
 
 /// Removes all permissions of other users from a file. An earlier start may have created it with another umask.
@@ -316,7 +326,7 @@ mod tests {
     #[test]
     fn a_file_of_a_newer_format_is_an_error_and_left_as_it_is() {
         let (dir, path, _) = written();
-        let newer = line(&StateFileHeader { format: 2, entries: 1 }).to_string() + "{\"more\":true}\n";
+        let newer = line(&text_of(&StateFileHeader { format: 2, entries: 1 })).to_string() + "{\"more\":true}\n";
         fs::write(&path, &newer).expect("it is written");
         let error = FILE.recover::<Word>(dir.path(), NOW).expect_err("it is refused");
         assert!(matches!(error, DataDirError::NewerFormat { found: 2, .. }), "{error}");

@@ -479,6 +479,18 @@ mod tests {
         assert_eq!(alone.status(), Status::Joining);
     }
 
+    #[tokio::test]
+    async fn a_start_that_meets_no_saved_member_keeps_them_saved() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        let peers = vec![(NodeId(2), silent.local_addr().expect("it is bound"))];
+        let open = || crate::net::data_dir::DataDir::open(dir.path(), NodeId(1), 1).expect("it can be used");
+        open().0.save(NodeId(1), 1, None, &peers).expect("it is written");
+        let a = soon(Registry::builder(cluster(), "a").data_dir(dir.path()).start()).await.expect("it starts");
+        soon(a.leave()).await.expect("it leaves");
+        assert_eq!(open().1.peers, peers);
+    }
+
     /// Machine images and cloned virtual machines can contain a copy of a member's data directory.
     #[tokio::test]
     async fn a_start_with_a_copied_data_directory_takes_a_new_id_and_leaves_the_original_alone() {

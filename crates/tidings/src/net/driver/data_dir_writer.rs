@@ -11,6 +11,7 @@ use tokio::task::JoinHandle;
 
 use super::clock::unix_ms;
 use super::effect_runner::EffectRunner;
+use super::saved_members::{MemberAddresses, UnmetMembers};
 use crate::net::NODE_LOG;
 use crate::net::data_dir::{DataDir, DataDirError, SavedStart};
 use crate::net::keys::Keyring;
@@ -52,6 +53,7 @@ pub(super) struct DataDirWriter {
     state: watch::Sender<DataDirState>,
     task: JoinHandle<()>,
     saved_at: Option<Time>,
+    unmet: UnmetMembers,
     figures: Arc<DataDirWriterStats>,
     /// How many entries of damaged files were lost at the start.
     lost: u64,
@@ -92,13 +94,14 @@ impl DataDirWriter {
         let lost = dir.lost();
         let dir = Arc::new(Mutex::new(dir));
         let SavedStart { id, epoch, address, peers: members, unwritten } = start;
+        let unmet = UnmetMembers::new(members.clone());
         let (tell, told) = watch::channel(DataDirState { id, epoch, address, members, ring: None, view: 0 });
         let figures = Arc::new(DataDirWriterStats::default());
         figures.is_failing.store(unwritten.is_some(), Ordering::Relaxed);
         let view = ViewSaver { view, figures: Arc::clone(&figures) };
         let keep = save_changes(Arc::clone(&dir), told, configured, view);
         let task = tokio::spawn(panics.clone().fatal("writes the data directory", keep));
-        Ok((Self { dir, state: tell, task, saved_at: None, figures, lost }, saved))
+        Ok((Self { dir, state: tell, task, saved_at: None, unmet, figures, lost }, saved))
     }
 
     pub(super) fn save_if_due(&mut self, now: Time, effects: &mut EffectRunner) {
@@ -107,14 +110,15 @@ impl DataDirWriter {
         }
         self.saved_at = Some(now);
         if let Some(members) = effects.take_members() {
-            self.save_members(members);
+            self.save_members(now, members);
         }
         if effects.take_services_changed() {
             self.state.send_modify(|known| known.view += 1);
         }
     }
 
-    fn save_members(&self, members: Vec<(NodeId, SocketAddr)>) {
+    fn save_members(&mut self, now: Time, addresses: MemberAddresses) {
+        let members = self.unmet.with_known(now, addresses);
         self.state.send_if_modified(|known| {
             let is_new = known.members != members;
             known.members = members;
@@ -148,9 +152,9 @@ impl DataDirWriter {
     }
 
     /// Writes what is not written yet, but waits no longer than [`LEAVE_SAVE_MAX`].
-    pub(super) async fn finish(self, members: Option<Vec<(NodeId, SocketAddr)>>) {
+    pub(super) async fn finish(mut self, now: Time, members: Option<MemberAddresses>) {
         if let Some(members) = members {
-            self.save_members(members);
+            self.save_members(now, members);
         }
         self.state.send_modify(|known| known.view += 1);
         drop(self.state);

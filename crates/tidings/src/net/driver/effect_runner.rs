@@ -12,7 +12,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::event_publisher::EventPublisher;
 use super::key_exchange::KeyExchange;
+use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
+use crate::compat::wire::{OldMemberAction, OldMembers};
 use crate::net::NODE_LOG;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::icmp::DatagramError;
@@ -90,6 +92,7 @@ pub(super) struct EffectRunner {
     survey_answers_seen: u64,
     refused_log: Throttle,
     warned: WarningLimiter,
+    old_members: OldMembers,
     pub(super) stats: DriverStats,
 }
 
@@ -98,6 +101,7 @@ impl EffectRunner {
         let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation } = parts;
         let streams = Arc::new(streams);
         Self {
+            old_members: OldMembers::new(Arc::clone(node.cluster())),
             node,
             recorder,
             outbox: Outbox::default(),
@@ -154,12 +158,22 @@ impl EffectRunner {
     /// [`publish_events`](Self::publish_events) afterwards, so that the events of many datagrams are published
     /// together.
     pub(super) fn receive(&mut self, from: SocketAddr, bytes: &mut [u8]) {
+        let now = self.shared.clock.now();
+        match self.old_members.inspect(now, from, bytes, &self.node.peer(), self.keys.ring()) {
+            Some(OldMemberAction::Warn(warning)) => return self.warn(now, from, warning),
+            Some(OldMemberAction::Ask(hello)) => return self.send_as_is(from, &hello),
+            None => {}
+        }
         let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
         match opened {
             Ok(Opened { bytes, is_other_key }) => {
-                let _ = self.handle_unpublished(Input::Datagram { from, bytes });
+                if let Err(error) = self.handle_unpublished(Input::Datagram { from, bytes })
+                    && let Some(warning) = OldMembers::explain(from, bytes, &error)
+                {
+                    self.warn(now, from, warning);
+                }
                 if is_other_key {
-                    self.keys.exchange_if_due(from, self.shared.clock.now());
+                    self.keys.exchange_if_due(from, now);
                 }
             }
             Err(OpenError::Key { problem, is_hello }) => self.refuse(from, problem, is_hello),
@@ -190,12 +204,20 @@ impl EffectRunner {
             return;
         }
         let now = self.shared.clock.now();
-        if let Some(refusal) = self.seal.refusal(&self.node.peer(), now)
-            && self.socket.send(from, &refusal).is_err()
-        {
+        if let Some(refusal) = self.seal.refusal(&self.node.peer(), now) {
+            self.send_as_is(from, &refusal);
+        }
+        self.warn(now, from, Warning::Key { from, problem });
+    }
+
+    /// Sends a datagram that is not one of the node, as it is.
+    fn send_as_is(&mut self, to: SocketAddr, datagram: &[u8]) {
+        if self.socket.send(to, datagram).is_err() {
             self.stats.sends_failed += 1;
         }
-        let warning = Warning::Key { from, problem };
+    }
+
+    fn warn(&mut self, now: Time, from: SocketAddr, warning: Warning) {
         if self.warned.allows(now, from, &warning) {
             self.events.add(Event::Warning(warning));
         }
@@ -364,9 +386,11 @@ impl EffectRunner {
         self.events.take_stop()
     }
 
-    /// Returns the addresses of all known members, if any has changed since the last call.
-    pub(super) fn take_members(&mut self) -> Option<Vec<(NodeId, SocketAddr)>> {
-        self.events.take_members_changed().then(|| self.node.known_addrs())
+    /// Returns the addresses of other members, if any member has changed since the last call.
+    pub(super) fn take_members(&mut self) -> Option<MemberAddresses> {
+        let addresses =
+            || MemberAddresses { known: self.node.known_addrs(), sought: self.node.sought_addrs().collect() };
+        self.events.take_members_changed().then(addresses)
     }
 
     /// Returns this member's keyring, if it has changed since the last call.

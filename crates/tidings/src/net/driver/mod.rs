@@ -9,6 +9,7 @@ mod event_publisher;
 mod handle;
 mod instance_owners;
 mod key_exchange;
+mod saved_members;
 mod shared_state;
 
 use std::collections::BTreeSet;
@@ -504,7 +505,7 @@ impl Driver {
     async fn end(&mut self, reason: &StopReason) {
         self.effects.close();
         if let (StopReason::Left, Some(data_dir)) = (reason, self.data_dir.take()) {
-            data_dir.finish(self.effects.take_members()).await;
+            data_dir.finish(self.shared.clock.now(), self.effects.take_members()).await;
         }
     }
 }
