@@ -17,7 +17,7 @@ use support::PATIENCE;
 use support::process::{LINES_MAX, Process, node, output, tidings};
 use support::request::request;
 
-/// The environment variable that makes this test write the list instead of comparing with it.
+/// The environment variable that makes this test add new names to the list. No name is ever removed.
 const UPDATE: &str = "UPDATE_PUBLIC_NAMES";
 
 /// The control commands that the agent gets. Each answer is one line of JSON. The last command ends the agent.
@@ -39,7 +39,7 @@ const CONTROL: [&str; 14] = [
 ];
 
 /// The names in the list, by the title of their section.
-type Names = BTreeMap<&'static str, BTreeSet<String>>;
+type Names<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
 #[test]
 fn public_names_are_those_of_the_list() {
@@ -58,40 +58,54 @@ fn public_names_are_those_of_the_list() {
     compare(&names);
 }
 
-fn compare(names: &Names) {
+fn compare(now: &Names) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/public-names.txt");
+    let list = std::fs::read_to_string(&path).expect("the list is there");
+    let mut listed = sections(&list);
+    let gone: String = parts(&listed).difference(&parts(now)).map(|name| format!("\n  {name}")).collect();
+    assert!(gone.is_empty(), "users depend on these names of tests/public-names.txt, so they must stay:{gone}");
+    let new: String = parts(now).difference(&parts(&listed)).map(|name| format!("\n  {name}")).collect();
+    if new.is_empty() {
+        return;
+    }
+    assert!(
+        std::env::var_os(UPDATE).is_some(),
+        "these names are new:{new}\n\nOnce released, they must stay. Add them to tests/public-names.txt:\n  \
+         {UPDATE}=1 cargo test --test public_names"
+    );
+    for (title, names) in now {
+        listed.entry(title).or_default().extend(names.iter().cloned());
+    }
     let section = |(title, names): (&&str, &BTreeSet<String>)| {
         let lines: String = names.iter().map(|name| format!("{name}\n")).collect();
         format!("# {title}\n{lines}")
     };
-    let now = names.iter().map(section).collect::<Vec<_>>().join("\n");
-    if std::env::var_os(UPDATE).is_some() {
-        std::fs::write(&path, now).expect("the list can be written");
-        return;
-    }
-    let before = std::fs::read_to_string(&path).unwrap_or_default();
-    let (before, now) = (with_sections(&before), with_sections(&now));
-    let gone = before.difference(&now).map(|name| format!("\n  gone  {name}"));
-    let new = now.difference(&before).map(|name| format!("\n  new   {name}"));
-    let difference: String = gone.chain(new).collect();
-    assert!(
-        difference.is_empty(),
-        "public names differ from tests/public-names.txt:{difference}\n\nUsers depend on these names. If the change is \
-         intended, write the list again:\n  {UPDATE}=1 cargo test --test public_names"
-    );
+    std::fs::write(&path, listed.iter().map(section).collect::<Vec<_>>().join("\n")).expect("it can be written");
 }
 
-/// The lines of a list, each with the title of its section.
-fn with_sections(list: &str) -> BTreeSet<String> {
-    let mut title = "";
-    let mut lines = BTreeSet::new();
+fn sections(list: &str) -> Names<'_> {
+    let (mut title, mut names) = ("", Names::new());
     for line in list.lines().filter(|line| !line.is_empty()) {
         match line.strip_prefix("# ") {
             Some(next) => title = next,
-            None => drop(lines.insert(format!("{title}: {line}"))),
+            None => drop(names.entry(title).or_default().insert(line.to_owned())),
         }
     }
-    lines
+    names
+}
+
+/// The single names in all lines, each with the title of its section. An operation may get a further parameter, and a
+/// command a further argument, without the loss of a name.
+fn parts(names: &Names) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    for (title, line) in names.iter().flat_map(|(title, lines)| lines.iter().map(move |line| (title, line))) {
+        let without_arguments = if *title == "commands" { line.split(['[', '<']).next() } else { None };
+        let mut words = without_arguments.unwrap_or(line).trim_end().split(" ?");
+        let name = format!("{title}: {}", words.next().unwrap_or_default());
+        found.extend(words.map(|parameter| format!("{name} ?{parameter}")));
+        found.insert(name);
+    }
+    found
 }
 
 /// A running agent with all its interfaces.

@@ -1,0 +1,135 @@
+//! What a release stored opens whole: data directories and settings.
+
+use std::fs;
+use std::path::Path;
+
+use regex_lite::Regex;
+use serde_json::{Value, json};
+use tidings::NodeId;
+use tidings::net::data_dir::DataDir;
+use tidings::registry::SavedView;
+
+use crate::agent::{Agent, MEMBERS, leaves, list, text};
+use crate::command_line::{CommandLine, captured};
+use crate::release::{Facts, Program, Release, files_below};
+use crate::support::files::root;
+
+#[test]
+fn what_each_release_stored_opens_whole() {
+    for release in Release::all(root()) {
+        let copy = release.copy();
+        let tidings = CommandLine { program: env!("CARGO_BIN_EXE_tidings"), dir: copy.path() };
+        let mut found = saved_views(&release.dir);
+        // What the first start has written must open too.
+        let (first, second) = (restored(&tidings, &release), restored(&tidings, &release));
+        found.extend(first.intersection(&second).cloned());
+        found.extend(configs(&tidings));
+        release.require("data.txt", Program::Agent, &found);
+    }
+}
+
+fn saved_views(dir: &Path) -> Facts {
+    let mut found = Facts::new();
+    for name in MEMBERS {
+        // At the time 0, no view has expired.
+        let view = SavedView::read(&dir.join(name), 0).expect("it can be read").expect("a view is saved");
+        for one in view.reader().services().iter().flat_map(|service| service.all()) {
+            found.insert(format!("views: {name} {} {} {}", one.member.name, one.instance.id, one.instance.address));
+        }
+    }
+    found
+}
+
+/// What the members know after a start from their data directories. They are killed afterwards.
+fn restored(tidings: &CommandLine<'_>, release: &Release) -> Facts {
+    let agents = MEMBERS.map(|name| Agent::start(tidings, release, name, &format!("--data-dir {name}")));
+    let ids = agents.each_ref().map(|agent| text(&agent.get("/v2/agent")["member"]["member_id"]).to_owned());
+    let mut found = Facts::new();
+    for ((name, agent), id) in MEMBERS.into_iter().zip(&agents).zip(&ids) {
+        found.insert(format!("id: {name} {id}"));
+        found.extend(keys(name, agent).chain(registrations(name, agent)).chain(checks(name, agent)));
+        found.extend(saved_again(name, agent, tidings.dir));
+    }
+    drop(agents);
+    // The members run on other ports than those that were saved, so they cannot meet here.
+    for (me, other) in [(0, 1), (1, 0)] {
+        let (_, start) = DataDir::open(&tidings.dir.join(MEMBERS[me]), NodeId(0), 0).expect("it can be used");
+        let is_other = |id: &NodeId| id.to_string() == ids[other];
+        let saved = start.peers.iter().filter(|(id, _)| is_other(id));
+        found.extend(saved.map(|(_, address)| format!("peers: {} knows {} at {address}", MEMBERS[me], MEMBERS[other])));
+    }
+    found
+}
+
+/// All keys are one fact, so that a key that was removed cannot return.
+fn keys(name: &str, agent: &Agent) -> impl Iterator<Item = String> {
+    let answer = agent.get("/v2/keys");
+    let keys = list(&answer["keys"]).iter().map(|key| format!("{} {}", text(&key["fingerprint"]), key["in_use"]));
+    std::iter::once(format!("keys: {name} {}", keys.collect::<Vec<_>>().join(", ")))
+}
+
+fn registrations(name: &str, agent: &Agent) -> Facts {
+    let answer = agent.get("/v2/registrations");
+    let mut found = Facts::new();
+    found.extend(answer["maintenance"]["reason"].as_str().map(|reason| format!("maintenance: {name} {reason}")));
+    for one in list(&answer["registrations"]) {
+        let id = text(&one["record"]["id"]);
+        found.extend(one["maintenance"]["reason"].as_str().map(|reason| format!("maintenance: {name} {id} {reason}")));
+        if one["kept"] == true {
+            found.insert(format!("registrations: {name} {id}"));
+            found.extend(lasting_fields(&one["record"]).map(|field| format!("record fields: {name} {id} {field}")));
+        }
+    }
+    found
+}
+
+fn checks(name: &str, agent: &Agent) -> Facts {
+    let fact = |check: &Value| {
+        let (id, kind) = (text(&check["id"]), text(&check["kind"]));
+        // The status of any other check depends on what runs on this machine.
+        format!("checks: {name} {id} {kind} {}", if kind == "ttl" { text(&check["status"]) } else { "-" })
+    };
+    list(&agent.get("/v2/checks")["checks"]).iter().map(fact).collect()
+}
+
+/// The fields of the file of services after the agent has written it again. No API shows all of them.
+fn saved_again(name: &str, agent: &Agent, dir: &Path) -> Facts {
+    let passing = json!({"service": "passing", "id": "passing", "address": {"host": "127.0.0.1", "port": 1}});
+    for (method, body) in [("PUT", passing), ("DELETE", Value::Null)] {
+        let (status, answer) = agent.ask(method, "/v2/registrations/passing", &body);
+        assert!((200..300).contains(&status), "{answer}");
+    }
+    let fields = state_file_fields(&dir.join(name).join("services.jsonl"));
+    fields.iter().map(|field| format!("saved fields: {name} {field}")).collect()
+}
+
+/// The fields of all entries of a state file, each with the id of its entry and its value.
+pub(crate) fn state_file_fields(path: &Path) -> Facts {
+    let mut found = Facts::new();
+    for line in fs::read_to_string(path).expect("it is there").lines().skip(1) {
+        let entry = &serde_json::from_str::<Value>(line).expect("JSON")["entry"];
+        found.extend(lasting_fields(entry).map(|field| format!("{} {field}", entry["id"])));
+    }
+    found
+}
+
+/// Paths with their values, but for those that change while a member runs.
+fn lasting_fields(value: &Value) -> impl Iterator<Item = String> {
+    let is_lasting =
+        |path: &str| ![".registered_at", ".status", ".since_ms", ".level"].iter().any(|it| path.contains(it));
+    let shown =
+        |(path, leaf): (String, &Value)| format!("{path} {}", leaf.as_str().map_or(leaf.to_string(), str::to_owned));
+    leaves(value).into_iter().filter(move |(path, _)| is_lasting(path)).map(shown)
+}
+
+/// The configuration files that are accepted, and whose settings match their lines `# shows: PATTERN`.
+fn configs(tidings: &CommandLine<'_>) -> Facts {
+    let is_understood = |file: &String| {
+        let shown = tidings.run(&format!("tidings config show --config config/{file}"));
+        let written = fs::read_to_string(tidings.dir.join("config").join(file)).expect("it is there");
+        let is_shown = |pattern: &String| Regex::new(pattern).expect("a regular expression").is_match(&shown.text);
+        shown.code == Some(0) && captured("# shows: (.*)", &written).iter().all(is_shown)
+    };
+    let files = files_below(&tidings.dir.join("config"));
+    files.into_iter().filter(is_understood).map(|file| format!("configs: config/{file}")).collect()
+}

@@ -1,0 +1,12 @@
+//! Programs and data of every release keep working. `README.md` beside this file says what is frozen, and how.
+#![cfg(unix)]
+
+#[path = "../support/mod.rs"]
+pub mod support;
+
+mod agent;
+mod command_line;
+mod data;
+mod frozen;
+mod release;
+mod surface;

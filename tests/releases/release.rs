@@ -1,0 +1,114 @@
+//! The frozen folders of the releases, and the comparison with their lists. The simulator's tests use this file too.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+/// The variable that names a release whose lists are to be written, not compared. Only `freeze.py` sets it.
+const FREEZE: &str = "FREEZE_RELEASE";
+
+/// Lines such as `flags: tidings node --bind`. The part before the colon is their kind.
+pub(crate) type Facts = BTreeSet<String>;
+
+/// The program that can show a fact.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Program {
+    Agent,
+    Simulator,
+}
+
+impl Program {
+    pub(crate) fn of(fact: &str) -> Self {
+        let kinds = ["scenarios:", "results:", "recordings:", "simulator:"];
+        let is_simulator = fact.contains("tidings-sim") || kinds.iter().any(|kind| fact.starts_with(kind));
+        if is_simulator { Self::Simulator } else { Self::Agent }
+    }
+}
+
+/// A folder `tests/releases/COMMIT`.
+pub(crate) struct Release {
+    pub(crate) commit: String,
+    pub(crate) dir: PathBuf,
+    /// The members, requests and commands with which the lists of the release were made.
+    pub(crate) plan: Value,
+}
+
+impl Release {
+    /// Every release in `tests/releases` of the repository at `root`.
+    pub(crate) fn all(root: &Path) -> Vec<Self> {
+        let release = |dir: PathBuf| Self {
+            commit: name_of(&dir),
+            plan: serde_json::from_slice(&fs::read(dir.join("plan.json")).expect("a plan")).expect("JSON"),
+            dir,
+        };
+        let is_release = |path: &PathBuf| path.is_dir() && name_of(path).chars().all(|c| c.is_ascii_hexdigit());
+        let all: Vec<_> = entries(&root.join("tests/releases")).into_iter().filter(is_release).map(release).collect();
+        assert!(all.len() >= 2, "the releases are not where this test looks");
+        all
+    }
+
+    /// A copy that programs may change. Only its owner can read it, as the agent requires of keys.
+    pub(crate) fn copy(&self) -> TempDir {
+        let copy = tempfile::tempdir().expect("a temporary directory");
+        for name in files_below(&self.dir) {
+            let to = copy.path().join(&name);
+            fs::create_dir_all(to.parent().expect("it is in the copy")).expect("it is made");
+            let mut options = fs::OpenOptions::new();
+            std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+            let mut file = options.write(true).create_new(true).open(to).expect("it is made");
+            file.write_all(&fs::read(self.dir.join(name)).expect("it is there")).expect("it is written");
+        }
+        copy
+    }
+
+    /// The texts of a list of the plan.
+    pub(crate) fn planned(&self, list: &str) -> impl Iterator<Item = &str> {
+        self.plan[list].as_array().expect("a list").iter().map(|text| text.as_str().expect("text"))
+    }
+
+    /// The facts of a list that `program` must show. Lines that begin with `#` cannot be restored.
+    pub(crate) fn frozen(&self, list: &str, program: Program) -> Facts {
+        let text = fs::read_to_string(self.dir.join(list)).expect("the release has this list");
+        text.lines().filter(|line| !line.starts_with('#') && Program::of(line) == program).map(str::to_owned).collect()
+    }
+
+    /// Fails if a fact of a list is not among those `found`. Further facts never fail.
+    #[track_caller]
+    pub(crate) fn require(&self, list: &str, program: Program, found: &Facts) {
+        if std::env::var(FREEZE).is_ok_and(|commit| commit == self.commit) {
+            let mut file = fs::OpenOptions::new().append(true).open(self.dir.join(list)).expect("it is there");
+            return found.iter().for_each(|fact| writeln!(file, "{fact}").expect("it is written"));
+        }
+        let frozen = self.frozen(list, program);
+        assert!(!frozen.is_empty(), "{}/{list} is empty", self.commit);
+        let lost: String = frozen.difference(found).map(|fact| format!("\n  {fact}")).collect();
+        assert!(
+            lost.is_empty(),
+            "users of {} rely on these lines of its {list}, which no longer hold:{lost}",
+            self.commit
+        );
+    }
+}
+
+/// The paths of all files below `dir`, relative to it and sorted.
+pub(crate) fn files_below(dir: &Path) -> Vec<String> {
+    let below = |path: PathBuf| match path.is_dir() {
+        true => files_below(&path).iter().map(|file| format!("{}/{file}", name_of(&path))).collect(),
+        false => vec![name_of(&path)],
+    };
+    let mut files: Vec<String> = entries(dir).into_iter().flat_map(below).collect();
+    files.sort();
+    files
+}
+
+fn entries(dir: &Path) -> Vec<PathBuf> {
+    fs::read_dir(dir).expect("it is a directory").map(|entry| entry.expect("it can be read").path()).collect()
+}
+
+fn name_of(path: &Path) -> String {
+    path.file_name().expect("it has a name").to_string_lossy().into_owned()
+}

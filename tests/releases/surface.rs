@@ -1,0 +1,116 @@
+//! The names of a release still work: commands, flags, variables, routes, JSON keys, events, counters and metrics.
+
+use std::io::Write as _;
+
+use serde_json::Value;
+
+use crate::agent::{Agent, leaves, lines_until, list, text};
+use crate::command_line::{CommandLine, captured};
+use crate::release::{Facts, Program, Release};
+use crate::support::files::root;
+use crate::support::process::ANY_PORT;
+
+/// The address that a plan gives for its second member.
+const PLANNED_BETA: &str = "127.0.0.1:7901";
+
+#[test]
+fn the_names_of_each_release_still_work() {
+    for release in Release::all(root()) {
+        let copy = release.copy();
+        let tidings = CommandLine { program: env!("CARGO_BIN_EXE_tidings"), dir: copy.path() };
+        let options = format!("--data-dir fresh --dns {ANY_PORT} {}", text(&release.plan["options"]));
+        let mut alpha = Agent::start(&tidings, &release, "alpha", &options);
+        let beta = Agent::start(&tidings, &release, "beta", &format!("--join {}", alpha.gossip));
+        alpha.wait_for("beta");
+
+        let mut found = tidings.names("tidings", &release.frozen("surface.txt", Program::Agent));
+        found.extend(routes(&release, &alpha, &beta));
+        found.extend(metrics(&alpha));
+        found.extend(calls(&release, &tidings, &alpha));
+        found.extend(control(&release, &mut alpha));
+        release.require("surface.txt", Program::Agent, &found);
+    }
+}
+
+fn routes(release: &Release, alpha: &Agent, beta: &Agent) -> Facts {
+    let mut found = Facts::new();
+    for request in list(&release.plan["requests"]) {
+        let (method, path) = (text(&request[0]), text(&request[1]));
+        let body = serde_json::from_str(&request[2].to_string().replace(PLANNED_BETA, &beta.gossip)).expect("JSON");
+        let (status, answer) = alpha.ask(method, path, &body);
+        if (200..300).contains(&status) {
+            found.insert(format!("routes: {method} {path} {status}"));
+            let kind =
+                if path == "/v2/stats" { "counters:".to_owned() } else { format!("JSON fields: {method} {path}") };
+            found.extend(fields(&kind, &answer));
+        }
+    }
+    found
+}
+
+/// The path and the type of every value, if `answer` is JSON.
+fn fields(kind: &str, answer: &str) -> Facts {
+    let type_of = |leaf: &Value| match leaf {
+        Value::Bool(_) => "bool",
+        Value::Number(_) => "number",
+        _ => "text",
+    };
+    let answer = serde_json::from_str(answer).unwrap_or_default();
+    leaves(&answer).into_iter().map(|(path, leaf)| format!("{kind} {path} {}", type_of(leaf))).collect()
+}
+
+fn metrics(agent: &Agent) -> Facts {
+    let (_, page) = agent.ask("GET", "/metrics", &Value::Null);
+    let mut found: Facts =
+        captured(r"(?m)^# TYPE (tidings_.*)", &page).iter().map(|it| format!("metrics: {it}")).collect();
+    for series in captured(r"(?m)^(tidings_\w+)\{(.*)\}", &page).chunks(2) {
+        let labels = captured(r#"\b((?:limit|queue|why|result|state)="\w+")"#, &series[1]);
+        found.extend(labels.iter().map(|label| format!("labels: {} {label}", series[0])));
+    }
+    found
+}
+
+fn calls(release: &Release, tidings: &CommandLine<'_>, agent: &Agent) -> Facts {
+    let mut found = Facts::new();
+    for line in release.planned("calls").filter(|line| Program::of(line) == Program::Agent) {
+        let finished = tidings.run(&format!("TIDINGS_HTTP_ADDR={} {line}", agent.http));
+        if finished.code == Some(0) {
+            found.insert(format!("calls: {line}"));
+            if line.ends_with("--output json") {
+                found.extend(fields(&format!("JSON fields: {line}"), &finished.text));
+            }
+        }
+    }
+    found
+}
+
+/// Sends SIGHUP and the control commands, of which the last ends the agent. Returns the commands that it accepts, and
+/// the fields of all lines that it has printed.
+fn control(release: &Release, agent: &mut Agent) -> Facts {
+    let mut found = Facts::new();
+    let mut lines = std::mem::take(&mut agent.first_lines);
+    agent.process.signal("HUP");
+    lines.extend(lines_until(&agent.process, |event| event == "reloaded"));
+    let mut stdin = agent.process.child.stdin.take().expect("it is piped");
+    for command in release.planned("control") {
+        // A command has one answer or several. The error for the line after it shows where they end.
+        writeln!(stdin, "{command}\n?").expect("the agent reads");
+        let answers = lines_until(&agent.process, |event| event == "error");
+        let reason = text(&answers[answers.len() - 1]["reason"]).to_owned();
+        lines.extend(answers);
+        if reason.contains("\"?\"") {
+            found.insert(format!("control: {}", command.split(' ').next().unwrap_or_default()));
+        } else {
+            lines.extend(lines_until(&agent.process, |event| event == "error"));
+        }
+    }
+    writeln!(stdin, "drain").expect("the agent reads");
+    lines.extend(lines_until(&agent.process, |event| event == "drained"));
+    found.insert("control: drain".to_owned());
+    lines.extend(agent.process.lines.iter().map(|line| serde_json::from_str::<Value>(&line).expect("JSON")));
+    for line in &lines {
+        let names = line.as_object().expect("an object").keys();
+        found.extend(names.map(|name| format!("JSON lines: {} .{name}", text(&line["event"]))));
+    }
+    found
+}
