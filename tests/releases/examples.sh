@@ -23,7 +23,7 @@ for frozen in tests/releases/*/rust; do
         echo "== $release: $program, with the features: ${features[*]}"
         # Old names are deprecated, and their warnings are expected.
         cargo rustc --quiet --profile check --manifest-path "$package/Cargo.toml" --bin "$program" \
-            --features "${features[*]/#/tidings/}" -- --allow deprecated </dev/null
+            --features "${features[*]/#/tidings/}" -- --cap-lints allow </dev/null
     done <"$frozen/programs.txt"
 done
 echo "== the programs of all releases compile"
