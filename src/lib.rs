@@ -11,5 +11,7 @@ pub mod checks;
 #[doc(hidden)]
 pub mod compat;
 pub mod dns;
+#[cfg(test)]
+mod fixture;
 pub mod http;
 pub mod services;

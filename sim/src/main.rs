@@ -72,8 +72,8 @@ enum SimCommand {
     Report(ReportArgs),
     /// Replay a recording of a live member, and compare the outputs.
     ///
-    /// The outputs of a recording from another build are not compared. Exit code 0: no output differs. 1: an output
-    /// differs. 2: the file is not a valid recording.
+    /// A recording of another build is read to its end. Exit code 0: no output differs. 1: an output differs.
+    /// 2: the file is not a valid recording.
     Replay(ReplayArgs),
     /// Run an experiment and check its targets (`all` runs all experiments)
     Experiment(ExperimentArgs),

@@ -67,19 +67,19 @@ pub enum ReplayEnd {
 }
 
 impl Replayed {
-    /// Whether the outputs were compared with the recording. Only the build that made a recording repeats its outputs.
-    pub fn is_compared(&self) -> bool {
+    /// Whether this build has made the recording. Only that build is certain to repeat its outputs.
+    fn is_own_build(&self) -> bool {
         self.build == BUILD
     }
 
-    /// Whether no output was found to differ from the recording. See [`is_compared`](Self::is_compared).
+    /// Whether all outputs were the same as in the recording.
     pub fn is_equal(&self) -> bool {
         self.first_difference.is_none()
     }
 }
 
-/// Replays a recording up to `until`, or up to the first output that differs. The outputs of a recording from
-/// another build are not compared. `lines` receives one line of text for every input and output.
+/// Replays a recording up to `until`, or up to the first output that differs. A recording of another build is
+/// read on after that output. `lines` receives one line of text for every input and output.
 ///
 /// # Errors
 /// See [`RecordingError`].
@@ -106,21 +106,21 @@ pub fn replay(
         let next = replay.replay_next(|retold, _| {
             trace.input(retold.now, 0, &retold.input);
             trace.outbox(retold.now, 0, retold.out);
-            let differs = replayed.is_compared() && retold.is_equal == Some(false);
+            let differs = replayed.is_equal() && retold.is_equal == Some(false);
             let what = differs.then(|| format!("{:?}: {:?}", retold.input, retold.result));
             (retold.number, retold.now, what)
         })?;
         match next {
             ReplayStep::Input((number, now, what)) => {
                 (replayed.inputs, replayed.lasted) = (number, now.since(replay.started));
-                replayed.first_difference = what.map(|what| (number, now, what));
+                replayed.first_difference = replayed.first_difference.or(what.map(|what| (number, now, what)));
             }
             ReplayStep::End(reason) => {
                 replayed.end = reason.map_or(ReplayEnd::BrokenOff, ReplayEnd::Recording);
                 break;
             }
         }
-        if !replayed.is_equal() {
+        if !replayed.is_equal() && replayed.is_own_build() {
             break;
         }
     }
@@ -177,7 +177,7 @@ fn state(node: &Node) -> String {
 impl fmt::Display for Replayed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.member)?;
-        if !self.is_compared() {
+        if !self.is_own_build() {
             writeln!(
                 f,
                 "  recorded by build {}, but this is {BUILD}: outputs and state are those of this build",
@@ -186,7 +186,7 @@ impl fmt::Display for Replayed {
         }
         let lasted = self.lasted.as_secs_f64();
         match self.end {
-            _ if self.first_difference.is_some() => {}
+            _ if !self.is_equal() && self.is_own_build() => {}
             ReplayEnd::BeforeEnd => writeln!(f, "  stopped here, as asked")?,
             ReplayEnd::Recording(reason) => writeln!(f, "  the recording ends: {reason}")?,
             ReplayEnd::BrokenOff => {
@@ -194,9 +194,6 @@ impl fmt::Display for Replayed {
             }
         }
         match &self.first_difference {
-            None if !self.is_compared() => {
-                writeln!(f, "read: {} inputs over {lasted:.3} s, outputs are not compared", self.inputs)?;
-            }
             None => writeln!(f, "same: {} inputs over {lasted:.3} s, every output as recorded", self.inputs)?,
             Some((number, now, what)) => {
                 writeln!(f, "DIFFERENT at input {number}, {}: {what}", DisplayTime(*now))?;
@@ -289,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recording_of_another_build_is_read_to_its_end_and_not_compared() {
+    fn a_recording_of_another_build_is_read_to_its_end_and_its_first_difference_is_reported() {
         let mut bytes = recorded_with_other_outputs();
         // After 8 fixed bytes come the length, the hash and the body of the first frame, which names the build.
         let end = 20 + u32::from_le_bytes(bytes[8..12].try_into().expect("four bytes")) as usize;
@@ -299,10 +296,11 @@ mod tests {
         bytes[12..20].copy_from_slice(&hash.to_le_bytes());
 
         let replayed = replay(&bytes[..], None, None).expect("it is whole");
-        assert!(!replayed.is_compared() && replayed.is_equal());
+        let own = replay(&recorded_with_other_outputs()[..], None, None).expect("it is whole");
+        assert!(!own.is_equal() && replayed.first_difference == own.first_difference);
         assert_eq!((replayed.inputs, replayed.end), (10, ReplayEnd::Recording(EndReason::Stopped)));
         let text = replayed.to_string();
-        assert!(text.contains("outputs are not compared") && !text.contains("same:"), "{text}");
+        assert!(text.contains("recorded by build") && text.contains("DIFFERENT at input"), "{text}");
     }
 
     #[test]

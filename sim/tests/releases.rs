@@ -29,7 +29,10 @@ fn what_each_release_stored_opens() {
             found.extend(files.into_iter().filter(opens).map(|file| format!("{folder}: {folder}/{file}")));
         }
         let replayed = sim.run("tidings-sim replay member.rec");
-        if replayed.code == Some(0) && replayed.text.contains("alpha") {
+        // Another build may give other outputs, and ends with 1 then. It must read the whole file.
+        let is_whole =
+            ["the recording ends", "the recording is incomplete"].iter().any(|end| replayed.text.contains(end));
+        if matches!(replayed.code, Some(0 | 1)) && is_whole && replayed.text.contains("alpha") {
             found.insert("recordings: member.rec".to_owned());
         }
         release.require("data.txt", Program::Simulator, &found);

@@ -137,7 +137,8 @@ mod tests {
         let patience = Duration::from_secs(20);
         let stands = std::future::pending::<Result<(), ()>>();
         assert!(!is_in_time(stands, Duration::from_millis(10)).await);
-        let registry = Registry::builder("notify-test", "a").start().await.expect("it starts");
+        let registry =
+            Registry::builder(&format!("notify-{}", std::process::id()), "a").start().await.expect("it starts");
         assert!(is_in_time(registry.stats(), patience).await);
         assert!(!has_no_member(&registry, ProcessLifetime::OutlivesMember));
         registry.leave().await.expect("it leaves");

@@ -1,20 +1,13 @@
 //! Tests of services registered at an agent, with real members on loopback: what the agent and other members see.
 
-#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
-#[path = "../../tests/support/cluster.rs"]
-mod cluster;
-#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
-#[path = "../../tests/support/members.rs"]
-mod members;
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use members::{PATIENCE, member, soon, until, web};
 use tidings_core::effect::InputError;
 
 use super::*;
 use crate::checks::Level;
+use crate::fixture::members::{PATIENCE, member, soon, until, web};
 
 fn offer(instance: Instance) -> ServiceDefinition {
     ServiceDefinition::new(instance, Origin::Client)

@@ -24,8 +24,8 @@
 //! - [`registry`]: start a member, register, look up, watch, drain and leave.
 //! - [`select`]: choose an instance for each call, retry on another instance, and avoid instances that fail.
 //!
-//! Features: `tower` (a layer that drains, a stream of instances), `http` (an HTTP client), `tonic` (a gRPC channel),
-//! `srv` (find members through SRV records). Only `srv` is on by default.
+//! Features, all off by default: `tower` (a layer that drains, a stream of instances), `http` (an HTTP client), `tonic`
+//! (a gRPC channel), `srv` (find members through SRV records).
 
 mod compat;
 #[doc(hidden)]

@@ -258,13 +258,14 @@ impl Stream for EventBody {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fixture::members::member;
+    use crate::fixture::polling::eventually;
     use crate::http::server::HttpServerConfig;
     use crate::services::LocalServices;
-    use tidings::registry::Registry;
 
     #[tokio::test]
     async fn one_stream_more_than_the_limit_is_refused_and_counted_until_one_ends() {
-        let registry = Registry::builder("events-test", "a").start().await.expect("it starts");
+        let registry = member("a", &[]).await;
         let offers = LocalServices::start(registry, None).await.expect("nothing is kept");
         let closing = tokio::sync::watch::Sender::new(false);
         let plan = HttpServerConfig::new("127.0.0.1:0".parse().expect("an address"), "events-test");
@@ -283,12 +284,7 @@ mod tests {
         assert_eq!((count(&http.counters.streams_refused), count(&http.counters.streams_open)), (1, STREAMS_MAX));
         // A client that disconnects drops the response. The task that sends its events notices that.
         open.pop();
-        let noticed = async {
-            while count(&http.counters.streams_open) == STREAMS_MAX {
-                tokio::task::yield_now().await;
-            }
-        };
-        tokio::time::timeout(Duration::from_secs(20), noticed).await.expect("it takes microseconds");
+        eventually("the stream has ended", async || count(&http.counters.streams_open) < STREAMS_MAX).await;
         one().await.expect("whoever goes makes room");
     }
 }

@@ -3,7 +3,7 @@
 //! An old file stays as it is, so that release still starts from it. Beside it, `NAME.converted` holds its checksum
 //! once the new file is written. A file without that mark, or with the mark of other content, is the newest state: the
 //! conversion was interrupted, or the old release has run since. So one rule covers every case: convert each old file
-//! that is not marked.
+//! that is not marked. Only a keyring has a revision, and an older one never replaces a newer one.
 //!
 //! The conversion works on JSON, and uses none of today's types, because these may change.
 
@@ -25,11 +25,14 @@ use crate::net::state_file::{EntryText, StateFile, copy_aside, replace, restrict
 /// Size limit of an old file in bytes. That release wrote no larger one.
 const OLD_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
+const KEYRING: OldFile =
+    OldFile { name: "keyring.json", field: "ring", new_name: "keyring.jsonl", entries: keyring_entries };
+
 const VIEW: OldFile = OldFile { name: "view.json", field: "state", new_name: "view.jsonl", entries: view_entries };
 
 const FILES: [OldFile; 4] = [
     OldFile { name: "state.json", field: "state", new_name: "member.jsonl", entries: member_entries },
-    OldFile { name: "keyring.json", field: "ring", new_name: "keyring.jsonl", entries: keyring_entries },
+    KEYRING,
     OldFile { name: "offers.json", field: "offers", new_name: "services.jsonl", entries: service_entries },
     VIEW,
 ];
@@ -39,7 +42,25 @@ const FILES: [OldFile; 4] = [
 /// # Errors
 /// An old file cannot be read or is damaged, or a new one cannot be written. The next start goes on at that file.
 pub(crate) fn convert(dir: &Path, now: u64) -> Result<(), DataDirError> {
-    FILES.iter().try_for_each(|file| file.convert(dir, now))
+    for file in FILES {
+        match file.convert(dir, now) {
+            // A member can do without a saved view.
+            Err(error) if file.name == VIEW.name => tracing::warn!(target: NODE_LOG, "{error}; it is not used"),
+            result => result?,
+        }
+    }
+    warn_of_files_set_aside(dir);
+    Ok(())
+}
+
+/// The release f32790b renames old files and starts as a new member. Only the operator can choose between the two.
+fn warn_of_files_set_aside(dir: &Path) {
+    let names = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.file_name());
+    let aside: Vec<_> = names.filter(|name| name.to_string_lossy().contains(".json.old-format-")).collect();
+    if !aside.is_empty() {
+        tracing::warn!(target: NODE_LOG, "the keys and registrations of the release 948440e in {aside:?} of {dir:?} are \
+            not used; restore these files as the upgrade guide says, or delete them");
+    }
 }
 
 /// The entries of an old saved view that is not converted yet. Changes no file.
@@ -70,33 +91,39 @@ impl OldFile {
         let (old, new) = (dir.join(self.name), dir.join(self.new_name));
         restrict(&old);
         let Some(OldContent { mark, entries }) = self.read_unconverted(dir)? else { return Ok(()) };
-        if new.exists() {
-            let kept = copy_aside(&new, "replaced", now)?;
-            tracing::warn!(target: NODE_LOG, "{old:?} is newer than {new:?}, and replaces it; a copy is {kept:?}");
+        let new_file = StateFile { name: self.new_name, bytes_max: OLD_BYTES_MAX };
+        if self.name == KEYRING.name && is_outdated_keyring(&entries, new_file, dir)? {
+            tracing::warn!(target: NODE_LOG, "{old:?} is not used, because the keys in {new:?} are at least as new");
+        } else {
+            if new.exists() {
+                let kept = copy_aside(&new, "replaced", now)?;
+                tracing::warn!(target: NODE_LOG, "{old:?} is not marked as converted, and replaces {new:?}; a copy is {kept:?}");
+            }
+            new_file.write_texts(dir, &entries)?;
+            tracing::info!(target: NODE_LOG, "converted {old:?} to {new:?}");
         }
-        StateFile { name: self.new_name, bytes_max: OLD_BYTES_MAX }.write_texts(dir, &entries)?;
-        replace(dir, &self.mark_name(), mark.as_bytes())?;
-        tracing::info!(target: NODE_LOG, "converted {old:?} to {new:?}");
-        Ok(())
+        replace(dir, &self.mark_name(), mark.as_bytes())
     }
 
     fn mark_name(&self) -> String {
         format!("{}.converted", self.name)
     }
 
-    /// `None` if there is no such file, or if it is converted.
+    /// `None` if there is no such file, or if it is converted. Damage after the conversion does no harm.
     fn read_unconverted(&self, dir: &Path) -> Result<Option<OldContent>, DataDirError> {
-        let path = dir.join(self.name);
+        let (path, mark_path) = (dir.join(self.name), dir.join(self.mark_name()));
         let Some(text) = read_compact(&path)? else { return Ok(None) };
-        let (checksum, content) = self.split(&text).ok_or_else(|| damaged(&path, "it is cut off or edited"))?;
-        if xxh3_64(content) != checksum {
-            return Err(damaged(&path, "its checksum is wrong"));
-        }
-        let (mark, mark_path) = (format!("{checksum}\n"), dir.join(self.mark_name()));
-        match fs::read_to_string(&mark_path) {
-            Ok(found) if found.trim() == mark.trim() => return Ok(None),
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(io_error("read", &mark_path)(error)),
-            _ => {}
+        let marked = match fs::read_to_string(&mark_path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            marked => Some(marked.map_err(io_error("read", &mark_path))?),
+        };
+        let Some((checksum, content)) = self.split(&text).filter(|(checksum, content)| xxh3_64(content) == *checksum)
+        else {
+            return if marked.is_some() { Ok(None) } else { Err(damaged(&path, "it is cut off or changed")) };
+        };
+        let mark = format!("{checksum}\n");
+        if marked.is_some_and(|marked| marked.trim() == mark.trim()) {
+            return Ok(None);
         }
         let content = str::from_utf8(content).map_err(|error| damaged(&path, &error.to_string()))?;
         let entries = (self.entries)(content).map_err(|error| damaged(&path, &error.to_string()))?;
@@ -111,6 +138,17 @@ impl OldFile {
         let content = rest.strip_prefix(format!(",\"{}\":", self.field).as_bytes())?;
         Some((str::from_utf8(checksum).ok()?.parse().ok()?, content))
     }
+}
+
+/// Whether the new file has a keyring with at least as many changes. The old one could bring a removed key back.
+fn is_outdated_keyring(old: &[EntryText], new: StateFile, dir: &Path) -> Result<bool, DataDirError> {
+    #[derive(Deserialize)]
+    struct Revised {
+        revision: u64,
+    }
+    let old = old.first().and_then(|entry| serde_json::from_str::<Revised>(entry).ok());
+    let new = new.read::<Revised>(dir)?.entries.pop();
+    Ok(old.zip(new).is_some_and(|(old, new)| old.revision <= new.revision))
 }
 
 fn damaged(path: &Path, why: &str) -> DataDirError {
@@ -318,6 +356,27 @@ mod tests {
         fs::write(dir.path().join("state.json"), file).unwrap();
         assert_eq!(id(&dir).unwrap(), NodeId(5));
         assert_eq!(read(&dir, &format!("member.jsonl.replaced-{NOW}-1")), before);
+    }
+
+    #[test]
+    fn an_old_keyring_replaces_only_one_with_fewer_changes() {
+        for (revision, is_replaced) in [(2, false), (3, false), (4, true)] {
+            let dir = converted();
+            let before = read(&dir, KEYRING.new_name);
+            let ring = format!(r#"{{"revision":{revision}}}"#);
+            let file = format!(r#"{{"format":1,"checksum":{},"ring":{ring}}}"#, xxh3_64(ring.as_bytes()));
+            fs::write(dir.path().join(KEYRING.name), file).unwrap();
+            convert(dir.path(), NOW).unwrap();
+            assert_eq!(read(&dir, KEYRING.new_name) != before, is_replaced, "revision {revision}");
+        }
+    }
+
+    #[test]
+    fn damage_to_a_converted_file_or_to_the_view_does_not_stop_the_start() {
+        for (dir, name) in [(converted(), KEYRING.name), (released(), VIEW.name)] {
+            fs::write(dir.path().join(name), "").unwrap();
+            assert_eq!(id(&dir).unwrap(), ID);
+        }
     }
 
     #[test]

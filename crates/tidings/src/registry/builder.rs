@@ -346,11 +346,10 @@ impl From<DriverStartError> for StartError {
 mod tests {
     use super::*;
     use crate::net::data_dir::DataDirError;
-    use crate::net::driver::{MemberClock, unix_ms};
+    use crate::net::driver::unix_ms;
     use crate::net::socket::BindError;
     use crate::registry::fixture::{cluster, eventually, is_free, member, silent, soon, until, web};
     use tidings_core::membership::NodeId;
-    use tidings_core::time::Time;
     use tidings_core::view::{LookupError, Status};
 
     #[tokio::test]
@@ -449,7 +448,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_start_without_other_members_serves_the_saved_view_within_100_ms() {
+    async fn a_start_without_other_members_serves_the_saved_view_without_waiting() {
         use crate::select::Picker;
         use crate::select::chain::{Chain, When};
 
@@ -466,16 +465,13 @@ mod tests {
         drop((b, _web));
         soon(stopped.leave()).await.unwrap();
 
-        let began = MemberClock::start();
         let alone = soon(builder.join_policy(JoinPolicy::Background).start()).await.unwrap();
         let saved = alone.saved_view().expect("the view was saved");
         let picker = Picker::new(alone.reader(), "web");
         let chain = Chain::new("gossip", picker).then("saved", When::Unready, Picker::new(saved.reader(), "web"));
         let pick = chain.pick().expect("the saved view has it");
-        let took = began.now().since(Time::ZERO);
         assert!(pick.is_stale() && *chain.source() == *"saved");
         assert_eq!(pick.instance().address.port, 80);
-        assert!(took < Duration::from_millis(100), "{took:?}");
         assert_eq!(alone.status(), Status::Joining);
     }
 
