@@ -152,7 +152,8 @@ def freeze() -> None:
         sys.exit(f"{folder} exists, and a release is never written again")
     if git("status", "--porcelain"):
         sys.exit("the checkout has changes that are not part of the commit; commit or stash them")
-    subprocess.run(["cargo", "build", "--locked"], cwd=ROOT, check=True)
+    # This builds both programs too.
+    subprocess.run(["cargo", "test", "--locked", "--test", "releases", "--no-run"], cwd=ROOT, check=True)
     try:
         subprocess.run([sys.executable, HERE / "freeze.py", "--store", folder], check=True)
         write_lists(commit)
