@@ -339,6 +339,17 @@ pub(super) const DISPLAYED: &[DisplayedCounters] = &[
     gauge("tidings_work_calls", "Calls inside the gate."),
     gauge("tidings_work_tasks", "Jobs inside the gate."),
     counter("tidings_work_refused", "Calls and jobs refused while draining."),
+    // The health of a program that embeds the member.
+    gauge("tidings_program_stalled", "1 while the watchdog finds that the program's runtime stands still."),
+    counter("tidings_program_stalls", "Times that the watchdog found the program's runtime standing still."),
+    counter("tidings_program_recoveries", "Times that the program's runtime ran again after a stall."),
+    counters(
+        "tidings_program_checks",
+        "result",
+        &[("program_checks_passed", "passed"), ("program_checks_failed", "failed")],
+        "Runs of the health checks that the program supplies.",
+    ),
+    gauge("tidings_program_checks_failing", "Health checks of the program whose last run failed."),
     // Services registered at this agent, and their checks.
     gauge("tidings_agent_instances", "Instances registered at this agent."),
     gauge("tidings_agent_checks", "Health checks."),

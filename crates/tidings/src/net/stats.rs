@@ -53,6 +53,18 @@ pub struct DriverStats {
     pub neighbours_connected: u64,
     /// TCP connections on which no member of this cluster introduced itself.
     pub neighbours_refused: u64,
+    /// 1 while the watchdog finds that the program's runtime stands still.
+    pub runtime_stalled: u64,
+    /// Times that the watchdog found the program's runtime standing still.
+    pub runtime_stalls: u64,
+    /// Times that the program's runtime ran again after a stall.
+    pub runtime_recoveries: u64,
+    /// Runs of the program's own health checks that passed.
+    pub checks_passed: u64,
+    /// Runs of the program's own health checks that failed, panicked or took too long.
+    pub checks_failed: u64,
+    /// The program's own health checks whose last run failed.
+    pub checks_failing: u64,
 }
 
 impl DriverStats {
@@ -307,6 +319,12 @@ impl Stats {
             ("neighbours", driver.neighbours),
             ("neighbours_connected", driver.neighbours_connected),
             ("neighbours_refused", driver.neighbours_refused),
+            ("program_stalled", driver.runtime_stalled),
+            ("program_stalls", driver.runtime_stalls),
+            ("program_recoveries", driver.runtime_recoveries),
+            ("program_checks_passed", driver.checks_passed),
+            ("program_checks_failed", driver.checks_failed),
+            ("program_checks_failing", driver.checks_failing),
             ("view_members", view.members as u64),
             ("view_services", view.services as u64),
             ("view_instances", view.instances as u64),

@@ -61,6 +61,7 @@ pub struct Builder {
     policy: JoinPolicy,
     keys: Vec<ClusterKey>,
     is_insecure: bool,
+    pub(super) has_watchdog: bool,
 }
 
 impl Builder {
@@ -78,8 +79,16 @@ impl Builder {
             record: None,
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
+            watched: None,
         };
-        Self { plan, join: Vec::new(), policy: JoinPolicy::default(), keys: Vec::new(), is_insecure: false }
+        Self {
+            plan,
+            join: Vec::new(),
+            policy: JoinPolicy::default(),
+            keys: Vec::new(),
+            is_insecure: false,
+            has_watchdog: false,
+        }
     }
 
     /// The address of the member's one UDP port; default `127.0.0.1:0`. With port 0 the system chooses a free port.
@@ -215,6 +224,7 @@ impl Builder {
         let join = self.join;
         self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
         warn_if_insecure(&self.plan);
+        self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
         let (wait, is_required) = match self.policy {
             JoinPolicy::Background => return Ok(registry),

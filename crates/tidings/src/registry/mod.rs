@@ -8,6 +8,7 @@ mod explain;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod handle;
+mod health;
 mod registration;
 mod serve;
 mod watch;
@@ -18,12 +19,13 @@ pub use self::drain::{CONFIRM_WAIT_MAX, Drained, DrainedInstance, LeaveError};
 #[doc(hidden)]
 pub use self::handle::IdReader;
 pub use self::handle::{ForgetError, Registry, WeakRegistry};
+pub use self::health::{HealthCheck, HealthCheckError};
 pub use self::registration::{RegisterError, Registration, UpdateError, WithdrawError};
 pub use self::serve::ServeError;
 pub use self::watch::{EventStream, Lagged, ServiceWatch};
 pub use crate::net::advertise::{Advertise, AdvertiseError};
 pub use crate::net::data_dir::DataDirError;
-pub use crate::net::driver::DriverStartError;
+pub use crate::net::driver::{DriverStartError, STALLED_META};
 pub use crate::net::explanation::{Explanation, MissingStory};
 pub use crate::net::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
 pub use crate::net::keys::{ClusterKey, KeyError, KeyId, KeyInfo, Keyring, KeyringError};

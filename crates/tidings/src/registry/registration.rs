@@ -21,8 +21,8 @@ use tidings_core::view::StopReason;
 #[derive(Debug)]
 #[must_use = "dropping it withdraws the instance"]
 pub struct Registration {
-    registry: Registry,
-    serial: u64,
+    pub(super) registry: Registry,
+    pub(super) serial: u64,
     id: Key,
     instance: ArcSwap<Instance>,
     /// Held during an update, so that concurrent updates follow one another and none is lost.
@@ -67,7 +67,8 @@ impl Registration {
         &self.id
     }
 
-    /// The instance as it is registered now.
+    /// The instance as the program has stated it. A [check](Self::set_check) or the
+    /// [watchdog](super::Builder::watchdog) may publish another status.
     pub fn instance(&self) -> Arc<Instance> {
         self.instance.load_full()
     }

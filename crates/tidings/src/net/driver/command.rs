@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use tokio::sync::oneshot;
 
+use super::check_runner::{CheckRunner, CheckVerdict};
+use super::watchdog::RuntimeProgress;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
 use crate::net::stats::Stats;
@@ -29,6 +31,12 @@ pub(crate) enum DriverCommand {
     /// Keep the instance although its registration guard is gone, until the member leaves or the instance is registered
     /// again.
     Keep { serial: u64, key: Key },
+    /// Run a health check of the instance, if it still belongs to the registration `serial`.
+    SetCheck { serial: u64, runner: CheckRunner },
+    /// A run of the check with the serial `check` has ended.
+    Checked { key: Key, check: u64, verdict: CheckVerdict },
+    /// The watchdog has found a change.
+    Runtime(RuntimeProgress),
     /// Report how many members have the same records as this one and know the same members. Then ask the members of
     /// which this is not known yet.
     Survey(oneshot::Sender<Agreement>),

@@ -9,7 +9,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::command::DriverCommand;
 use super::shared_state::SharedDriverState;
-use super::{Driver, DriverConfig, DriverStartError};
+use super::{Driver, DriverConfig, DriverStartError, watchdog};
 use crate::net::NODE_LOG;
 use crate::net::panics::{Panics, panic_text};
 use tidings_core::view::StopReason;
@@ -121,9 +121,13 @@ fn run_thread(
     // used.
     let end = catch_unwind(AssertUnwindSafe(|| {
         runtime.block_on(async {
-            let canary_every = config.canary_every;
+            let (canary_every, watched) = (config.canary_every, config.watched.clone());
             let panics = Panics::new(to_ourselves.clone());
             let mut driver = Driver::open(config, commands, panics.clone()).await?;
+            if let Some(program) = watched {
+                let watch = watchdog::watch(program, to_ourselves.clone());
+                tokio::spawn(panics.clone().fatal("watches the program's runtime", watch));
+            }
             tokio::spawn(panics.fatal("calls for canaries", request_canaries(canary_every, to_ourselves)));
             (shared, close) = (Some(Arc::clone(&driver.shared)), Some(driver.take_closer()));
             if let Some(started) = started.take() {

@@ -1,29 +1,55 @@
-//! Which registration owns which instance.
+//! The instances of this member: which registration owns each, and how each is published.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
+use super::check_runner::{CheckRunner, CheckVerdict};
+use super::check_status::CheckStatus;
 use super::command::RegistrationRefusal;
 use super::effect_runner::EffectRunner;
+use super::shared_state::SharedDriverState;
+use super::watchdog::RuntimeProgress;
+use crate::net::NODE_LOG;
+use crate::net::stats::DriverStats;
 use tidings_core::effect::{Input, InputError};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
-/// If the node refuses a withdrawal because of its rate limit, the withdrawal is tried again after this time.
-const WITHDRAW_RETRY_AFTER: Duration = Duration::from_millis(100);
+/// A withdrawal or a publication that the node refuses because of its rate limit is tried again after this time.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The owner of each instance. A registration can neither withdraw nor change an instance that a later registration has
 /// taken over.
-#[derive(Default, Debug)]
+#[derive(Debug)]
 pub(super) struct InstanceOwners {
-    serials: BTreeMap<Key, u64>,
+    shared: Arc<SharedDriverState>,
+    instances: BTreeMap<Key, OwnInstance>,
+    /// The runtime that the watchdog watches, and what it has found out.
+    watched: Option<Handle>,
+    runtime: RuntimeProgress,
+    /// The number of publications of the view when all instances were last published.
+    view_seen: u64,
+    /// Whether the rate limit has delayed the publication of an instance.
+    is_behind: bool,
     /// Withdrawals that the node refused because of its rate limit. They are tried again, because a withdrawal must not
     /// be lost.
     delayed: VecDeque<Withdrawal>,
     retry_at: Time,
+}
+
+#[derive(Debug)]
+struct OwnInstance {
+    /// The serial of the registration that owns the instance.
+    serial: u64,
+    /// The instance as the program gave it.
+    given: Arc<Instance>,
+    /// The instance as the node got it last.
+    published: Arc<Instance>,
+    check: Option<CheckStatus>,
 }
 
 /// A withdrawal, and the caller that waits for its result.
@@ -46,6 +72,58 @@ impl InstanceOwners {
     /// The serial of an instance that no longer belongs to a registration. The serials of registrations start at 1.
     const WITHOUT_REGISTRATION: u64 = 0;
 
+    pub(super) fn new(shared: Arc<SharedDriverState>, watched: Option<Handle>) -> Self {
+        Self {
+            shared,
+            instances: BTreeMap::new(),
+            watched,
+            runtime: RuntimeProgress::Running,
+            view_seen: 0,
+            is_behind: false,
+            delayed: VecDeque::new(),
+            retry_at: Time::ZERO,
+        }
+    }
+
+    /// Turns the instance that the program gave into the instance that is published. Whenever something that this reads
+    /// changes, call [`publish_all`](Self::publish_all).
+    fn to_publish(&self, given: &Arc<Instance>, check: Option<&CheckStatus>) -> Arc<Instance> {
+        let mut instance = Instance::clone(given);
+        if let Some(check) = check {
+            instance.status = check.status(&instance.status);
+        }
+        self.runtime.mark(&mut instance, &self.shared);
+        // Usually nothing differs, and the memory is shared.
+        if instance == **given { Arc::clone(given) } else { Arc::new(instance) }
+    }
+
+    /// Publishes again each own instance whose [published form](Self::to_publish) has changed.
+    pub(super) fn publish_all(&mut self, effects: &mut EffectRunner) {
+        self.is_behind = false;
+        self.view_seen = self.shared.reader.published();
+        for key in self.instances.keys().cloned().collect::<Vec<_>>() {
+            self.publish_again(&key, effects);
+        }
+    }
+
+    fn publish_again(&mut self, key: &Key, effects: &mut EffectRunner) {
+        let next = self.instances.get(key).map(|own| self.to_publish(&own.given, own.check.as_ref()));
+        let Some((own, next)) = self.instances.get_mut(key).zip(next) else { return };
+        if next == own.published {
+            return;
+        }
+        match effects.handle_input(Input::Register(Arc::clone(&next))) {
+            Err(InputError::TooManyChanges { .. }) => {
+                (self.is_behind, self.retry_at) = (true, self.shared.clock.now() + RETRY_AFTER);
+                return;
+            }
+            // No instance of a member that drains or has left serves again.
+            Ok(()) | Err(InputError::Draining | InputError::HasLeft) => {}
+            Err(error) => tracing::error!(target: NODE_LOG, instance = %key, "a change was not published: {error}"),
+        }
+        own.published = next;
+    }
+
     pub(super) fn register(
         &mut self,
         serial: u64,
@@ -53,14 +131,15 @@ impl InstanceOwners {
         effects: &mut EffectRunner,
     ) -> Result<(), RegistrationRefusal> {
         let key = instance.id.clone();
-        if self.serials.get(&key).is_some_and(|serial| *serial != Self::WITHOUT_REGISTRATION) {
+        if self.instances.get(&key).is_some_and(|own| own.serial != Self::WITHOUT_REGISTRATION) {
             return Err(RegistrationRefusal::IdInUse);
         }
-        effects.handle_input(Input::Register(instance)).map_err(RegistrationRefusal::Input)?;
+        let published = self.to_publish(&instance, None);
+        effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
         for overtaken in self.take_delayed(&key) {
             overtaken.done(Ok(()));
         }
-        self.serials.insert(key, serial);
+        self.instances.insert(key, OwnInstance { serial, given: instance, published, check: None });
         Ok(())
     }
 
@@ -70,31 +149,82 @@ impl InstanceOwners {
         instance: Arc<Instance>,
         effects: &mut EffectRunner,
     ) -> Result<(), RegistrationRefusal> {
-        if self.serials.get(&instance.id) != Some(&serial) {
+        let check = self.instances.get(&instance.id).and_then(|own| own.check.as_ref());
+        let published = self.to_publish(&instance, check);
+        let Some(own) = self.owned_by(serial, &instance.id) else {
             return Err(RegistrationRefusal::Input(InputError::UnknownInstance(instance.id.clone())));
-        }
-        effects.handle_input(Input::Register(instance)).map_err(RegistrationRefusal::Input)
+        };
+        effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
+        (own.given, own.published) = (instance, published);
+        Ok(())
+    }
+
+    fn owned_by(&mut self, serial: u64, key: &Key) -> Option<&mut OwnInstance> {
+        self.instances.get_mut(key).filter(|own| own.serial == serial)
     }
 
     pub(super) fn keep(&mut self, serial: u64, key: &Key) {
-        if let Some(held) = self.serials.get_mut(key).filter(|held| **held == serial) {
-            *held = Self::WITHOUT_REGISTRATION;
+        if let Some(own) = self.owned_by(serial, key) {
+            own.serial = Self::WITHOUT_REGISTRATION;
         }
     }
 
+    /// Starts a check of the instance, and ends the check that it had.
+    pub(super) fn set_check(&mut self, serial: u64, runner: CheckRunner) {
+        let (panics, watched) = (self.shared.panics.clone(), self.watched.clone());
+        let Some(own) = self.owned_by(serial, &runner.key) else { return };
+        let check = runner.serial;
+        let task = tokio::spawn(panics.fatal("runs a health check", runner.run(watched)));
+        own.check = Some(CheckStatus::new(check, task.abort_handle(), own.check.as_ref()));
+    }
+
+    pub(super) fn note_check(&mut self, key: &Key, serial: u64, verdict: &CheckVerdict, effects: &mut EffectRunner) {
+        let check = self.instances.get_mut(key).and_then(|own| own.check.as_mut());
+        let Some(check) = check.filter(|check| check.serial == serial) else { return };
+        check.note(key, verdict);
+        match verdict {
+            Ok(()) => effects.stats.checks_passed += 1,
+            Err(_) => effects.stats.checks_failed += 1,
+        }
+        self.publish_again(key, effects);
+    }
+
+    pub(super) fn note_runtime(&mut self, progress: RuntimeProgress, effects: &mut EffectRunner) {
+        match progress {
+            RuntimeProgress::Stalled => {
+                effects.stats.runtime_stalls += 1;
+                tracing::warn!(target: NODE_LOG, "the program's runtime stands still: its instances become critical \
+                    where others can take their calls. Does a task block its thread?");
+            }
+            RuntimeProgress::StallAnnounced => {}
+            RuntimeProgress::Running => {
+                effects.stats.runtime_recoveries += 1;
+                tracing::info!(target: NODE_LOG, "the program's runtime runs again: its instances get their status back");
+            }
+        }
+        self.runtime = progress;
+        self.publish_all(effects);
+    }
+
+    pub(super) fn count(&self, stats: &mut DriverStats) {
+        let checks = self.instances.values().filter_map(|own| own.check.as_ref());
+        stats.checks_failing = checks.filter(|check| check.is_failing()).count() as u64;
+        stats.runtime_stalled = (self.runtime != RuntimeProgress::Running).into();
+    }
+
     pub(super) fn withdraw(&mut self, serial: u64, withdrawal: Withdrawal, now: Time, effects: &mut EffectRunner) {
-        if self.serials.get(&withdrawal.key) != Some(&serial) {
+        if self.owned_by(serial, &withdrawal.key).is_none() {
             withdrawal.done(Ok(()));
             return;
         }
-        self.serials.remove(&withdrawal.key);
+        self.instances.remove(&withdrawal.key);
         self.try_withdraw(withdrawal, now, effects);
     }
 
     fn try_withdraw(&mut self, withdrawal: Withdrawal, now: Time, effects: &mut EffectRunner) {
         match effects.handle_input(Input::Withdraw(withdrawal.key.clone())) {
             Err(InputError::TooManyChanges { .. }) => {
-                self.retry_at = now + WITHDRAW_RETRY_AFTER;
+                self.retry_at = now + RETRY_AFTER;
                 self.delayed.push_back(withdrawal);
             }
             result => withdrawal.done(result),
@@ -102,14 +232,21 @@ impl InstanceOwners {
     }
 
     pub(super) fn retries_at(&self) -> Option<Time> {
-        (!self.delayed.is_empty()).then_some(self.retry_at)
+        (self.is_behind || !self.delayed.is_empty()).then_some(self.retry_at)
     }
 
-    pub(super) fn retry(&mut self, now: Time, effects: &mut EffectRunner) {
-        if self.retries_at().is_some_and(|at| at <= now) {
+    /// Does what the rate limit has delayed. During a stall it also follows the view, because the status of a stalled
+    /// instance depends on the other instances of its service.
+    pub(super) fn catch_up(&mut self, now: Time, effects: &mut EffectRunner) {
+        let is_due = self.retries_at().is_some_and(|at| at <= now);
+        if is_due {
             for withdrawal in std::mem::take(&mut self.delayed) {
                 self.try_withdraw(withdrawal, now, effects);
             }
+        }
+        let follows_view = self.runtime == RuntimeProgress::StallAnnounced;
+        if (is_due && self.is_behind) || (follows_view && self.view_seen != self.shared.reader.published()) {
+            self.publish_all(effects);
         }
     }
 

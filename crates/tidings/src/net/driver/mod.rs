@@ -1,6 +1,8 @@
 //! Runs one live member on a thread of its own. Each turn of its loop waits for input, reads the socket until it is
 //! empty, and then handles timers. The node gets its clock and its random numbers only from this driver.
 
+mod check_runner;
+mod check_status;
 mod clock;
 mod command;
 mod data_dir_writer;
@@ -11,6 +13,7 @@ mod instance_owners;
 mod key_exchange;
 mod saved_members;
 mod shared_state;
+mod watchdog;
 
 use std::collections::BTreeSet;
 use std::io;
@@ -23,6 +26,7 @@ use std::time::Duration;
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
+pub(crate) use self::check_runner::{CheckFn, CheckRunner};
 pub use self::clock::{MemberClock, unix_ms};
 pub(crate) use self::command::{DriverCommand, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
@@ -30,6 +34,9 @@ use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
 use self::instance_owners::{InstanceOwners, Withdrawal};
 pub(crate) use self::shared_state::SharedDriverState;
+#[cfg(test)]
+pub(crate) use self::watchdog::RuntimeProgress;
+pub use self::watchdog::STALLED_META;
 use super::advertise::{Advertise, AdvertiseError};
 use super::data_dir::DataDirError;
 use super::explanation::Stories;
@@ -98,6 +105,8 @@ pub(crate) struct DriverConfig {
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
     /// which member that is.
     pub(crate) canary_every: Duration,
+    /// The program's runtime, if a watchdog is to watch it.
+    pub(crate) watched: Option<tokio::runtime::Handle>,
 }
 
 /// Why a driver could not start. Nothing is left running or open.
@@ -284,6 +293,7 @@ impl Driver {
         });
         Ok(Self {
             effects,
+            owners: InstanceOwners::new(Arc::clone(&shared), plan.watched),
             shared,
             socket,
             inbound,
@@ -296,7 +306,6 @@ impl Driver {
             neighbours_at: plan.neighbour_connections.then_some(now),
             doubts,
             commands,
-            owners: InstanceOwners::default(),
             data_dir,
             recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
             leaves_at: None,
@@ -415,7 +424,7 @@ impl Driver {
             self.effects.stats.note_wake(now.since(due));
             let _ = self.effects.handle_input(Input::Wake);
         }
-        self.owners.retry(now, &mut self.effects);
+        self.owners.catch_up(now, &mut self.effects);
         if self.neighbours_at.is_some_and(|at| at <= now) {
             self.neighbours_at = Some(now + NEIGHBOURS_EVERY);
             let neighbours = self.effects.neighbours();
@@ -451,6 +460,11 @@ impl Driver {
                 self.owners.withdraw(serial, Withdrawal { key, done }, now, &mut self.effects);
             }
             DriverCommand::Keep { serial, key } => self.owners.keep(serial, &key),
+            DriverCommand::SetCheck { serial, runner } => self.owners.set_check(serial, runner),
+            DriverCommand::Checked { key, check, verdict } => {
+                self.owners.note_check(&key, check, &verdict, &mut self.effects);
+            }
+            DriverCommand::Runtime(progress) => self.owners.note_runtime(progress, &mut self.effects),
             DriverCommand::TaskPanicked { does, error } => self.effects.stop(StopReason::TaskPanicked { does, error }),
             #[cfg(test)]
             DriverCommand::Panic => panic!("as a test asked for"),
@@ -487,6 +501,7 @@ impl Driver {
                 if let Some(data_dir) = &self.data_dir {
                     data_dir.count(&mut stats.driver);
                 }
+                self.owners.count(&mut stats.driver);
                 stats.driver.task_panics = self.shared.panics.count();
                 let _ = done.send(stats);
             }
