@@ -35,7 +35,7 @@ pub mod select;
 
 pub use tidings_core::effect::{Event, GoneReason};
 pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};
-pub use tidings_core::records::{Endpoint, Host, Instance, InstanceError, InstanceStatus, Key};
+pub use tidings_core::records::{Endpoint, Host, Instance, InstanceError, InstanceStatus, Key, MemberTags, TagError};
 
 pub use self::registry::{Builder, JoinPolicy, Registration, Registry};
 

@@ -51,6 +51,7 @@ impl DetectorBench {
                 wire: (0, 0),
                 software: "".into(),
                 has_left: false,
+                tags: Default::default(),
             };
             self.roster.set_reported(NodeId(id), Arc::new(said));
         }

@@ -14,7 +14,7 @@ pub enum Event {
     Ready,
     /// A member appeared, or came back.
     MemberUp(Arc<Member>),
-    /// A member changed its address or its own record, or its state changed while it stayed present.
+    /// A member changed its address or its tags, or its state changed while it stayed present.
     MemberChanged(Arc<Member>),
     /// A member is down: it is gone without having left.
     MemberDown(Arc<Member>),

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::StreamFailure;
 use crate::membership::NodeId;
-use crate::records::{Instance, Key};
+use crate::records::{Instance, Key, MemberTags};
 
 /// Something that happens to a node.
 #[derive(Clone, Hash, Debug)]
@@ -79,4 +79,7 @@ pub enum Input<'a> {
     /// Send this record of the node to every member directly, until all reachable members have confirmed it or this
     /// time is over. The result is an [`Event::Drained`](super::Event::Drained).
     Confirm(Key, Duration),
+    /// The program replaces the tags of this member. This may come before the first `Wake`: the member then never
+    /// appears without its tags.
+    SetTags(MemberTags),
 }

@@ -17,6 +17,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use serde::{Deserialize, Serialize};
 
+use crate::records::MemberTags;
 use crate::time::Time;
 
 /// The lasting id of a member: a random number, saved in the data directory if there is one.
@@ -178,7 +179,7 @@ impl LastHeard {
 }
 
 /// A member as readers of the view see it.
-#[derive(Clone, Hash, Debug)]
+#[derive(Clone, Hash)]
 #[non_exhaustive]
 pub struct Member {
     /// The id, address and generation of the member.
@@ -195,6 +196,22 @@ pub struct Member {
     pub software: Arc<str>,
     /// The oldest and the newest wire version that the member supports.
     pub wire: (u8, u8),
+    /// The tags that the member has set.
+    pub tags: MemberTags,
+}
+
+/// Leaves out empty tags. Recordings contain a hash of this text, and those of releases without tags must still replay.
+impl fmt::Debug for Member {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { peer, name, zone, state, last_heard, software, wire, tags } = self;
+        let mut fields = f.debug_struct("Member");
+        fields.field("peer", peer).field("name", name).field("zone", zone).field("state", state);
+        fields.field("last_heard", last_heard).field("software", software).field("wire", wire);
+        if !tags.is_empty() {
+            fields.field("tags", tags);
+        }
+        fields.finish()
+    }
 }
 
 impl Member {
@@ -208,6 +225,7 @@ impl Member {
             last_heard: LastHeard::default(),
             software: Arc::from(""),
             wire: (0, 0),
+            tags: MemberTags::default(),
         }
     }
 

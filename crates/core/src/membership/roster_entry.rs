@@ -86,6 +86,7 @@ impl RosterEntry {
             last_heard: self.evidence.clone(),
             software: Arc::clone(&record.software),
             wire: record.wire,
+            tags: record.tags.clone(),
         }))
     }
 

@@ -101,6 +101,7 @@ fn member(peer: Peer, has_left: bool) -> Vec<u8> {
         wire: (1, 1),
         software: Arc::from("0"),
         has_left,
+        tags: Default::default(),
     };
     let bytes = encode_member(&said).expect("small");
     Record::encode(

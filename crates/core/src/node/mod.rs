@@ -43,6 +43,8 @@ mod responder;
 mod status_update_tests;
 mod status_updates;
 mod survey;
+#[cfg(test)]
+mod tag_tests;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -212,6 +214,9 @@ impl Node {
     pub fn handle(&mut self, now: Time, input: Input<'_>, out: &mut Outbox) -> Result<(), InputError> {
         let now = self.clock.advance(now);
         if self.clock.begin() {
+            if let Input::SetTags(tags) = &input {
+                self.own_records.begin_with_tags(tags.clone());
+            }
             self.begin(now, out);
         }
         self.limits.begin_input();
@@ -250,6 +255,7 @@ impl Node {
             Input::Drain(within) => self.drain(now, within, out),
             Input::Leave => self.leave(now, out),
             Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out),
+            Input::SetTags(tags) => self.set_tags(now, tags, out),
         };
         self.finish_input(now, out);
         self.count_sent(out);

@@ -8,7 +8,7 @@ use crate::effect::{InputError, Outbox, Warning};
 use crate::membership::Peer;
 use crate::rate_limit::TokenBucket;
 use crate::records::table::{MergeResult, RECORDS_MAX, RECORDS_PER_OWNER_MAX};
-use crate::records::{Instance, Key, MemberRecord, Version};
+use crate::records::{Instance, Key, MemberRecord, MemberTags, Version};
 use crate::time::Time;
 use crate::wire::{OWN_VERSION_MAX, Proof, Record, RecordBody, WireError, encode_instance, encode_member};
 
@@ -17,7 +17,7 @@ pub const OWN_CHANGES_PER_SECOND: u32 = 1_000;
 /// Burst size of the rate limit [`OWN_CHANGES_PER_SECOND`].
 pub const OWN_CHANGES_AT_ONCE: u32 = 20_000;
 
-/// The latest version of this member's own records, and the rate limit on changes.
+/// The latest version of this member's own records, the rate limit on changes, and the member's tags.
 #[derive(Debug)]
 pub(super) struct OwnRecords {
     version: Version,
@@ -25,12 +25,18 @@ pub(super) struct OwnRecords {
     /// one.
     last_change: Option<(Key, Version, u8)>,
     change_limit: TokenBucket,
+    tags: MemberTags,
 }
 
 impl OwnRecords {
     pub(super) fn new(now: Time) -> Self {
         let change_limit = TokenBucket::new(OWN_CHANGES_PER_SECOND, OWN_CHANGES_AT_ONCE, now);
-        Self { version: 0, last_change: None, change_limit }
+        Self { version: 0, last_change: None, change_limit, tags: MemberTags::default() }
+    }
+
+    /// Sets the tags for the first record of this member.
+    pub(super) fn begin_with_tags(&mut self, tags: MemberTags) {
+        self.tags = tags;
     }
 
     /// The version of the latest change.
@@ -94,6 +100,22 @@ impl Node {
         Ok(())
     }
 
+    /// The tags of this member.
+    pub const fn tags(&self) -> &MemberTags {
+        &self.own_records.tags
+    }
+
+    pub(super) fn set_tags(&mut self, now: Time, tags: MemberTags, out: &mut Outbox) -> Result<(), InputError> {
+        if tags == self.own_records.tags && !self.has_left {
+            return Ok(());
+        }
+        self.check_may_change(now)?;
+        self.own_records.tags = tags;
+        self.publish_self(now, false, out);
+        self.flush(now, out);
+        Ok(())
+    }
+
     fn check_may_change(&mut self, now: Time) -> Result<(), InputError> {
         if self.has_left {
             return Err(InputError::HasLeft);
@@ -113,7 +135,7 @@ impl Node {
         self.own_records.restart();
     }
 
-    /// Publishes this member's own record: at the start, with each new generation, and when it leaves.
+    /// Publishes this member's own record: at the start, with each new generation or new tags, and when it leaves.
     pub(super) fn publish_self(&mut self, now: Time, has_left: bool, out: &mut Outbox) {
         let me = self.peer();
         self.own_status.begin_generation(me.generation, now);
@@ -127,6 +149,7 @@ impl Node {
             wire: self.wire_range(),
             software: Arc::from(env!("CARGO_PKG_VERSION")),
             has_left,
+            tags: self.own_records.tags.clone(),
         };
         let bytes = encode_member(&record).expect("a member record of checked parts is small");
         self.publish_change(now, Key::member(), RecordBody::Live(bytes), out);

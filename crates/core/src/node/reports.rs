@@ -54,6 +54,7 @@ impl Reports {
             last_heard,
             software: record.software,
             wire: record.wire,
+            tags: record.tags,
         });
         let is_first = self.own.replace(member.clone()).is_none();
         out.events.push(match (record.has_left, is_first) {

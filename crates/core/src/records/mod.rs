@@ -9,6 +9,7 @@ mod instance_status;
 pub mod interner;
 mod known_versions;
 pub mod limits;
+mod member_tags;
 mod owner_records;
 pub mod rumors;
 pub mod table;
@@ -23,6 +24,7 @@ pub use endpoint::{Endpoint, Host};
 pub use instance::Instance;
 pub use instance_error::{InstanceError, check_name};
 pub use instance_status::InstanceStatus;
+pub use member_tags::{MemberTags, TagError};
 
 use crate::membership::{Generation, NodeId};
 
@@ -87,6 +89,8 @@ pub struct MemberRecord {
     pub software: Arc<str>,
     /// Whether this record is a leave message.
     pub has_left: bool,
+    /// The tags of the member.
+    pub tags: MemberTags,
 }
 
 /// The content of a live record.

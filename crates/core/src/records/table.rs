@@ -440,6 +440,7 @@ mod tests {
             wire: (1, 1),
             software: "".into(),
             has_left: false,
+            tags: Default::default(),
         })
         .expect("small")
     }

@@ -21,6 +21,7 @@ fn member(id: u64, state: MemberState) -> Arc<Member> {
         last_heard: LastHeard::default(),
         software: "".into(),
         wire: (1, 1),
+        tags: Default::default(),
     })
 }
 

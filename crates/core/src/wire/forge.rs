@@ -56,6 +56,7 @@ pub fn forge(
             wire: (1, 1),
             software,
             has_left: false,
+            tags: Default::default(),
         };
         RecordBody::Live(super::encode_member(&said).expect("small"))
     };

@@ -278,9 +278,13 @@ fn the_records_of_version_1_are_these_bytes() {
         wire: (1, 1),
         software: text("0.1.0"),
         has_left: true,
+        tags: Default::default(),
     };
-    let bytes = encode_member(&member).unwrap();
-    vectors.note("member", &bytes);
-    assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(member))));
+    let tagged = MemberRecord { tags: "a=,role=db".parse().unwrap(), ..member.clone() };
+    for (what, member) in [("member", member), ("member with tags", tagged)] {
+        let bytes = encode_member(&member).unwrap();
+        vectors.note(what, &bytes);
+        assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(member))));
+    }
     vectors.check("records.txt", include_str!("golden/records.txt"));
 }

@@ -12,7 +12,7 @@ use super::future_version;
 use super::{WireError, put, split, take, take_all};
 use crate::membership::Generation;
 use crate::records::limits::RECORD_BYTES_MAX;
-use crate::records::{Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, RecordContent};
+use crate::records::{Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, MemberTags, RecordContent};
 
 const KIND_MEMBER: u8 = 1;
 const KIND_INSTANCE: u8 = 2;
@@ -190,6 +190,9 @@ pub fn encode_member(member: &MemberRecord) -> Result<Bytes, WireError> {
     if member.has_left {
         fields.add(9, &member.has_left)?;
     }
+    if !member.tags.is_empty() {
+        fields.add(11, &member.tags)?;
+    }
     fields.finish()
 }
 
@@ -281,6 +284,7 @@ fn decode_member(mut rest: &[u8]) -> Result<MemberRecord, WireError> {
         wire: (0, 0),
         software: Arc::from(""),
         has_left: false,
+        tags: MemberTags::default(),
     };
     while !rest.is_empty() {
         let (tag, value) = next_field(&mut rest)?;
@@ -294,6 +298,9 @@ fn decode_member(mut rest: &[u8]) -> Result<MemberRecord, WireError> {
             7 => member.wire = take_all(value, "wire versions")?,
             8 => member.software = take_all(value, "software version")?,
             9 => member.has_left = take_all(value, "leave flag")?,
+            // Tags that break a rule of this version count as none. Members that do not know the field accept the
+            // record, and all members must agree on which records exist.
+            11 => member.tags = take_all(value, "tags").unwrap_or_default(),
             _ => {}
         }
     }
@@ -310,6 +317,7 @@ mod tests {
 
     use super::super::record::INLINE_BYTES_MAX;
     use super::*;
+    use crate::records::limits::NAME_BYTES_MAX;
 
     fn instance() -> Instance {
         let key = Key::from("web-1");
@@ -350,6 +358,7 @@ mod tests {
             wire: (1, 1),
             software: "0.1.0".into(),
             has_left: true,
+            tags: "role=db".parse().expect("valid tags"),
         }
     }
 
@@ -363,13 +372,31 @@ mod tests {
     }
 
     #[test]
-    fn a_member_record_has_room_for_a_public_key() {
-        let mut bytes = encode_member(&member()).expect("small").to_vec();
+    fn the_largest_member_record_fits_a_datagram_with_room_for_a_public_key() {
+        let largest = MemberRecord {
+            addr: "[2001:db8::1]:65535".parse().expect("an address"),
+            generation: Generation::first(u64::MAX),
+            nonce: u64::MAX,
+            name: "n".repeat(NAME_BYTES_MAX).into(),
+            zone: "z".repeat(NAME_BYTES_MAX).into(),
+            addresses: Vec::new(),
+            software: env!("CARGO_PKG_VERSION").into(),
+            tags: MemberTags::new([("k", "v".repeat(MemberTags::BYTES_MAX - 2))]).expect("valid tags"),
+            ..member()
+        };
+        let mut bytes = encode_member(&largest).expect("small").to_vec();
         let mut key = FieldsWriter::new(KIND_MEMBER);
         key.add(10, &[7_u8; 64].as_slice()).expect("small");
         bytes.extend_from_slice(&key.finish().expect("small")[1..]);
         assert!(bytes.len() <= INLINE_BYTES_MAX, "{} bytes", bytes.len());
-        assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(member()))));
+        assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(largest))));
+    }
+
+    #[test]
+    fn a_member_with_invalid_tags_is_a_member_without_tags() {
+        let plain = MemberRecord { tags: MemberTags::default(), ..member() };
+        let bytes = [&encode_member(&plain).expect("small")[..], b"\x0b\x05\x01\x01k\x01\n"].concat();
+        assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(plain))));
     }
 
     #[test]

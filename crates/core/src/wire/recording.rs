@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{FRAME_BYTES_MAX, WireError, put, record_content, take_all};
 use crate::effect::{Input, StreamFailure};
 use crate::membership::NodeId;
-use crate::records::Key;
+use crate::records::{Key, MemberTags};
 
 /// The first bytes of every recording. The last of them is the version of the format.
 pub(crate) const RECORDING_MAGIC: [u8; 8] = *b"tidings\x01";
@@ -105,6 +105,7 @@ pub(crate) enum RecordedInput {
     StartAlone,
     /// The key of the record, and the time limit in nanoseconds.
     Confirm(Key, u64),
+    SetTags(MemberTags),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -142,6 +143,7 @@ impl RecordedInput {
             Input::StartAlone => Self::StartAlone,
             Input::Drain(within) => Self::Drain(nanos(*within)),
             Input::Confirm(key, within) => Self::Confirm(key.clone(), nanos(*within)),
+            Input::SetTags(tags) => Self::SetTags(tags.clone()),
         })
     }
 
@@ -171,6 +173,7 @@ impl RecordedInput {
             Self::StartAlone => Input::StartAlone,
             Self::Drain(nanos) => Input::Drain(Duration::from_nanos(*nanos)),
             Self::Confirm(key, nanos) => Input::Confirm(key.clone(), Duration::from_nanos(*nanos)),
+            Self::SetTags(tags) => Input::SetTags(tags.clone()),
         })
     }
 }
@@ -322,6 +325,7 @@ mod tests {
             (RecordedInput::Canary, &[]),
             (RecordedInput::StartAlone, &[]),
             (RecordedInput::Confirm("k".into(), 7), &[b"\x01k\x07"]),
+            (RecordedInput::SetTags("k=v".parse().expect("valid tags")), &[b"\x01\x01k\x01v"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

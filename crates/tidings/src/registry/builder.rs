@@ -56,7 +56,7 @@ impl Default for JoinPolicy {
 #[derive(Clone, Debug)]
 #[must_use = "nothing happens until it is started"]
 pub struct Builder {
-    plan: DriverConfig,
+    pub(super) plan: DriverConfig,
     join: Vec<String>,
     policy: JoinPolicy,
     keys: Vec<ClusterKey>,
@@ -80,6 +80,7 @@ impl Builder {
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
             watched: None,
+            tags: Default::default(),
         };
         Self {
             plan,

@@ -11,6 +11,7 @@ mod handle;
 mod health;
 mod registration;
 mod serve;
+mod tags;
 mod watch;
 
 pub use self::builder::{ALONE_AFTER, Builder, CANARY_EVERY, JOIN_MAX, JOIN_WAIT, JoinPolicy, StartError};
@@ -22,6 +23,8 @@ pub use self::handle::{ForgetError, Registry, WeakRegistry};
 pub use self::health::{HealthCheck, HealthCheckError};
 pub use self::registration::{RegisterError, Registration, UpdateError, WithdrawError};
 pub use self::serve::ServeError;
+pub use self::tags::ChangeTagsError;
+pub(crate) use self::tags::TagEdit;
 pub use self::watch::{EventStream, Lagged, ServiceWatch};
 pub use crate::net::advertise::{Advertise, AdvertiseError};
 pub use crate::net::data_dir::DataDirError;

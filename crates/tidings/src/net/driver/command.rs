@@ -12,11 +12,12 @@ use super::watchdog::RuntimeProgress;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
 use crate::net::stats::Stats;
+use crate::registry::{ChangeTagsError, TagEdit};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, InputError};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::wire::{Story, StorySubject};
 
 /// What handles ask the driver to do.
@@ -57,6 +58,8 @@ pub(crate) enum DriverCommand {
     /// Make a change to the keyring, if one is given. Then send the keyring to all members and report which member has
     /// which keys.
     Keys(Option<KeyChange>, oneshot::Sender<Result<KeysStatus, KeysError>>),
+    /// Change the tags of this member, and report all its tags.
+    Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
     /// Report the metrics.
     Stats(oneshot::Sender<Stats>),
     /// Report why a member is believed to be in its current state.

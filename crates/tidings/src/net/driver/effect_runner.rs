@@ -28,6 +28,7 @@ use crate::net::sent_datagrams::SentDatagrams;
 use crate::net::socket::Socket;
 use crate::net::stats::{DriverStats, HealthStats, Stats, WorkStats};
 use crate::net::streams::{InboundRequest, Streams};
+use crate::registry::{ChangeTagsError, TagEdit};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{
     DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, StreamFailure, StreamReply, StreamRequest, Warning,
@@ -35,6 +36,7 @@ use tidings_core::effect::{
 use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::node::{Agreement, Node};
 use tidings_core::rate_limit::WarningLimiter;
+use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
 use tidings_core::wire::{Story, StorySubject, is_about_keys};
@@ -128,6 +130,13 @@ impl EffectRunner {
         let result = self.handle_unpublished(input);
         self.publish_events();
         result
+    }
+
+    /// Changes the tags of this member, and returns all its tags.
+    pub(super) fn edit_tags(&mut self, edit: TagEdit) -> Result<MemberTags, ChangeTagsError> {
+        let tags = edit.apply(self.node.tags())?;
+        self.handle_input(Input::SetTags(tags.clone())).map_err(ChangeTagsError::Refused)?;
+        Ok(tags)
     }
 
     /// Like [`handle_input`](Self::handle_input), but only the next [`publish_events`](Self::publish_events)

@@ -58,6 +58,7 @@ use super::{NODE_LOG, copy_check};
 use tidings_core::effect::{DeliveryResult, Input};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::{Config, Node, Tuning};
+use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
 use tidings_core::view::{Status, StopReason, View};
 use tidings_core::wire::cluster_tag;
@@ -107,6 +108,7 @@ pub(crate) struct DriverConfig {
     pub(crate) canary_every: Duration,
     /// The program's runtime, if a watchdog is to watch it.
     pub(crate) watched: Option<tokio::runtime::Handle>,
+    pub(crate) tags: MemberTags,
 }
 
 /// Why a driver could not start. Nothing is left running or open.
@@ -280,7 +282,7 @@ impl Driver {
             tokio::spawn(panics.fatal("follows the advertised address", follow));
         }
         let (tell_answers, answers) = mpsc::unbounded_channel();
-        let effects = EffectRunner::new(EffectRunnerParts {
+        let mut effects = EffectRunner::new(EffectRunnerParts {
             node,
             recorder,
             socket: Arc::clone(&socket),
@@ -291,6 +293,10 @@ impl Driver {
             seal,
             rotation,
         });
+        if !plan.tags.is_empty() {
+            // A node accepts them as its first input.
+            let _ = effects.handle_input(Input::SetTags(plan.tags));
+        }
         Ok(Self {
             effects,
             owners: InstanceOwners::new(Arc::clone(&shared), plan.watched),
@@ -496,6 +502,7 @@ impl Driver {
                 self.leaves_at.get_or_insert(self.shared.clock.now() + LEAVE_LINGER);
             }
             DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
+            DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
             DriverCommand::Stats(done) => {
                 let mut stats = self.effects.stats();
                 if let Some(data_dir) = &self.data_dir {
