@@ -82,10 +82,24 @@ impl Shards {
 
     /// The instance that owns the key; `None` if there is no instance.
     pub fn assign(&self, key: &[u8]) -> Option<&InstanceRef> {
+        self.bids(key).min_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, place)| place)
+    }
+
+    /// The first `count` owners of the key, in order, for replicas; fewer if there are fewer instances. The first is
+    /// the one that [`assign`](Self::assign) returns. If an owner goes, the later ones move up in the same order.
+    ///
+    /// The owners are different instances. Two of them can belong to the same member.
+    pub fn owners(&self, key: &[u8], count: usize) -> Vec<&InstanceRef> {
+        let mut bids: Vec<_> = self.bids(key).collect();
+        bids.sort_by(|(a, _), (b, _)| a.total_cmp(b));
+        bids.into_iter().take(count).map(|(_, place)| place).collect()
+    }
+
+    /// The bid of each instance for the key. The lowest bid wins, and of equal bids the first. All members have the
+    /// bids in the same order.
+    fn bids(&self, key: &[u8]) -> impl Iterator<Item = (f64, &InstanceRef)> + use<'_> {
         let key = key_hash(key);
-        let bids = self.seats.iter().map(|seat| (bid(key, seat.hash, f64::from(seat.weight)), seat));
-        // If two bids are equal, the first one wins. All members have the bids in the same order.
-        bids.min_by(|(a, _), (b, _)| a.total_cmp(b)).map(|(_, seat)| &seat.place)
+        self.seats.iter().map(move |seat| (bid(key, seat.hash, f64::from(seat.weight)), &seat.place))
     }
 
     /// A hash of the instances, with their starts and weights. Two members with the same fence assign all keys alike. 0
@@ -298,6 +312,23 @@ mod tests {
         assert!([0, 2, 3].iter().all(|&n| moved[n as usize].lost.is_empty()));
         fleet.member(1, MemberState::Reachable);
         assert_eq!(shards(&fleet).fence(), before.fence(), "the same set has the same fence again");
+    }
+
+    #[test]
+    fn the_owners_of_a_key_begin_with_its_owner_and_keep_their_order_when_one_goes() {
+        let mut fleet = Fleet::of_weights(&[1, 2, 3, 1, 1]);
+        let before = shards(&fleet);
+        fleet.withdraw(1);
+        let after = shards(&fleet);
+        for key in keys(1_000) {
+            let mut all = before.owners(&key, usize::MAX);
+            assert_eq!((all.len(), all.iter().collect::<BTreeSet<_>>().len()), (5, 5));
+            assert_eq!(Some(all[0]), before.assign(&key));
+            assert_eq!(before.owners(&key, 3), all[..3]);
+            all.retain(|place| place.owner != NodeId(1));
+            assert_eq!(after.owners(&key, 3), all[..3]);
+        }
+        assert!(before.owners(b"k", 0).is_empty() && shards(&Fleet::default()).owners(b"k", 3).is_empty());
     }
 
     #[test]
