@@ -132,7 +132,8 @@ impl Candidate {
         InFlight(Arc::clone(&self.call_stats))
     }
 
-    /// How long calls to the instance take lately; `None` before the first answer.
+    /// How long calls to the instance take lately, including the waits of calls that got no answer; `None` before the
+    /// first measurement.
     pub fn latency(&self) -> Option<Duration> {
         match self.call_stats.latency() {
             0.0 => None,
@@ -175,10 +176,13 @@ pub(super) struct CallStats {
     /// Failures since the last success.
     pub(super) failures: AtomicU32,
     /// Moving mean of the latency in nanoseconds, as the bits of an `f64`. It rises to each peak at once, and falls
-    /// slowly. 0 before the first answer.
+    /// slowly. 0 before the first measurement.
     latency: AtomicU64,
-    /// When the last answer came, in nanoseconds.
-    answered_at: AtomicU64,
+    /// When the latency was last measured, in nanoseconds.
+    measured_at: AtomicU64,
+    /// When the timed call began; 0 if there is none. This is one pending call that the instance got after its last
+    /// answer. Its wait stands for those of all pending calls, because a list of them would need a lock.
+    waiting_since: AtomicU64,
     /// Answers since success rates were last compared: all of them in the lower 32 bits, successes in the upper 32
     /// bits.
     pub(super) interval_counts: AtomicU64,
@@ -198,6 +202,8 @@ pub(super) struct CallStats {
     pub(super) member_heard_at: AtomicU64,
     /// When the last call failed.
     failed_at: AtomicU64,
+    /// When a wait for the instance was last compared with the latency of the others; 0 if never.
+    pub(super) wait_compared_at: AtomicU64,
     /// When the instance became healthy, for slow start; 0 if it was healthy when the picker first saw the service.
     pub(super) healthy_since: AtomicU64,
     /// The instance's current weight in smooth weighted round robin, an `i64`.
@@ -234,13 +240,57 @@ impl CallStats {
         f64::from_bits(self.latency.load(Relaxed))
     }
 
-    /// The latency to expect at the time `now`. If no answer came for longer than `tau`, the estimate falls, so that an
-    /// instance that was slow once is tried again. It does not fall sooner, because then an instance that has just
-    /// answered would look slower than idle instances.
+    /// The latency to expect at the time `now`: the estimate, or the wait of the timed call if that is longer. 0 before
+    /// the first measurement.
     pub(super) fn latency_at(&self, now: Time, tau: f64) -> f64 {
-        let idle = now.as_nanos().saturating_sub(self.answered_at.load(Relaxed)) as f64;
+        let estimate = self.estimate_at(now, tau);
+        match self.waiting_since() {
+            Some(started) if estimate > 0.0 => estimate.max(now.as_nanos().saturating_sub(started.as_nanos()) as f64),
+            _ => estimate,
+        }
+    }
+
+    /// If nothing was measured for longer than `tau`, the estimate falls, so that an instance that was slow once is
+    /// tried again. It does not fall sooner, because then an instance that has just answered would look slower than
+    /// idle instances.
+    fn estimate_at(&self, now: Time, tau: f64) -> f64 {
+        let idle = now.as_nanos().saturating_sub(self.measured_at.load(Relaxed)) as f64;
         let latency = self.latency();
         if idle <= tau { latency } else { latency * decay(idle / tau - 1.0) }
+    }
+
+    pub(super) fn measured_at(&self) -> Time {
+        Time::from_nanos(self.measured_at.load(Relaxed))
+    }
+
+    /// When the timed call began.
+    pub(super) fn waiting_since(&self) -> Option<Time> {
+        Some(self.waiting_since.load(Relaxed)).filter(|nanos| *nanos != 0).map(Time::from_nanos)
+    }
+
+    /// Makes the call that begins `now` the timed call.
+    pub(super) fn start_timing(&self, now: Time) {
+        self.waiting_since.store(now.as_nanos(), Relaxed);
+    }
+
+    /// Stops timing, because a call has ended with an outcome: an instance that answers any call does not hang.
+    pub(super) fn stop_timing(&self) {
+        self.waiting_since.store(0, Relaxed);
+    }
+
+    /// Stops timing if the timed call is the one that began at `started`.
+    pub(super) fn stop_timing_of(&self, started: Time) {
+        let _ = self.waiting_since.compare_exchange(started.as_nanos(), 0, Relaxed, Relaxed);
+    }
+
+    /// Records that a call got no answer from `started` until `now`. The answer would have come later, so the wait can
+    /// only raise the estimate.
+    pub(super) fn record_wait(&self, started: Time, now: Time) {
+        let nanos = now.since(started).as_nanos() as f64;
+        if nanos > self.estimate_at(now, LATENCY_DECAY_NANOS) {
+            self.measured_at.store(now.as_nanos(), Relaxed);
+            self.latency.store(nanos.to_bits(), Relaxed);
+        }
     }
 
     /// The factor by which the instance counts as slower because of its failures in a row; 1 if its last call
@@ -273,8 +323,8 @@ impl CallStats {
     /// which an estimate can bear.
     pub(super) fn record_latency(&self, nanos: f64, now: Time, tau: f64) {
         let before = self.latency();
-        let since = now.as_nanos().saturating_sub(self.answered_at.load(Relaxed)) as f64;
-        self.answered_at.store(now.as_nanos(), Relaxed);
+        let since = now.as_nanos().saturating_sub(self.measured_at.load(Relaxed)) as f64;
+        self.measured_at.store(now.as_nanos(), Relaxed);
         let keep = if nanos >= before { 0.0 } else { decay(since / tau) };
         // At least 1, because 0 means that nothing was measured.
         let after = (before * keep + nanos * (1.0 - keep)).max(1.0);

@@ -14,6 +14,7 @@ use std::time::Duration;
 use tidings_core::view::ViewReader;
 
 use super::candidate::{CallStats, Candidate, LATENCY_DECAY_NANOS};
+use super::hang::{COMPARE_EVERY, Unanswered};
 use super::outcome::Outcome;
 use tidings_core::time::Time;
 
@@ -30,6 +31,9 @@ use tidings_core::time::Time;
 #[non_exhaustive]
 pub struct Ejection {
     /// Number of failures in a row after which an instance is ejected; 0 disables this. Default 5.
+    ///
+    /// A pending or cancelled call counts as a failure if other instances answer ten times as fast as it has waited.
+    /// Calls that wait side by side count once, and at most two count in a second.
     pub failures: u32,
     /// How often success rates are compared. At the same time, one earlier ejection is forgiven to each instance that
     /// has worked for an interval, so its next ejection is shorter. Default 10 s.
@@ -233,7 +237,7 @@ impl Ejection {
 /// Why an instance is ejected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Cause {
-    /// The instance failed several calls in a row.
+    /// The instance failed several calls in a row, or left them unanswered while other instances answered.
     Failures,
     /// No connection to the instance could be made.
     Refused,
@@ -415,6 +419,7 @@ impl Ejector {
         const SUCCESS: u64 = 1 << 32 | 1;
         let vitals = &candidate.call_stats;
         let nanos = now.since(started).as_nanos() as f64;
+        vitals.stop_timing();
         if outcome == Outcome::Succeeded {
             vitals.record_latency(nanos, now, LATENCY_DECAY_NANOS);
             vitals.interval_counts.fetch_add(SUCCESS, Relaxed);
@@ -439,17 +444,56 @@ impl Ejector {
             vitals.record_latency(nanos, now, LATENCY_DECAY_NANOS);
         }
         vitals.interval_counts.fetch_add(1, Relaxed);
-        let failures = vitals.record_failure(now);
-        let is_after = vitals.is_ejected() && started.as_nanos() >= vitals.ejected_at.load(Relaxed);
         if outcome == Outcome::Refused {
+            vitals.record_failure(now);
             self.view.doubt(candidate.offered().member.peer.id);
             self.eject(vitals, Cause::Refused, started, now);
-        } else if is_after || (self.settings.failures != 0 && failures >= self.settings.failures) {
+        } else {
+            self.count_failure(vitals, started, now);
+        }
+    }
+
+    /// Counts one more failure in a row. Ejects the instance if these are enough, or if the call was a probe.
+    fn count_failure(&self, vitals: &CallStats, started: Time, now: Time) {
+        let failures = vitals.record_failure(now);
+        let is_after = vitals.is_ejected() && started.as_nanos() >= vitals.ejected_at.load(Relaxed);
+        if is_after || (self.settings.failures != 0 && failures >= self.settings.failures) {
             self.eject(vitals, Cause::Failures, started, now);
         }
     }
 
-    /// Counts a call that ended without an outcome. This changes nothing for the instance.
+    /// Times the call that begins `now`, unless a recent call to the instance is being timed.
+    pub(super) fn time_call(&self, vitals: &CallStats, candidates: &[Arc<Candidate>], now: Time) {
+        match vitals.waiting_since() {
+            None => vitals.start_timing(now),
+            Some(started) if now < started + COMPARE_EVERY => {}
+            Some(started) => self.record_pending_wait(vitals, candidates, Unanswered { started, now }),
+        }
+    }
+
+    #[cold]
+    fn record_pending_wait(&self, vitals: &CallStats, candidates: &[Arc<Candidate>], wait: Unanswered) {
+        vitals.record_wait(wait.started, wait.now);
+        vitals.start_timing(wait.now);
+        if wait.take_turn(vitals) && wait.shows_hang(vitals, candidates.iter().map(|other| &*other.call_stats)) {
+            self.count_failure(vitals, wait.started, wait.now);
+        }
+    }
+
+    /// Counts a cancelled call as a failure if its wait shows that the instance hangs.
+    pub(super) fn judge_cancelled(&self, vitals: &CallStats, wait: Unanswered) {
+        let is_hung = wait.take_turn(vitals) && wait.shows_hang(vitals, self.watched().iter().map(|other| &**other));
+        if is_hung {
+            self.count_failure(vitals, wait.started, wait.now);
+        }
+    }
+
+    /// The view that the candidates come from.
+    pub(super) fn view(&self) -> &ViewReader {
+        &self.view
+    }
+
+    /// Counts a call that ended without an outcome.
     #[cold]
     pub(super) fn record_cancelled(&self) {
         self.counters.cancelled.fetch_add(1, Relaxed);

@@ -4,8 +4,8 @@
 //! - A [`Selector`] decides which instances a caller may use at all. A [`filter`] is an expression for the same
 //!   purpose.
 //! - A [`Picker`] follows one service. It returns a [`Pick`] for each call, chosen by one of the [`balance`]rs.
-//! - The caller reports the [`Outcome`] of the call to the pick. Instances that fail are [ejected](Ejection) for a
-//!   while, but only in this process.
+//! - The caller reports the [`Outcome`] of the call to the pick. Instances that fail or hang are
+//!   [ejected](Ejection) for a while, but only in this process.
 //! - [`failover`] decides when a call is tried at another instance.
 //! - A [`ServiceClient`] does all of this: `registry.service("payments").call(..)`.
 //! - [`shard`] divides keys among instances, without a leader.
@@ -34,6 +34,7 @@ mod fixture;
 pub mod grpc;
 #[cfg(feature = "tower")]
 mod guarded_body;
+mod hang;
 mod hash;
 #[cfg(feature = "http")]
 pub mod http;

@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use super::candidate::Candidate;
 use super::clock::Clock;
 use super::eject::Admission;
+use super::hang::Unanswered;
 use super::outcome::Outcome;
 use tidings_core::records::{Endpoint, Instance};
 use tidings_core::time::Time;
@@ -13,27 +14,45 @@ use tidings_core::view::ServiceInstance;
 
 /// An instance that was picked for a call. The call counts as pending until the pick is finished or dropped.
 ///
-/// Report how the call ended with [`finish`](Self::finish). A pick that is dropped instead counts as a cancelled call,
-/// which says nothing about the instance. If the call was the probe of an ejected instance, the next call becomes the
-/// probe.
+/// Report how the call ended with [`finish`](Self::finish). A pick that is dropped instead counts as a cancelled call.
+/// The time that a pending or cancelled call has waited counts as latency, and as a failure if other instances answer
+/// much faster: see [`Ejection::failures`](super::Ejection::failures). If a cancelled probe of an ejected instance is
+/// no failure, the next call becomes the probe.
 #[derive(Debug)]
 #[must_use = "a pick that is dropped counts as a cancelled call"]
 pub struct Pick {
     candidate: Arc<Candidate>,
     clock: Clock,
     started: Time,
+    source: TimeSource,
     is_probe: bool,
+    is_hedged: bool,
     is_finished: bool,
 }
 
+/// Where the time of a pick came from. The caller's time cannot be compared with that of the picker's clock.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum TimeSource {
+    Picker,
+    Caller,
+}
+
 impl Pick {
-    pub(super) fn new(candidate: &Arc<Candidate>, admission: Admission, now: Time, clock: Clock) -> Self {
+    pub(super) fn new(
+        candidate: &Arc<Candidate>,
+        admission: Admission,
+        now: Time,
+        clock: Clock,
+        source: TimeSource,
+    ) -> Self {
         candidate.call_stats.begin_call();
         Self {
             candidate: Arc::clone(candidate),
             clock,
             started: now,
+            source,
             is_probe: admission == Admission::Probe,
+            is_hedged: false,
             is_finished: false,
         }
     }
@@ -84,6 +103,37 @@ impl Pick {
         self.is_finished = true;
         self.candidate.ejector.record_outcome(&self.candidate, outcome, self.started, now);
     }
+
+    /// Reports that the caller gave up at the time `now`, which is from the same clock as the time of the pick. Only a
+    /// pick from [`Picker::pick_at`](super::Picker::pick_at) needs this: if it is dropped, its wait is unknown.
+    pub fn cancel_at(mut self, now: Time) {
+        self.source = TimeSource::Caller;
+        self.record_wait(now);
+    }
+
+    /// Marks a try that a hedge may cancel. Its wait does not count towards ejection, because the instance gets no
+    /// time to answer, however well it works.
+    pub(super) fn mark_hedged(&mut self) {
+        self.is_hedged = true;
+        self.candidate.call_stats.stop_timing_of(self.started);
+    }
+
+    fn record_wait(&self, now: Time) {
+        let vitals = &self.candidate.call_stats;
+        vitals.record_wait(self.started, now);
+        if !self.is_hedged {
+            self.candidate.ejector.judge_cancelled(vitals, Unanswered { started: self.started, now });
+        }
+    }
+
+    #[cold]
+    fn record_cancelled(&self) {
+        self.candidate.call_stats.stop_timing_of(self.started);
+        self.candidate.ejector.record_cancelled();
+        if self.source == TimeSource::Picker {
+            self.record_wait(self.clock.now());
+        }
+    }
 }
 
 impl Drop for Pick {
@@ -91,7 +141,7 @@ impl Drop for Pick {
         let vitals = &self.candidate.call_stats;
         vitals.end_call();
         if !self.is_finished {
-            self.candidate.ejector.record_cancelled();
+            self.record_cancelled();
         }
         if self.is_probe {
             vitals.probe_began_at.store(0, Relaxed);

@@ -14,7 +14,7 @@ use super::clock::Clock;
 use super::eject::{Admission, Ejection, EjectionError, EjectionStats, Ejector};
 use super::error::{PickError, no_instance_error};
 use super::hash::{SCRAMBLE_STEP, scramble};
-use super::pick::Pick;
+use super::pick::{Pick, TimeSource};
 use super::pick_counter::{KnownInstance, KnownInstances, PickCounter, PickedInstances};
 use super::selector::Selector;
 use tidings_core::time::Time;
@@ -52,7 +52,8 @@ impl InstancePicker for Picker {
 /// - [`SmoothWeighted`](super::balance::SmoothWeighted) takes a lock at each pick.
 /// - The first pick after a change of the service rebuilds the candidates. Until this is done, other threads use the
 ///   old candidates.
-/// - One pick in each [`Ejection::interval`] compares success rates.
+/// - One pick in each [`Ejection::interval`] compares success rates. Like this pick, one that finds an instance hung
+///   often enough to eject it takes the lock of the ejections.
 ///
 /// ```
 /// # use std::{net::SocketAddr, sync::Arc};
@@ -185,7 +186,7 @@ impl Picker {
     /// # Errors
     /// As for [`pick_at`](Self::pick_at).
     pub fn pick(&self) -> Result<Pick, PickError> {
-        self.pick_at(&ANY_CALL, self.clock.now())
+        self.pick_for(&ANY_CALL)
     }
 
     /// Chooses an instance for this call.
@@ -193,16 +194,20 @@ impl Picker {
     /// # Errors
     /// As for [`pick_at`](Self::pick_at).
     pub fn pick_for(&self, call: &Call) -> Result<Pick, PickError> {
-        self.pick_at(call, self.clock.now())
+        self.choose(call, self.clock.now(), TimeSource::Picker)
     }
 
     /// Chooses an instance for this call at the time `now`, which must not be earlier than the time of the previous
-    /// pick.
+    /// pick. End the pick with [`Pick::finish_at`] or [`Pick::cancel_at`].
     ///
     /// # Errors
     /// See [`PickError`]: there is no instance to call. The first try of a call never fails because of ejections: if
     /// all instances are ejected, one of them gets the call.
     pub fn pick_at(&self, call: &Call, now: Time) -> Result<Pick, PickError> {
+        self.choose(call, now, TimeSource::Caller)
+    }
+
+    fn choose(&self, call: &Call, now: Time, source: TimeSource) -> Result<Pick, PickError> {
         let set = self.current(now)?;
         let candidates = set.candidates();
         if candidates.is_empty() {
@@ -213,6 +218,10 @@ impl Picker {
         let heeded = self.ejector.must_avoid_ejected().then_some(&*self.ejector);
         let slow_start = self.slow_start.filter(|_| set.is_slow_start(now));
         let ask = BalancerContext::new(call, now, (self.seed, random), heeded, slow_start);
+        let begin = |candidate: &Arc<Candidate>, admission| {
+            self.ejector.time_call(&candidate.call_stats, candidates, now);
+            Pick::new(candidate, admission, now, self.clock, source)
+        };
         // An ejected instance gets one probe at a time. Another thread may take it between `choose` and `admit`. Then
         // this pick chooses again.
         for _ in 0..CHOICES_MAX {
@@ -220,20 +229,20 @@ impl Picker {
             let candidate = &candidates[index];
             match heeded.map_or(Admission::Admitted, |ejector| ejector.admit(candidate, now)) {
                 Admission::Rejected => {}
-                admission => return Ok(Pick::new(candidate, admission, now, self.clock)),
+                admission => return Ok(begin(candidate, admission)),
             }
         }
-        self.last_resort(&set, call, now, random)
+        self.last_resort(&set, call, now, random).map(|index| begin(&candidates[index], Admission::Admitted))
     }
 
     /// The fallback when every candidate is ejected or was tried. The first try of a call goes to an ejected instance,
     /// which is better than no instance. Later tries fail.
     #[cold]
-    fn last_resort(&self, set: &CandidateSet, call: &Call, now: Time, random: u64) -> Result<Pick, PickError> {
+    fn last_resort(&self, set: &CandidateSet, call: &Call, now: Time, random: u64) -> Result<usize, PickError> {
         if call.tries() == 0 {
             let ask = BalancerContext::new(call, now, (self.seed, random), None, None);
             if let Some(index) = set.choose(call, &ask) {
-                return Ok(Pick::new(&set.candidates()[index], Admission::Admitted, now, self.clock));
+                return Ok(index);
             }
         }
         let candidates = set.candidates().len();

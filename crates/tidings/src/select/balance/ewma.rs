@@ -10,9 +10,10 @@ use crate::select::candidate::{Candidate, LATENCY_DECAY_NANOS};
 /// recent latency times its pending calls (after Finagle's peak EWMA). This is the default balancer.
 ///
 /// If the two estimates differ by less than a quarter, the candidate that was drawn first gets the call, so that calls
-/// follow the weights. A pending call counts half as much at a candidate with twice the weight.
+/// follow the weights. A pending call counts half as much at a candidate with twice the weight. The time that a pending
+/// or cancelled call has waited counts as latency, so a candidate that hangs loses its calls.
 ///
-/// A candidate that has not yet answered successfully is taken to be as fast as the other one, and gets a single call
+/// A candidate whose latency is still unknown is taken to be as fast as the other one, and gets a single call
 /// at a time until it answers. Each failure in a row makes a candidate count as slower for some seconds.
 #[derive(Clone, Default, Debug)]
 pub struct Ewma {
