@@ -1,9 +1,12 @@
 //! The service directory of a view: finds the latest snapshot of a service by its name, without a lock.
 
+use std::any::Any;
 use std::collections::BTreeMap;
+use std::fmt::Debug;
 use std::hash::{BuildHasher, Hasher, RandomState};
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::sync::atomic::{AtomicU64, Ordering, fence};
+use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, Guard};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -65,16 +68,35 @@ pub struct ServiceSlot {
     service: ArcSwap<Service>,
     /// Incremented after each snapshot. Caches compare it to see whether they are current.
     version: AtomicU64,
+    listener: OnceLock<Box<dyn SlotListener>>,
+}
+
+/// Is told of each new snapshot in a [`ServiceSlot`]. The core wakes no tasks itself, because that needs a lock.
+pub trait SlotListener: Any + Debug + Send + Sync + UnwindSafe + RefUnwindSafe {
+    /// Runs on the thread that writes the view, so it must be quick.
+    fn on_snapshot(&self);
 }
 
 impl ServiceSlot {
     pub(super) fn new(service: &Arc<Service>) -> Self {
-        Self { service: ArcSwap::new(Arc::clone(service)), version: AtomicU64::new(0) }
+        Self { service: ArcSwap::new(Arc::clone(service)), version: AtomicU64::new(0), listener: OnceLock::new() }
     }
 
     pub(super) fn store(&self, service: Arc<Service>) {
         self.service.store(service);
         self.version.fetch_add(1, Ordering::Release);
+        fence(Ordering::SeqCst);
+        if let Some(listener) = self.listener.get() {
+            listener.on_snapshot();
+        }
+    }
+
+    /// The slot's only listener, which the first call creates; `None` if it has another type.
+    pub fn listener<L: SlotListener + Default>(&self) -> Option<&L> {
+        let listener: &dyn Any = &**self.listener.get_or_init(|| Box::new(L::default()));
+        // With the fence in `store`: either the writer sees the listener, or the caller sees the new version.
+        fence(Ordering::SeqCst);
+        listener.downcast_ref()
     }
 
     /// The latest published version of the service.

@@ -13,7 +13,7 @@ pub mod sorted;
 mod status;
 mod writer;
 
-pub use directory::ServiceSlot;
+pub use directory::{ServiceSlot, SlotListener};
 pub use lists::Instances;
 pub use reader::{LookupError, Members, ViewReader};
 pub use selections::{Chooser, SelectionCounts};

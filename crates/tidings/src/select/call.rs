@@ -49,8 +49,8 @@ impl Call {
     }
 
     /// Marks the call as safe to make twice. A try that failed or timed out is then repeated at another instance,
-    /// although the first one may have done the work. Other calls are repeated only if the first instance certainly did
-    /// nothing.
+    /// although the first one may have done the work. So is an open try whose member becomes unreachable. Other calls
+    /// are repeated only if the first instance certainly did nothing.
     #[must_use]
     pub fn idempotent(self) -> Self {
         Self { is_idempotent: true, ..self }

@@ -268,7 +268,12 @@ impl Tries {
     /// How long to wait for an answer before [`may_hedge`](Self::may_hedge) is called; `None` if the call cannot be
     /// hedged.
     pub fn hedge_after(&self) -> Option<Duration> {
-        self.failover.hedge_after.filter(|_| self.call.is_idempotent() && self.call.tries() < self.failover.tries_max)
+        self.failover.hedge_after.filter(|_| self.may_repeat())
+    }
+
+    /// Whether a further instance may get the call although the present one may have received it.
+    pub(super) fn may_repeat(&self) -> bool {
+        self.call.is_idempotent() && self.call.tries() < self.failover.tries_max
     }
 
     /// Maximum time for a try that begins now: its own limit, or the time until the deadline if that is less. `None`

@@ -52,7 +52,8 @@ pub type ServiceResponse = Response<GuardedBody<Incoming, InFlight>>;
 /// If no connection can be made, the request goes to another instance, whatever its body. If a request fails later, it
 /// is repeated only if that does no harm: its body is empty, and its method is idempotent or a [`Call`] in its
 /// extensions says that it is. The `Call` can also set a key or a deadline. If every try fails, the caller gets the
-/// last response, even if that is an error response.
+/// last response, even if that is an error response. A request that can be repeated also moves to another instance if
+/// its member becomes unreachable before the response begins.
 ///
 /// The client is a [`tower::Service`] for every kind of body. So it can be the fallback of a router, and act as a
 /// reverse proxy. The request keeps its `Host` header. Headers that concern a single connection are removed, including

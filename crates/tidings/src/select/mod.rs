@@ -40,11 +40,13 @@ mod hash;
 pub mod http;
 #[cfg(feature = "tower")]
 pub mod layers;
+mod moving;
 pub mod names;
 mod outcome;
 mod pick;
 mod pick_counter;
 mod picker;
+mod ready;
 #[cfg(feature = "http")]
 mod request_body;
 pub mod run;

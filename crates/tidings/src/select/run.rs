@@ -13,6 +13,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::candidate::Candidate;
 use super::error::PickError;
 use super::failover::{Budget, Failover, FailoverError, GiveUp, RetryDecision, Tries};
+use super::moving::replacement;
 use super::outcome::Outcome;
 use super::{Call, InstancePicker, Pick, Picker};
 use tidings_core::time::Time;
@@ -130,26 +131,6 @@ impl<P> Clone for ServiceClient<P> {
     }
 }
 
-/// How often [`ServiceClient::wait_ready`] checks whether there is an instance.
-const READY_EVERY: Duration = Duration::from_millis(10);
-
-impl ServiceClient {
-    /// Waits until there is an instance to call.
-    ///
-    /// # Errors
-    /// Why there is no instance, after `within` has passed or the member has stopped.
-    pub async fn wait_ready(&self, within: Duration) -> Result<(), PickError> {
-        let start = Instant::now();
-        loop {
-            match self.picker.candidates() {
-                Ok(_) => return Ok(()),
-                Err(error) if matches!(error, PickError::Stopped(_)) || start.elapsed() >= within => return Err(error),
-                Err(_) => sleep(READY_EVERY).await,
-            }
-        }
-    }
-}
-
 impl<P: InstancePicker> ServiceClient<P> {
     /// A client for the service of this picker, or of a chain of pickers, with the default [`Failover`] and [`Budget`].
     pub fn new(picker: P) -> Self {
@@ -205,8 +186,13 @@ impl<P: InstancePicker> ServiceClient<P> {
     /// A call that is not [idempotent](Call::idempotent) is repeated only if the previous instance certainly did
     /// nothing.
     ///
-    /// The future of a try is dropped if the try takes too long, another try answers first, or the future of this call
-    /// is dropped.
+    /// If the member of the instance becomes unreachable, an open idempotent call moves to another instance. This
+    /// counts as a try, but needs no retry budget. While there is no other instance, the call goes on waiting.
+    ///
+    /// The future of a try is dropped if the try takes too long, the call moves, another try answers first, or the
+    /// future of this call is dropped.
+    ///
+    /// In a handler or a spawned task, a closure that borrows needs [`call_borrowing`](Self::call_borrowing).
     ///
     /// # Errors
     /// See [`CallError`].
@@ -215,10 +201,43 @@ impl<P: InstancePicker> ServiceClient<P> {
         call: Call,
         attempt: impl AsyncFn(Arc<Candidate>) -> Result<T, Failure<E>>,
     ) -> Result<T, CallError<E>> {
+        self.call_borrowing(call, &attempt).await
+    }
+
+    /// Like [`call`](Self::call), for a closure that borrows data where the future must be `Send`: in a handler, or in
+    /// `tokio::spawn`. Each try gets a clone of the closure, which is free if the closure only borrows.
+    ///
+    /// With `call`, the compiler rejects such code: "implementation of `Send` is not general enough". It cannot prove
+    /// that the future of an `AsyncFn` is `Send` unless the closure owns all its data.
+    ///
+    /// ```
+    /// use tidings::select::{Call, Failure, ServiceClient};
+    ///
+    /// async fn pay(payments: ServiceClient, order: String) -> bool {
+    ///     let paid = payments.call_borrowing(Call::new(), async |instance| {
+    ///         println!("sending {order} to {}", instance.address());
+    ///         Ok::<_, Failure<std::io::Error>>(())
+    ///     });
+    ///     paid.await.is_ok()
+    /// }
+    ///
+    /// fn pay_later(payments: ServiceClient, order: String) {
+    ///     tokio::spawn(pay(payments, order));
+    /// }
+    /// ```
+    ///
+    /// # Errors
+    /// See [`CallError`].
+    pub async fn call_borrowing<T, E>(
+        &self,
+        call: Call,
+        attempt: impl AsyncFnOnce(Arc<Candidate>) -> Result<T, Failure<E>> + Clone,
+    ) -> Result<T, CallError<E>> {
+        let mut moved_to = None;
         let mut tries = self.failover.begin(call, &self.budget, self.now());
         let mut failed: Option<Option<E>> = None;
         loop {
-            let pick = match self.picker.pick_for(tries.call()) {
+            let pick = match moved_to.take().map_or_else(|| self.picker.pick_for(tries.call()), Ok) {
                 Ok(pick) => pick,
                 Err(nobody) => {
                     if let Some(wait) = self.wait_after(&nobody, &mut tries) {
@@ -235,6 +254,12 @@ impl<P: InstancePicker> ServiceClient<P> {
                 TryResult::Answered(answer) => return Ok(answer),
                 TryResult::Rejected(error) => return Err(CallError::Rejected(error)),
                 TryResult::Failed(outcome, last) => (outcome, last),
+                TryResult::Moved(pick) if tries.may_repeat() => {
+                    moved_to = Some(pick);
+                    continue;
+                }
+                // A hedge has used the last try.
+                TryResult::Moved(_) => (Outcome::Failed, None),
             };
             match tries.next(outcome, &self.budget, self.now(), self.picker.draw()) {
                 RetryDecision::TryAfter(Duration::ZERO) => {}
@@ -255,30 +280,56 @@ impl<P: InstancePicker> ServiceClient<P> {
     /// Makes one try. If the answer takes long and the settings allow hedging, a second try runs beside the first.
     async fn hedged<T, E>(
         &self,
-        pick: Pick,
+        mut pick: Pick,
         tries: &mut Tries,
-        attempt: &impl AsyncFn(Arc<Candidate>) -> Result<T, Failure<E>>,
+        attempt: &(impl AsyncFnOnce(Arc<Candidate>) -> Result<T, Failure<E>> + Clone),
     ) -> TryResult<T, E> {
         tries.trying(pick.token());
-        let mut first = pin!(try_once(pick, tries.try_for(self.now()), attempt));
+        if tries.hedge_after().is_some() {
+            pick.mark_hedged();
+        }
+        let mut first = pin!(self.try_once(pick, tries.clone(), attempt.clone()));
         let Some(after) = tries.hedge_after() else { return first.await };
         tokio::select! {
             biased;
             ended = &mut first => return ended,
             () = sleep(after) => {}
         }
-        let now = self.now();
-        if !tries.may_hedge(&self.budget, now) {
+        if !tries.may_hedge(&self.budget, self.now()) {
             return first.await;
         }
-        let Ok(pick) = self.picker.pick_for(tries.call()) else { return first.await };
+        let Ok(mut pick) = self.picker.pick_for(tries.call()) else { return first.await };
         tries.trying(pick.token());
-        let mut second = pin!(try_once(pick, tries.try_for(now), attempt));
+        pick.mark_hedged();
+        let mut second = pin!(self.try_once(pick, tries.clone(), attempt.clone()));
         tokio::select! {
             biased;
             ended = &mut first => first_success(ended, second).await,
             ended = &mut second => first_success(ended, first).await,
         }
+    }
+
+    /// Makes one try, and reports its outcome to the pick.
+    async fn try_once<T, E>(
+        &self,
+        pick: Pick,
+        tries: Tries,
+        attempt: impl AsyncFnOnce(Arc<Candidate>) -> Result<T, Failure<E>>,
+    ) -> TryResult<T, E> {
+        let answer = within(tries.try_for(self.now()), attempt(Arc::clone(pick.candidate())));
+        let ended = tokio::select! {
+            biased;
+            answer = answer => TryResult::of(answer),
+            other = replacement(pick.candidate(), &*self.picker, tries.call()), if tries.may_repeat() => {
+                TryResult::Moved(other)
+            }
+        };
+        match &ended {
+            TryResult::Answered(_) | TryResult::Rejected(_) => pick.finish(Outcome::Succeeded),
+            TryResult::Failed(outcome, _) => pick.finish(*outcome),
+            TryResult::Moved(_) => drop(pick),
+        }
+        ended
     }
 
     fn now(&self) -> Time {
@@ -291,12 +342,40 @@ enum TryResult<T, E> {
     Answered(T),
     Rejected(E),
     Failed(Outcome, Option<E>),
+    /// The member became unreachable, and this instance takes the call.
+    Moved(Pick),
+}
+
+impl<T, E> TryResult<T, E> {
+    /// `answer` is `None` if the try timed out.
+    fn of(answer: Option<Result<T, Failure<E>>>) -> Self {
+        match answer {
+            Some(Ok(answer)) => Self::Answered(answer),
+            Some(Err(Failure::Rejected(error))) => Self::Rejected(error),
+            Some(Err(Failure::Failed(error))) => Self::Failed(Outcome::Failed, Some(error)),
+            Some(Err(Failure::TurnedAway(error))) => Self::Failed(Outcome::TurnedAway, Some(error)),
+            Some(Err(Failure::Refused(error))) => Self::Failed(Outcome::Refused, Some(error)),
+            None => Self::Failed(Outcome::Failed, None),
+        }
+    }
+}
+
+/// The output of the future; `None` if it takes longer than `limit`.
+async fn within<F: Future>(limit: Option<Duration>, future: F) -> Option<F::Output> {
+    match limit {
+        Some(limit) => timeout(limit, future).await.ok(),
+        None => Some(future.await),
+    }
 }
 
 /// Returns the result of the try that ended first. If that try failed, waits for the other one and returns its result.
 async fn first_success<T, E>(ended: TryResult<T, E>, other: impl Future<Output = TryResult<T, E>>) -> TryResult<T, E> {
     match ended {
         TryResult::Failed(..) => other.await,
+        TryResult::Moved(unused) => {
+            drop(unused);
+            other.await
+        }
         ended => ended,
     }
 }
@@ -321,30 +400,6 @@ impl Clients {
         clients.insert(key, client.clone());
         client
     }
-}
-
-async fn try_once<T, E>(
-    pick: Pick,
-    at_most: Option<Duration>,
-    attempt: &impl AsyncFn(Arc<Candidate>) -> Result<T, Failure<E>>,
-) -> TryResult<T, E> {
-    let answer = attempt(Arc::clone(pick.candidate()));
-    let answer = match at_most {
-        Some(at_most) => timeout(at_most, answer).await,
-        None => Ok(answer.await),
-    };
-    let (outcome, ended) = match answer {
-        Ok(Ok(answer)) => (Outcome::Succeeded, TryResult::Answered(answer)),
-        Ok(Err(Failure::Rejected(error))) => (Outcome::Succeeded, TryResult::Rejected(error)),
-        Ok(Err(Failure::Failed(error))) => (Outcome::Failed, TryResult::Failed(Outcome::Failed, Some(error))),
-        Ok(Err(Failure::TurnedAway(error))) => {
-            (Outcome::TurnedAway, TryResult::Failed(Outcome::TurnedAway, Some(error)))
-        }
-        Ok(Err(Failure::Refused(error))) => (Outcome::Refused, TryResult::Failed(Outcome::Refused, Some(error))),
-        Err(_) => (Outcome::Failed, TryResult::Failed(Outcome::Failed, None)),
-    };
-    pick.finish(outcome);
-    ended
 }
 
 #[cfg(test)]
@@ -569,16 +624,48 @@ mod tests {
         client.wait_ready(Duration::ZERO).await.unwrap();
     }
 
-    #[tokio::test(start_paused = true)]
-    async fn waiting_for_a_service_ends_with_an_instance_or_the_reason() {
-        let memory = InMemory::new();
-        let client = ServiceClient::new(Picker::new(memory.reader(), "web"));
-        let start = Instant::now();
-        let error = client.wait_ready(Duration::from_secs(2)).await.unwrap_err();
-        assert_eq!(
-            (error, start.elapsed()),
-            (PickError::UnknownService { name: "web".into() }, Duration::from_secs(2))
-        );
+    async fn ask(instance: Arc<Candidate>, path: &str) -> Result<String, Failure<()>> {
+        tokio::task::yield_now().await;
+        Ok(format!("{}{path}", id(&instance)))
+    }
+
+    async fn with_async_closure(client: ServiceClient, path: String) -> String {
+        client.call_borrowing(Call::new(), async |instance| ask(instance, &path).await).await.unwrap()
+    }
+
+    async fn with_closure_that_returns_a_future(client: ServiceClient, path: String) -> String {
+        client.call_borrowing(Call::new(), |instance| ask(instance, &path)).await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn a_task_calls_with_borrowed_data() {
+        let client = caller(&Fleet::of_weights(&[1]), Failover::default());
+        assert_eq!(tokio::spawn(with_async_closure(client.clone(), "/a".into())).await.unwrap(), "0000/a");
+        assert_eq!(tokio::spawn(with_closure_that_returns_a_future(client, "/b".into())).await.unwrap(), "0000/b");
+    }
+
+    #[tokio::test]
+    async fn a_handler_calls_with_borrowed_data() {
+        use axum::{body::Body, extract::Request, extract::State, handler::Handler};
+
+        let client = caller(&Fleet::of_weights(&[1]), Failover::default());
+        let first = async |State(client): State<ServiceClient>, path: String| with_async_closure(client, path).await;
+        let second = async |State(client): State<ServiceClient>, path: String| {
+            with_closure_that_returns_a_future(client, path).await
+        };
+        let request = || Request::new(Body::from("/a"));
+        for answer in [first.call(request(), client.clone()).await, second.call(request(), client).await] {
+            assert_eq!(axum::body::to_bytes(answer.into_body(), 100).await.unwrap(), "0000/a");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_task_calls_with_a_closure_that_owns_what_cannot_be_cloned() {
+        let client = caller(&Fleet::of_weights(&[1]), Failover::default());
+        let path = tokio::sync::Mutex::new("/a".to_owned());
+        let attempt = async move |instance: Arc<Candidate>| ask(instance, &path.lock().await).await;
+        let answer = tokio::spawn(async move { client.call(Call::new(), attempt).await });
+        assert_eq!(answer.await.unwrap().unwrap(), "0000/a");
     }
 
     #[test]
