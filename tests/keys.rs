@@ -323,7 +323,7 @@ async fn only_members_with_certificates_of_the_same_authority_open_streams() {
     let c = start(builder("c").key(key(1)).tls_pem(foreign).join([addr(&a)])).await;
     eventually("its handshakes fail", async || stats(&c).await.streams.handshakes_failed > 0).await;
     assert_eq!(c.status(), tidings::registry::Status::Joining);
-    assert!(stats(&a).await.streams.inbound_failed > 0);
+    eventually("a has noticed", async || stats(&a).await.streams.inbound_failed > 0).await;
 }
 
 #[tokio::test]

@@ -99,6 +99,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "sim/src/library.rs",
     "sim/src/main.rs",
     // Old settings, flags and commands.
+    "crates/tidings/src/registry/environment.rs",
     "sim/src/scenario.rs",
     "sim/src/sweep.rs",
     "src/cli/config.rs",

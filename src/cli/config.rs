@@ -139,8 +139,8 @@ fn without_secrets(key: &str, value: &str) -> String {
     }
 }
 
-/// Subcommands that run a member. Only they read the configuration file. `run` and `dev` read it only if the user names
-/// it, because the default locations have the settings of this machine's agent, such as its name and its ports.
+/// Subcommands that run a member. Only they read the configuration file. `run` and `dev` take all its settings only if
+/// the user names it, because the default locations have those of this machine's agent, such as its name and its ports.
 const MEMBER_COMMANDS: [&str; 3] = ["node", "run", "dev"];
 
 /// The values of each setting as text. The keys are the names in the configuration file.
@@ -188,8 +188,12 @@ fn with_file_defaults(mut command: Command, arguments: &[OsString]) -> Result<(C
     if let Some(name) = runs.filter(|_| !asks_for_help) {
         let settings = settings(&command);
         let named = named(config_argument(arguments));
-        if let Some(path) = if name == "node" { find(named)? } else { named } {
-            let file = ConfigFile::read(&path, &settings).map_err(|errors| failure(&errors))?;
+        let path = if name == "node" { find(named)? } else { named };
+        let file =
+            path.map(|path| ConfigFile::read(&path, &settings)).transpose().map_err(|errors| failure(&errors))?;
+        #[cfg(unix)]
+        let file = file_of_run(&command, arguments, &settings, file);
+        if let Some(file) = file {
             used = file.clone();
             for (id, (values, _)) in file.values {
                 let is_global = command.get_arguments().any(|argument| *argument.get_id() == id);
@@ -203,6 +207,24 @@ fn with_file_defaults(mut command: Command, arguments: &[OsString]) -> Result<(C
         }
     }
     Ok((command, used))
+}
+
+/// The file that applies in place of the `named` one, if the command is `run` and an agent runs on this machine.
+#[cfg(unix)]
+fn file_of_run(
+    command: &Command,
+    arguments: &[OsString],
+    settings: &[Arg],
+    named: Option<ConfigFile>,
+) -> Option<ConfigFile> {
+    use super::machine_agent::{named_file, unnamed_file};
+
+    let matches = command.clone().try_get_matches_from(arguments).ok();
+    match (matches.as_ref().and_then(|matches| matches.subcommand_matches("run")), named) {
+        (None, named) => named,
+        (Some(run), Some(named)) => Some(named_file(run, named)),
+        (Some(run), None) => unnamed_file(run, settings),
+    }
 }
 
 /// The name of the subcommand, which may follow global options. `None` if the options before it are invalid.

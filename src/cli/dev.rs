@@ -7,6 +7,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
 use clap::Arg;
+use tidings::net::machine::{DEFAULT_CLUSTER, host_name};
 use tidings_agent::http::ConfigEntry;
 use tokio::time::{sleep, timeout};
 
@@ -18,9 +19,6 @@ use super::node;
 use super::node_args::NodeArgs;
 use super::output::Output;
 use super::printer::PrintMode;
-
-/// The cluster of members that are started without the name of a cluster.
-const CLUSTER: &str = "dev";
 
 /// The default addresses. The client commands, the documentation and most clients of Consul use the same ports.
 pub(super) const GOSSIP: &str = "127.0.0.1:7900";
@@ -63,20 +61,8 @@ pub(super) fn with_default_name(option: Arg) -> Arg {
             .default_value(host_name())
             .hide_default_value(true)
             .help("The member's name, unique in the cluster [default: made from the host name]"),
-        "cluster" => option.required(false).default_value(CLUSTER),
+        "cluster" => option.required(false).default_value(DEFAULT_CLUSTER),
         _ => option,
-    }
-}
-
-/// Returns the name of this machine without its domain.
-fn host_name() -> String {
-    #[cfg(unix)]
-    let name = rustix::system::uname().nodename().to_string_lossy().into_owned();
-    #[cfg(not(unix))]
-    let name = std::env::var("COMPUTERNAME").unwrap_or_default();
-    match name.split('.').next() {
-        Some(first) if !first.is_empty() => first.to_owned(),
-        _ => "localhost".to_owned(),
     }
 }
 
@@ -135,7 +121,7 @@ pub(super) fn explain_neighbour(failure: CliFailure, neighbour: Option<SocketAdd
     }
 }
 
-fn is_in_use<T>(bound: std::io::Result<T>) -> bool {
+pub(super) fn is_in_use<T>(bound: std::io::Result<T>) -> bool {
     bound.is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
 }
 
@@ -202,7 +188,8 @@ fn start_text(me: &OwnMember, servers: &AgentServers, is_first: bool) -> String 
     }
     line("gossip", &gossip.to_string());
     if is_first {
-        let mut join = if *me.cluster == *CLUSTER { String::new() } else { format!(" --cluster {}", me.cluster) };
+        let mut join =
+            if *me.cluster == *DEFAULT_CLUSTER { String::new() } else { format!(" --cluster {}", me.cluster) };
         // Other members find this one by themselves at the default address.
         if gossip.to_string() != GOSSIP {
             let _ = write!(join, " --join {gossip}");

@@ -86,7 +86,7 @@ enum ImportSource {
         /// Files, or directories with files whose names end with .json or .hcl
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
-        /// The address of services that have none: auto (that of this machine), ADDR, iface:NAME or cidr:NET
+        /// The address of services that have none: auto (that of their member), ADDR, iface:NAME or cidr:NET
         #[arg(long, value_name = "ADDR", default_value = "auto")]
         address: Advertise,
     },
@@ -105,7 +105,7 @@ pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
             files.push((file.display().to_string(), content));
         }
     }
-    let mut import = ConsulImport { address, host: None, ids: BTreeSet::new(), text: String::new(), notes: Vec::new() };
+    let mut import = ConsulImport { address, ids: BTreeSet::new(), text: String::new(), notes: Vec::new() };
     import.files(&files)?;
     for note in &import.notes {
         // Standard error may be closed. The notes are also comments in the output.
@@ -145,8 +145,6 @@ fn failed(path: &Path, error: &dyn Display) -> CliFailure {
 struct ConsulImport<'a> {
     /// The address of services that have none.
     address: &'a Advertise,
-    /// The same address, after it was needed for the first time.
-    host: Option<String>,
     /// The ids of the services so far.
     ids: BTreeSet<String>,
     text: String,
@@ -223,20 +221,15 @@ impl ConsulImport<'_> {
         Ok(())
     }
 
-    /// The address of this machine, for a service without one. In Consul, such a service has the address of the agent.
-    fn own_host(&mut self, place: &str) -> Result<String, CliFailure> {
-        if let Some(host) = &self.host {
-            return Ok(host.clone());
+    /// The host of a service without one. In Consul, such a service has the address of the agent.
+    fn own_host(&self, place: &str) -> Result<String, CliFailure> {
+        if *self.address == Advertise::Auto {
+            return Ok(tidings::Host::WILDCARD.to_string());
         }
         let address = self.address.resolve(([0, 0, 0, 0], 0).into(), None).map_err(|error| {
             CliFailure::new(Exit::Usage, format!("{place} has no address: set it with --address: {error}"))
         })?;
-        let host = address.ip().to_string();
-        if *self.address == Advertise::Auto {
-            self.note("services without an address", &format!("they get that of this machine, {host}"));
-        }
-        self.host = Some(host.clone());
-        Ok(host)
+        Ok(address.ip().to_string())
     }
 
     /// The objects under two keys, each of which may hold an object or a list.
@@ -425,8 +418,7 @@ mod tests {
     fn imported(files: &[(&str, Value)]) -> ConsulImport<'static> {
         static ADDRESS: std::sync::LazyLock<Advertise> =
             std::sync::LazyLock::new(|| "10.0.0.5".parse().expect("an address"));
-        let mut import =
-            ConsulImport { address: &ADDRESS, host: None, ids: BTreeSet::new(), text: String::new(), notes: vec![] };
+        let mut import = ConsulImport { address: &ADDRESS, ids: BTreeSet::new(), text: String::new(), notes: vec![] };
         let files: Vec<_> = files.iter().map(|(file, content)| ((*file).to_owned(), content.clone())).collect();
         import.files(&files).expect("there is an address");
         import

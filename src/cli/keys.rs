@@ -1,12 +1,12 @@
 //! Cluster keys on the command line: the options of a member, `tidings keygen`, and the control command `keys`.
 
-use std::fs::{File, OpenOptions};
-use std::io::{Read as _, Write as _};
+use std::fs::OpenOptions;
+use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tidings::net::key_file::{self, KeyFileError};
 use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
-use tidings_agent::http::auth::mode_if_exposed;
 
 use super::exit::{CliFailure, Exit, chain};
 use super::jsonl;
@@ -15,9 +15,6 @@ use super::output::Output;
 /// Environment variable that holds a cluster key. There is no option for the key itself, because every user of the
 /// machine can see the arguments of a process.
 pub(in crate::cli) const KEY_VARIABLE: &str = "TIDINGS_KEY";
-
-/// Largest size of a key file in bytes. A file with eight keys and comments is far smaller.
-const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// The options for the cluster keys and certificates of a member.
 #[derive(Debug, clap::Args)]
@@ -113,33 +110,17 @@ impl KeyArgs {
 }
 
 fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, CliFailure> {
-    let failed = |exit, what: &dyn std::fmt::Display| CliFailure::new(exit, format!("key file {path:?}: {what}"));
-    let io = |error: std::io::Error| failed(Exit::Failed, &error);
-    let file = File::open(path).map_err(io)?;
-    // The mode is read from the open file, not from the path, because another file could replace it after this check.
-    let metadata = file.metadata().map_err(io)?;
-    if let (false, Some(mode)) = (allow_readable, mode_if_exposed(&metadata)) {
-        let what = format!("other users can read it (mode {mode:03o}); chmod 600 it, or use --allow-readable-key-file");
-        return Err(failed(Exit::Refused, &what));
-    }
-    if metadata.len() > KEY_FILE_BYTES_MAX {
-        let what = format!("it has {} bytes, the limit is {KEY_FILE_BYTES_MAX}", metadata.len());
-        return Err(failed(Exit::Usage, &what));
-    }
-    let mut text = String::new();
-    file.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text).map_err(io)?;
-    let mut keys = Vec::new();
-    for (index, line) in text.lines().enumerate() {
-        let line = line.split('#').next().unwrap_or_default().trim();
-        if !line.is_empty() {
-            let key = line.parse();
-            keys.push(key.map_err(|e| failed(Exit::Usage, &format!("line {}: {e}", index + 1)))?);
-        }
-    }
-    if keys.is_empty() {
-        return Err(failed(Exit::Usage, &"it holds no key"));
-    }
-    Ok(keys)
+    key_file::read_key_file(path, allow_readable).map_err(|error| {
+        let (exit, advice) = match &error {
+            KeyFileError::Exposed(_) => (Exit::Refused, ", or use --allow-readable-key-file"),
+            KeyFileError::Io(error) if error.kind() == ErrorKind::PermissionDenied => {
+                (Exit::Failed, "; run as a user that may read it, or name a copy with --key-file")
+            }
+            KeyFileError::Io(_) => (Exit::Failed, ""),
+            _ => (Exit::Usage, ""),
+        };
+        CliFailure::new(exit, format!("key file {path:?}: {error}{advice}"))
+    })
 }
 
 /// Generate a cluster key.

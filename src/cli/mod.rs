@@ -22,6 +22,8 @@ mod import;
 mod init;
 mod jsonl;
 mod keys;
+#[cfg(unix)]
+mod machine_agent;
 mod node;
 mod node_args;
 mod notify;
@@ -36,13 +38,12 @@ mod table;
 mod view;
 
 use std::ffi::OsString;
-use std::time::Duration;
 
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
-use tidings_core::duration::{DurationSyntax, parse_duration};
+use tidings_core::duration::parse_span;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload as reload_layer;
@@ -281,14 +282,10 @@ fn manual(of: Option<&str>) -> Result<String, CliFailure> {
     Ok(String::from_utf8_lossy(&page).into_owned())
 }
 
-/// Parses a duration such as `500ms`, `30s` or `2m`.
-fn parse_span(text: &str) -> Result<Duration, String> {
-    parse_duration(text, DurationSyntax::Whole, &["ms", "s", "m"])
-        .ok_or_else(|| format!("{text:?} is not a whole number followed by ms, s or m, such as 30s"))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     #[test]

@@ -327,21 +327,8 @@ impl From<SocketAddr> for JoinTargets {
 }
 
 impl JoinTargets {
-    /// Splits the value of `--join` at the commas. An `exec:` target extends to the end, because a command may contain
-    /// commas.
     fn parse(text: &str) -> Result<Self, TargetError> {
-        let mut targets = Vec::new();
-        let mut rest = Some(text);
-        while let Some(text) = rest {
-            let (one, more) = match text.split_once(',') {
-                Some((one, more)) if !text.starts_with("exec:") => (one, Some(more)),
-                _ => (text, None),
-            };
-            one.parse::<Target>()?;
-            targets.push(one.to_owned());
-            rest = more;
-        }
-        Ok(Self(targets))
+        Target::split_list(text).map(Self)
     }
 }
 

@@ -4,6 +4,7 @@
 use std::ffi::OsString;
 use std::future::Future;
 use std::io::{ErrorKind, IsTerminal as _};
+use std::net::IpAddr;
 use std::process::ExitStatus;
 use std::time::Duration;
 
@@ -34,7 +35,9 @@ Examples:
       --service name=shop,addr=127.0.0.1:8080 \\
       --check 'http://127.0.0.1:8080/health interval=2s' -- ./shop --port 8080
 
-Without --join and --bind, the member joins the one at 127.0.0.1:7900 if there is one on this machine.
+If an agent of this machine serves other machines, the member takes the cluster, the key and the seeds from its \
+configuration file, unless --cluster or --join is given. Otherwise, without --join and --bind, it joins the member at \
+127.0.0.1:7900 if there is one.
 
 The command starts after the member has joined the cluster. It continues if the member stops. Lines on standard error \
 say when an instance becomes unhealthy, and why.
@@ -47,8 +50,8 @@ When the command ends, its instances are removed from every view. tidings then e
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
 cannot be run.
 
-All options of tidings node are allowed except --output and --control, also in the environment. A configuration \
-file is read only if --config names it.";
+All options of tidings node are allowed except --output and --control, also in the environment. Other settings \
+of a configuration file apply only if --config names it.";
 
 /// Run a command, and register its services while it runs.
 ///
@@ -100,7 +103,6 @@ pub(super) async fn run(
     if args.node.control.is_some() {
         return Err(CliFailure::new(Exit::Usage, "run has no --control: standard input belongs to the command"));
     }
-    let has_short_form = args.service_port.is_some();
     args.node.service.splice(0..0, args.service_port.take());
     match (args.node.service.as_mut_slice(), args.check.is_empty()) {
         (_, true) => {}
@@ -126,13 +128,8 @@ pub(super) async fn run(
         signal = signals.end() => return Ok(Exit::Child(128 + code_of(signal))),
     };
     drop(claim);
-    if has_short_form {
-        // The short form names no host. Other members reach the service where they reach its member.
-        let address = &mut args.node.service[0].instance.address;
-        *address = (agent.registry.peer().addr.ip(), address.port).into();
-    }
     if !args.no_check {
-        args.node.service.iter_mut().for_each(add_tcp_check);
+        args.node.service.iter_mut().for_each(|service| add_tcp_check(service, agent.registry.peer().addr.ip()));
     }
     let servers = agent.open(plans).await?;
     let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
@@ -171,10 +168,9 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
         1 => "has joined 1 other member of".to_owned(),
         others => format!("has joined {others} other members of"),
     };
-    let services = args
-        .service
-        .iter()
-        .map(|ServiceDefinition { instance, .. }| format!("{} at {}", instance.service, instance.address));
+    let services = args.service.iter().map(|ServiceDefinition { instance, .. }| {
+        format!("{} at {}", instance.service, instance.address.published_at(registry.peer().addr.ip()))
+    });
     let services: Vec<String> = services.collect();
     let offers = if services.is_empty() { "no service".to_owned() } else { services.join(", ") };
     format!("{} {others} the cluster {} and offers {offers}", args.name, args.cluster)
@@ -182,9 +178,9 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
 
 /// Adds a TCP check to a service without checks. Otherwise other members would call the service before the command has
 /// started to listen.
-fn add_tcp_check(offer: &mut ServiceDefinition) {
+fn add_tcp_check(offer: &mut ServiceDefinition, member: IpAddr) {
     if offer.checks.is_empty() && offer.instance.address.port != 0 {
-        offer.checks.push(Check::tcp(offer.instance.address.to_string()).every(LISTENS_EVERY));
+        offer.checks.push(Check::tcp(offer.instance.address.published_at(member).to_string()).every(LISTENS_EVERY));
     }
 }
 

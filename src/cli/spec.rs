@@ -15,7 +15,7 @@ use super::check::{self, CheckSpecError};
 pub(super) const HELP: &str = "\
 A service instance, as comma-separated key=value pairs. name and addr are required:
   name=web             the name of the service
-  addr=HOST:PORT       the address of the instance
+  addr=HOST:PORT       the address; :PORT or 0.0.0.0:PORT is at the member
   id=ID                unique here; default: name@member:port
   tag=T                repeatable
   weight=N             0 to 65535; default: 1
@@ -117,11 +117,11 @@ pub(super) fn parse_service_address(service: &str, address: &str) -> Result<Serv
     Ok(ServiceDefinition::new(instance, Origin::Program))
 }
 
-/// Parses the short form `SERVICE:PORT` of an instance on this machine. Its address is a loopback address.
+/// Parses the short form `SERVICE:PORT` of an instance at the address of the member.
 pub(super) fn parse_service_port(text: &str) -> Result<ServiceDefinition, SpecError> {
     let port = text.split_once(':').and_then(|(service, port)| Some((service, port.parse::<NonZeroU16>().ok()?)));
     let (service, port) = port.ok_or_else(|| SpecError::NoPort { text: cut(text) })?;
-    parse_service_address(service, &format!("127.0.0.1:{port}"))
+    parse_service_address(service, &format!(":{port}"))
 }
 
 /// A change to an instance. Each key has its new value; an empty value removes it.
@@ -293,8 +293,8 @@ fn unset(instance: &mut Instance, field: &SpecKey) {
 }
 
 fn endpoint(field: &SpecKey, value: &str) -> Result<Endpoint, SpecError> {
-    let allowed = "allowed is HOST:PORT, such as 127.0.0.1:8080, [::1]:8080 or db.example:5432";
-    value.parse().map_err(|_: InstanceError| field.refuse(value, allowed))
+    let allowed = "allowed is HOST:PORT, such as 127.0.0.1:8080, [::1]:8080 or db.example:5432, or :PORT at the member";
+    Endpoint::parse_with_wildcard(value).map_err(|_| field.refuse(value, allowed))
 }
 
 fn weight(field: &SpecKey, value: &str) -> Result<u32, SpecError> {

@@ -9,6 +9,8 @@ use std::sync::OnceLock;
 use ring::hmac;
 use ring::rand::SystemRandom;
 
+pub use tidings::net::key_file::mode_if_exposed;
+
 /// Maximum size of a token file, in bytes.
 pub const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
 
@@ -196,22 +198,6 @@ impl Tokens {
         }
         found
     }
-}
-
-/// The mode of a file with secrets, if users other than its owner can read or write it. A file of another user may be
-/// readable by its group, because this process may have no other access to it: Kubernetes mounts secrets like that.
-#[cfg(unix)]
-pub fn mode_if_exposed(metadata: &std::fs::Metadata) -> Option<u32> {
-    use std::os::unix::fs::MetadataExt as _;
-    let is_own = metadata.uid() == rustix::process::geteuid().as_raw();
-    let others = if is_own { 0o066 } else { 0o026 };
-    Some(metadata.mode() & 0o777).filter(|mode| mode & others != 0)
-}
-
-/// The mode of a file with secrets, if users other than its owner can read or write it. Unknown on this system.
-#[cfg(not(unix))]
-pub fn mode_if_exposed(_: &std::fs::Metadata) -> Option<u32> {
-    None
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //! retries and saving.
 
 use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
@@ -108,7 +109,9 @@ impl LocalServicesInner {
         shared.registry.tell_failed_checks(move |id| {
             let Some(state) = state.upgrade() else { return Story::default() };
             let state = state.lock().unwrap_or_else(PoisonError::into_inner);
-            let own = state.local(&Key::from(id), clock.now()).map(|local| local.checks.clone());
+            // Only the checks are used, so any address will do.
+            let own =
+                state.local(&Key::from(id), Ipv4Addr::LOCALHOST.into(), clock.now()).map(|local| local.checks.clone());
             failed_checks(own.into_iter().flatten().chain(state.member_checks(clock.now())), unix_ms())
         });
         // The log names each instance that the member refused. The others are published.
@@ -163,7 +166,7 @@ impl LocalServicesInner {
         }
         let (revision, saved_instances) = {
             let state = self.state();
-            (state.save_revision, state.to_saved())
+            (state.save_revision, state.to_saved(self.registry.peer().addr.ip()))
         };
         let dir = keeper.dir.clone();
         let written = blocking(move || saved::write(&dir, &saved_instances)).await?;
@@ -183,7 +186,7 @@ impl LocalServicesInner {
     }
 
     pub(super) fn local_instance(&self, state: &LocalServicesState, id: &Key) -> Option<Arc<LocalInstance>> {
-        state.local(id, self.clock.now())
+        state.local(id, self.registry.peer().addr.ip(), self.clock.now())
     }
 
     /// Makes the member publish an instance as it is registered now, or withdraw it if it is no longer registered.

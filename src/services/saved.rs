@@ -4,7 +4,9 @@
 //! The whole file is written at every change of a registration or of a check's level, but not at every result. After a
 //! restart a check has its saved level and is run soon. A TTL check gets its whole time again for the next report.
 
+use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +15,7 @@ use super::maintenance::Maintenance;
 use crate::checks::{Check, Level};
 use tidings::net::data_dir::DataDirError;
 use tidings::net::state_file::{StateFile, StateFileContent, reads_whole};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Host, Instance, Key};
 
 /// Maximum size in bytes of the file of registered services, when it is written and when it is read.
 pub const SERVICES_BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -30,6 +32,8 @@ pub(super) struct SavedInstance {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) instance: Option<Instance>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) wildcards: Option<SavedWildcards>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) external: Option<ExternalNode>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) warning_weight: Option<u32>,
@@ -45,11 +49,52 @@ impl SavedInstance {
     /// An empty entry for the member.
     pub(super) fn member() -> Self {
         let (id, checks) = (Key::member(), Vec::new());
-        Self { id, instance: None, external: None, warning_weight: None, checks, maintenance: None, set_weight: None }
+        Self {
+            id,
+            instance: None,
+            wildcards: None,
+            external: None,
+            warning_weight: None,
+            checks,
+            maintenance: None,
+            set_weight: None,
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.instance.is_none() && self.checks.is_empty() && self.maintenance.is_none() && self.set_weight.is_none()
+    }
+}
+
+/// The addresses of an instance that stand for the address of its member. The instance itself is saved as it is
+/// published, because f32790b would publish a wildcard after a rollback.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct SavedWildcards {
+    address: bool,
+    /// The tags of further addresses.
+    addresses: BTreeSet<Arc<str>>,
+}
+
+impl SavedWildcards {
+    pub(super) fn of(instance: &Instance) -> Self {
+        let further = instance.addresses.iter().filter(|(_, address)| address.host.is_wildcard());
+        Self {
+            address: instance.address.host.is_wildcard(),
+            addresses: further.map(|(tag, _)| Arc::clone(tag)).collect(),
+        }
+    }
+
+    pub(super) fn has_any(&self) -> bool {
+        *self != Self::default()
+    }
+
+    pub(super) fn restore(&self, mut instance: Instance) -> Instance {
+        let further = instance.addresses.iter_mut().filter(|(tag, _)| self.addresses.contains(*tag));
+        for address in further.map(|(_, address)| address).chain(self.address.then_some(&mut instance.address)) {
+            address.host = Host::WILDCARD;
+        }
+        instance
     }
 }
 
@@ -124,6 +169,7 @@ mod tests {
         let registered = SavedInstance {
             id: Key::from("w"),
             instance: Some(web),
+            wildcards: None,
             external: Some(external),
             warning_weight: Some(3),
             checks: kinds.map(check).to_vec(),

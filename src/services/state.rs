@@ -2,6 +2,7 @@
 //! module starts no tasks and reads no files and no clock: the caller passes the time.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use super::instance_table::InstanceTable;
 use super::local_instance::{LocalCheck, LocalInstance};
 use super::maintenance::{Maintenance, MaintenanceTable};
 use super::registered_instance::RegisteredInstance;
-use super::saved::{SavedCheck, SavedInstance, WeightOverride};
+use super::saved::{SavedCheck, SavedInstance, SavedWildcards, WeightOverride};
 use super::schedule::{DueWork, WorkSchedule};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::stats::LocalServiceStats;
@@ -85,10 +86,11 @@ impl LocalServicesState {
         Some(entry.effective(self.maintenance.applying_to(id), self.table.member_level()))
     }
 
-    pub(super) fn local(&self, id: &Key, now: Time) -> Option<Arc<LocalInstance>> {
+    /// `member` is the present address of the member.
+    pub(super) fn local(&self, id: &Key, member: IpAddr, now: Time) -> Option<Arc<LocalInstance>> {
         let entry = self.table.instances().get(id)?;
         Some(Arc::new(LocalInstance {
-            instance: Arc::new(self.effective_instance(id)?),
+            instance: Arc::new(self.effective_instance(id)?.published_at(member)),
             own_status: entry.stated.status.clone(),
             origin: entry.origin,
             is_saved: entry.origin == Origin::Client && self.has_data_dir,
@@ -212,7 +214,7 @@ impl LocalServicesState {
     }
 
     /// What the data directory must hold for the next start.
-    pub(super) fn to_saved(&self) -> Vec<SavedInstance> {
+    pub(super) fn to_saved(&self, member: IpAddr) -> Vec<SavedInstance> {
         let of_clients = |checks: &BTreeMap<Arc<str>, CheckState>| -> Vec<SavedCheck> {
             checks.values().filter(|check| check.origin == Origin::Client).map(CheckState::to_saved).collect()
         };
@@ -230,7 +232,8 @@ impl LocalServicesState {
             let waiting = || self.waiting.get(id).cloned().unwrap_or_default();
             SavedInstance {
                 id: id.clone(),
-                instance: registered.map(|entry| entry.stated.clone()),
+                instance: registered.map(|entry| entry.stated.clone().published_at(member)),
+                wildcards: registered.map(|entry| SavedWildcards::of(&entry.stated)).filter(SavedWildcards::has_any),
                 external: registered.and_then(|entry| entry.external.clone()),
                 warning_weight: registered.and_then(|entry| entry.warning_weight),
                 checks: entry.map_or_else(waiting, |entry| of_clients(&entry.checks)),
@@ -267,7 +270,8 @@ impl LocalServicesState {
     }
 
     fn restore_instance(&mut self, saved: SavedInstance, now: Time) {
-        let SavedInstance { id, instance, external, warning_weight, checks, maintenance, set_weight } = saved;
+        let SavedInstance { id, instance, wildcards, external, warning_weight, checks, maintenance, set_weight } =
+            saved;
         self.restore_weight(&id, set_weight);
         self.maintenance.set(Some(&id), maintenance);
         let Some(instance) = instance else {
@@ -277,7 +281,7 @@ impl LocalServicesState {
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));
         let entry = RegisteredInstance {
             checks: checks.collect(),
-            stated: instance.with_id(id.as_str()),
+            stated: wildcards.unwrap_or_default().restore(instance).with_id(id.as_str()),
             origin: Origin::Client,
             external,
             warning_weight,
@@ -600,6 +604,7 @@ impl LocalServicesState {
 mod tests {
     use super::*;
 
+    const LOCALHOST: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
     const NOW: Time = Time::from_nanos(1);
 
     fn offer(id: &str, checks: usize) -> ServiceDefinition {
@@ -672,7 +677,7 @@ mod tests {
         let before = state.register(offer.clone(), ExistingInstance::Refuse, NOW, 1).expect("there is room");
         assert_eq!(level(&state, "further"), Level::Passing);
         state.undo(&id, before);
-        assert!(state.checks(NOW).is_empty() && state.to_saved() == kept);
+        assert!(state.checks(NOW).is_empty() && state.to_saved(LOCALHOST) == kept);
         state.register(offer, ExistingInstance::Refuse, NOW, 1).expect("there is room");
         assert_eq!(level(&state, "further"), Level::Passing, "the next one has it");
     }
@@ -727,7 +732,7 @@ mod tests {
         before.set_weight(&id, 0);
         let restarted = || {
             let mut state = LocalServicesState::default();
-            state.restore(StateFileContent { entries: before.to_saved(), lost: 0 }, NOW);
+            state.restore(StateFileContent { entries: before.to_saved(LOCALHOST), lost: 0 }, NOW);
             state
         };
         let weight_after = |said| {
@@ -735,12 +740,16 @@ mod tests {
             let before = state.register(of_program(said), ExistingInstance::Refuse, NOW, 2).expect("there is room");
             let weight = state.effective_instance(&id).expect("it is offered").weight;
             state.undo(&id, before);
-            assert_eq!(state.to_saved(), restarted().to_saved(), "one that is refused changes nothing");
+            assert_eq!(
+                state.to_saved(LOCALHOST),
+                restarted().to_saved(LOCALHOST),
+                "one that is refused changes nothing"
+            );
             weight
         };
         assert_eq!((weight_after(1), weight_after(5)), (0, 5));
         before.set_weight(&id, 1);
-        assert!(before.to_saved().is_empty(), "as the configuration says");
+        assert!(before.to_saved(LOCALHOST).is_empty(), "as the configuration says");
     }
 
     #[test]

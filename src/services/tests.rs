@@ -222,7 +222,7 @@ async fn maintenance_of_a_withdrawn_instance_leaves_nothing_behind() {
     let (withdrawn, maintained) = soon(both).await;
     withdrawn.unwrap();
     assert!(matches!(maintained, Err(LocalServiceError::UnknownInstance { .. })));
-    assert!(offers.shared.state().to_saved().is_empty());
+    assert!(offers.shared.state().to_saved(std::net::Ipv4Addr::LOCALHOST.into()).is_empty());
 }
 
 #[tokio::test]

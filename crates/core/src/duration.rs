@@ -41,6 +41,15 @@ pub fn parse_duration(text: &str, syntax: DurationSyntax, units: &[&str]) -> Opt
     }
 }
 
+/// Parses the duration of a flag or a variable, such as `500ms`, `30s` or `2m`.
+///
+/// # Errors
+/// A message that names the text and the right form.
+pub fn parse_span(text: &str) -> Result<Duration, String> {
+    parse_duration(text, DurationSyntax::Whole, &["ms", "s", "m"])
+        .ok_or_else(|| format!("{text:?} is not a whole number followed by ms, s or m, such as 30s"))
+}
+
 fn nanos_in(unit: &str) -> Option<u128> {
     Some(match unit {
         "ns" => 1,

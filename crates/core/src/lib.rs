@@ -43,6 +43,7 @@ pub mod effect;
 pub mod histogram;
 mod id_map;
 pub mod membership;
+mod message;
 pub mod node;
 pub mod rate_limit;
 pub mod recording;

@@ -37,7 +37,7 @@ pub use tidings_core::effect::{Event, GoneReason};
 pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 pub use tidings_core::records::{Endpoint, Host, Instance, InstanceError, InstanceStatus, Key, MemberTags, TagError};
 
-pub use self::registry::{Builder, JoinPolicy, Registration, Registry};
+pub use self::registry::{Builder, JoinPolicy, Profile, Registration, Registry};
 
 #[doc(hidden)]
 pub use crate::compat::paths::root::*;

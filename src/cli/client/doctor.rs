@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
 use std::io::Write as _;
+use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -167,7 +168,7 @@ async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFailure> {
             "tidings join HOST:PORT, or look at its log for refusals",
         ),
     }
-    let parts: [(&str, &str, AddFindings); 7] = [
+    let parts: [(&str, &str, AddFindings); 8] = [
         ("member", "/v2/agent", about_itself),
         ("members", "/v2/members", |report, members| {
             about_members(report, members);
@@ -175,6 +176,7 @@ async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFailure> {
         }),
         ("agreement", "/v2/agreement", about_agreement),
         ("services", EVERY_SERVICE, about_services),
+        ("addresses", "/v2/view", about_addresses),
         ("round trips", "/v2/rtt", about_rtt),
         ("counters", "/v2/stats", |report, stats| {
             about_stats(report, stats);
@@ -347,6 +349,28 @@ fn about_services(report: &mut DoctorReport, services: &Value) {
     }
     if dead.is_empty() && kept.is_empty() {
         report.ok("services", "each has a healthy instance");
+    }
+}
+
+/// An instance on loopback cannot be reached from other machines. There, a call may even reach another program.
+fn about_addresses(report: &mut DoctorReport, view: &Value) {
+    let is_loopback =
+        |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.to_canonical().is_loopback());
+    let machine = |row: &Value| text(row, "/addr").parse().ok().map(|addr: SocketAddr| addr.ip().to_canonical());
+    let members = rows(view, "/members");
+    let own = members.iter().copied().find(|row| row["is_self"] == true).and_then(machine);
+    let is_remote = |row: &&Value| machine(row).is_some_and(|ip| !ip.is_loopback() && Some(ip) != own);
+    let remote: BTreeSet<String> = members.into_iter().filter(is_remote).map(|row| text(row, "/member_id")).collect();
+    let is_out_of_reach =
+        |row: &&Value| remote.contains(&text(row, "/member_id")) && is_loopback(&text(row, "/record/address/host"));
+    let shown = |row: &Value| format!("{} of {}", text(row, "/record/id"), text(row, "/member"));
+    let found: Vec<String> = rows(view, "/instances").into_iter().filter(is_out_of_reach).map(shown).collect();
+    if found.is_empty() {
+        report.ok("addresses", "no instance of another machine is on loopback");
+    } else {
+        let found =
+            format!("on the loopback address of another machine, and out of reach from here: {}", named(&found));
+        report.say(Grade::Warn, "addresses", found, "let the program listen on 0.0.0.0, and register that address");
     }
 }
 

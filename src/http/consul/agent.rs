@@ -303,7 +303,7 @@ pub(super) async fn register(
         true => ExistingInstance::Replace,
         false => ExistingInstance::KeepChecks,
     };
-    let offer = register::service(&http, JsonBody::of(&said)?, query.value("ns"))?;
+    let offer = register::service(JsonBody::of(&said)?, query.value("ns"))?;
     http.services.register(offer, existing).await?;
     Ok(empty_ok())
 }

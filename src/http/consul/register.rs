@@ -20,6 +20,9 @@ use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus};
 /// Interval of a check if its registration does not set one.
 const INTERVAL: Duration = Duration::from_secs(10);
 
+/// The host of instances that are registered without an address. It stands for the address of the member.
+const OWN_HOST: &str = "0.0.0.0";
+
 /// Timeouts of a check if its registration does not set one, as in Consul.
 const TIMEOUT: Duration = Duration::from_secs(10);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
@@ -44,12 +47,8 @@ pub fn consul_check(body: JsonBody<'_>) -> Result<Check, BodyError> {
 
 /// Converts a registration at the agent. `namespace` comes from the query string, and applies if the body has no
 /// namespace.
-pub(super) fn service(
-    http: &HttpState,
-    body: JsonBody<'_>,
-    namespace: Option<&str>,
-) -> Result<ServiceDefinition, ErrorResponse> {
-    let mut offer = definition(body, &own_host(http), namespace, Origin::Client)?;
+pub(super) fn service(body: JsonBody<'_>, namespace: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
+    let mut offer = definition(body, OWN_HOST, namespace, Origin::Client)?;
     let mut checks = body.objects("check")?;
     checks.extend(body.objects("checks")?);
     for check in checks {
@@ -69,11 +68,6 @@ fn definition(
     offer.instance.namespace = self::namespace(&[body], namespace)?;
     (offer.instance.weight, offer.warning_weight) = weights(body)?;
     Ok(offer)
-}
-
-/// The host of instances that are registered without an address.
-fn own_host(http: &HttpState) -> String {
-    http.registry.peer().addr.ip().to_canonical().to_string()
 }
 
 /// The namespace in the first of these bodies that has one, or else `asked`. `None` for Consul's default namespace.
@@ -106,8 +100,7 @@ pub(super) fn catalog(
         (true, _) => None,
         (false, address) => address,
     };
-    let host = address.map_or_else(|| own_host(http), str::to_owned);
-    let mut offer = ServiceDefinition::new(instance(said, "service", &host)?, Origin::Client);
+    let mut offer = ServiceDefinition::new(instance(said, "service", address.unwrap_or(OWN_HOST))?, Origin::Client);
     offer.instance.namespace = self::namespace(&[said, body], namespace)?;
     (offer.instance.weight, offer.warning_weight) = weights(said)?;
     if let Some(address) = address {

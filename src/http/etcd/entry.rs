@@ -64,7 +64,7 @@ fn service_of(key: &str) -> Option<&str> {
 /// Reads `HOST:PORT`, as go-zero writes it, or a URL with a port.
 fn from_address(service: &str, text: &str) -> Option<Instance> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("", text.trim()));
-    let address: Endpoint = rest.split(['/', '?']).next()?.parse().ok()?;
+    let address = Endpoint::parse_with_wildcard(rest.split(['/', '?']).next()?).ok()?;
     let instance = Instance::new(service, address).ok()?;
     Some(if scheme.is_empty() { instance } else { instance.with_protocol(scheme) })
 }

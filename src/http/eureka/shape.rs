@@ -102,7 +102,7 @@ impl<'a> EurekaInstance<'a> {
             Some("https") if number != 0 => format!("https://{}/", instance.address),
             _ => String::new(),
         };
-        let details = EurekaDetails::of(instance).unwrap_or_else(|| EurekaDetails {
+        let mut details = EurekaDetails::of(instance).unwrap_or_else(|| EurekaDetails {
             // Eureka's ids must be unique in the application, and those of tidings are unique only in their member.
             id: format!("{}:{}", offered.member.name, instance.id),
             host,
@@ -114,6 +114,9 @@ impl<'a> EurekaInstance<'a> {
             dirty_ms: instance.registered_at,
             ..EurekaDetails::default()
         });
+        if Host::Name(details.host.as_str().into()).is_wildcard() {
+            details.host = instance.address.host.to_string();
+        }
         Self {
             details,
             app: app(&instance.service),

@@ -212,12 +212,15 @@ impl CheckBody {
 }
 
 fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
-    let RegistrationBody { checks, instance } = read(said)?;
+    let RegistrationBody { checks, mut instance } = read(said)?;
     if let Some(wrong) = instance.keys().find(|key| !INSTANCE_FIELDS.contains(&key.as_str())) {
         return Err(ErrorResponse::bad_request(format!("the body: unknown field {wrong:?}")));
     }
     if checks.len() > CHECKS_MAX {
         return Err(ErrorResponse::bad_request(format!("{} checks, the limit is {CHECKS_MAX}", checks.len())));
+    }
+    if let Some(Value::Object(address)) = instance.get_mut("address") {
+        address.entry("host").or_insert_with(|| json!(tidings::Host::WILDCARD));
     }
     let mut instance: Instance = read(Value::Object(instance))?;
     if let Some(id) = id {

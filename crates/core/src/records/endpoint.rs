@@ -1,7 +1,7 @@
 //! The address at which an instance listens: an IP address or a DNS name, and a port.
 
 use std::fmt;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -18,6 +18,20 @@ pub enum Host {
     Ip(IpAddr),
     /// A DNS name.
     Name(Arc<str>),
+}
+
+impl Host {
+    /// The host of an instance that listens on all addresses of its machine.
+    pub const WILDCARD: Self = Self::Ip(IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+
+    /// Whether this is `0.0.0.0` or `::`. A member publishes its own address in place of such a host.
+    pub fn is_wildcard(&self) -> bool {
+        let ip = match self {
+            Self::Ip(ip) => Some(*ip),
+            Self::Name(name) => name.parse().ok(),
+        };
+        ip.is_some_and(|ip| ip.to_canonical().is_unspecified())
+    }
 }
 
 impl fmt::Display for Host {
@@ -43,6 +57,24 @@ impl Endpoint {
     /// [`Instance::check`](super::Instance::check).
     pub fn named(host: impl Into<Arc<str>>, port: u16) -> Self {
         Self { host: Host::Name(host.into()), port }
+    }
+
+    /// Reads `HOST:PORT`, or `:PORT` for the [wildcard](Host::WILDCARD).
+    ///
+    /// # Errors
+    /// The text has neither form.
+    #[doc(hidden)]
+    pub fn parse_with_wildcard(text: &str) -> Result<Self, InstanceError> {
+        match text.strip_prefix(':').and_then(|port| port.parse().ok()) {
+            Some(port) => Ok(Self { host: Host::WILDCARD, port }),
+            None => text.parse(),
+        }
+    }
+
+    /// The endpoint as the member with the address `member` publishes it.
+    #[doc(hidden)]
+    pub fn published_at(&self, member: IpAddr) -> Self {
+        if self.host.is_wildcard() { (member.to_canonical(), self.port).into() } else { self.clone() }
     }
 
     pub(super) fn check(&self, what: &'static str) -> Result<(), InstanceError> {
@@ -117,6 +149,19 @@ mod tests {
             assert!(error.contains(&format!("{character:?}")), "{error}");
         }
         assert!(at("-o").is_err(), "it could be an option");
+    }
+
+    #[test]
+    fn every_form_of_the_wildcard_is_published_as_the_address_of_the_member() {
+        let member = "::ffff:10.0.0.7".parse().unwrap();
+        let parsed = |text| Endpoint::parse_with_wildcard(text).unwrap();
+        let forms = ["0.0.0.0:80", "[::]:80", "[::ffff:0.0.0.0]:80", ":80"].map(parsed);
+        for wildcard in forms.into_iter().chain([Endpoint::named("0.0.0.0", 80)]) {
+            assert_eq!(wildcard.published_at(member).to_string(), "10.0.0.7:80");
+        }
+        for other in ["127.0.0.1:80", "db:80"] {
+            assert_eq!(parsed(other).published_at(member).to_string(), other);
+        }
     }
 
     #[test]

@@ -1,11 +1,12 @@
 //! An instance of a service, as its member registers and publishes it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::endpoint::Endpoint;
+use super::endpoint::{Endpoint, Host};
 use super::instance_error::{InstanceError, check_count, check_name, check_text, truncated};
 use super::instance_status::InstanceStatus;
 use super::{Key, limits};
@@ -35,7 +36,8 @@ pub struct Instance {
     /// The id, unique within the member. If it is empty, `register` fills in [`Instance::default_id`].
     #[serde(default = "Key::member")]
     pub id: Key,
-    /// The address at which the instance listens.
+    /// The address at which the instance listens. A [wildcard](Host::is_wildcard) is published as the present address
+    /// of the member.
     pub address: Endpoint,
     /// The version of the service. If it is a semantic version, callers can select instances by it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,6 +115,24 @@ impl Instance {
         };
         instance.check()?;
         Ok(instance)
+    }
+
+    /// An instance that listens on this port at the address of its member, also after that address has changed.
+    ///
+    /// # Errors
+    /// [`InstanceError`] if the service name breaks a rule or a limit.
+    pub fn on_port(service: impl Into<Arc<str>>, port: u16) -> Result<Self, InstanceError> {
+        Self::new(service, Endpoint { host: Host::WILDCARD, port })
+    }
+
+    /// The instance as the member with the address `member` publishes it: without wildcards.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn published_at(mut self, member: IpAddr) -> Self {
+        for address in self.addresses.values_mut().chain([&mut self.address]) {
+            *address = address.published_at(member);
+        }
+        self
     }
 
     /// The id that `register` gives to an instance without one: `service@member:port`.

@@ -3,7 +3,7 @@
 use super::limits;
 
 /// Why an instance is invalid. Nothing was registered.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum InstanceError {
     /// A required part is empty.
     #[error("{what} is empty")]
@@ -72,6 +72,8 @@ pub enum InstanceError {
         value: String,
     },
 }
+
+crate::debug_as_message!(InstanceError);
 
 /// Validates a name that people read and type, such as that of a cluster, member, zone or group. It must have 1 to
 /// [`limits::NAME_BYTES_MAX`] bytes, no control character, and no white space at either end.

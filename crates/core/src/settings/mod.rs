@@ -38,7 +38,7 @@ pub enum SettingValue {
 }
 
 /// Why a setting was refused.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SettingError {
     /// No setting has this name.
     #[error("no setting {name:?}{}", hint(name))]
@@ -72,6 +72,8 @@ pub enum SettingError {
     #[error("{0}")]
     Conflict(String),
 }
+
+crate::debug_as_message!(SettingError);
 
 /// If an unknown name shares at least this many first letters with a setting, the error suggests that setting.
 const ALIKE_MIN: usize = 4;

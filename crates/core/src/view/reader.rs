@@ -20,7 +20,7 @@ use crate::view::sorted::Sorted;
 pub type Members = Sorted<Arc<Member>>;
 
 /// Why a lookup found no instance that should get traffic.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum LookupError {
     /// No instance of the service is known, healthy or not.
     #[error("no service {name:?} is known")]
@@ -59,6 +59,8 @@ pub enum LookupError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+crate::debug_as_message!(LookupError);
 
 /// What the writer of a view shares with its readers.
 #[derive(Debug)]

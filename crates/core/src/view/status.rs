@@ -8,7 +8,7 @@ use arc_swap::ArcSwapOption;
 use crate::effect::Fatal;
 
 /// Why a member stopped. Its view is no longer updated, and lookups in it fail.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StopReason {
     /// The member left the cluster and sent a leave message.
     #[error("the member left the cluster")]
@@ -34,6 +34,8 @@ pub enum StopReason {
         error: Arc<str>,
     },
 }
+
+crate::debug_as_message!(StopReason);
 
 /// Whether a member is joining, ready or stopped.
 #[derive(Clone, PartialEq, Eq, Debug)]

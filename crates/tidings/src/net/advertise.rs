@@ -34,7 +34,7 @@ pub enum Advertise {
 }
 
 /// Why there is no address to advertise.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AdvertiseError {
     /// The text has none of the accepted forms.
     #[error("{0:?} is not auto, ADDR[:PORT], iface:NAME, cidr:NET or env:VAR")]
@@ -63,6 +63,8 @@ pub enum AdvertiseError {
     #[error("the network interfaces cannot be listed: {0}")]
     Interfaces(String),
 }
+
+tidings_core::debug_as_message!(AdvertiseError);
 
 impl From<SocketAddr> for Advertise {
     fn from(addr: SocketAddr) -> Self {

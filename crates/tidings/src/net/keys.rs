@@ -138,7 +138,7 @@ impl FromStr for ClusterKey {
 }
 
 /// Why a text is no key, or no key could be made. No variant contains the text, because it may be nearly the secret.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
     /// The operating system gives no random bytes.
     #[error("the operating system gives no random bytes")]
@@ -159,6 +159,8 @@ pub enum KeyError {
     #[error("the cluster key is damaged: its checksum does not match")]
     Checksum,
 }
+
+tidings_core::debug_as_message!(KeyError);
 
 /// A key of a ring without its secret, so that it can be displayed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -321,7 +323,7 @@ fn check_secret(key: &ClusterKey) -> Result<(), KeyringError> {
 }
 
 /// Why a ring was not made or changed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyringError {
     /// The ring has no key with this id.
     #[error("there is no key {id} in the ring")]
@@ -351,6 +353,8 @@ pub enum KeyringError {
     #[error("the development key is public and protects nothing; generate a key")]
     Public,
 }
+
+tidings_core::debug_as_message!(KeyringError);
 
 #[cfg(test)]
 mod tests {

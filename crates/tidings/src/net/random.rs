@@ -20,7 +20,7 @@ pub(crate) fn random() -> Result<u64, DriverStartError> {
 /// a snapshot. Kernels that do not notice the restore (Linux before 5.18) may repeat their random bytes, so the clock's
 /// nanoseconds are mixed in.
 #[expect(clippy::disallowed_methods, reason = "used only for a nonce")]
-pub(super) fn salt() -> u32 {
+pub(crate) fn salt() -> u32 {
     let nanos = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.subsec_nanos());
     // If the system returns no random bytes, the datagram's counter still makes nonces unique, except after a restore
     // from a snapshot.

@@ -94,7 +94,7 @@ pub(crate) enum KeyChange {
 }
 
 /// Why the keys were not changed or listed.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KeysError {
     /// The member was started without a key.
     #[error("this member has no cluster key; it must be started with one")]
@@ -115,6 +115,8 @@ pub enum KeysError {
     #[error("the member has stopped: {0}")]
     Stopped(tidings_core::view::StopReason),
 }
+
+tidings_core::debug_as_message!(KeysError);
 
 /// The keys of another member.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -37,12 +37,14 @@ pub enum Target {
 }
 
 /// Why a text is not a join target.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not HOST:PORT, dns:NAME:PORT, srv:NAME, file:PATH or exec:CMD{why}")]
 pub struct TargetError {
     text: String,
     why: &'static str,
 }
+
+tidings_core::debug_as_message!(TargetError);
 
 impl FromStr for Target {
     type Err = TargetError;
@@ -82,6 +84,26 @@ impl fmt::Display for Target {
 }
 
 impl Target {
+    /// Splits a list of targets at its commas, and checks each. An `exec:` target extends to the end, because a command
+    /// may contain commas.
+    ///
+    /// # Errors
+    /// The first part that is no target.
+    pub fn split_list(text: &str) -> Result<Vec<String>, TargetError> {
+        let mut targets = Vec::new();
+        let mut rest = Some(text);
+        while let Some(text) = rest {
+            let (one, more) = match text.split_once(',') {
+                Some((one, more)) if !text.starts_with("exec:") => (one, Some(more.trim_start())),
+                _ => (text, None),
+            };
+            one.parse::<Self>()?;
+            targets.push(one.to_owned());
+            rest = more;
+        }
+        Ok(targets)
+    }
+
     /// Returns the target's address if it is fixed, and `None` if it must be resolved.
     pub fn fixed(&self) -> Option<SocketAddr> {
         match self {

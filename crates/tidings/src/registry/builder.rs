@@ -58,7 +58,9 @@ impl Default for JoinPolicy {
 pub struct Builder {
     pub(super) plan: DriverConfig,
     join: Vec<String>,
-    policy: JoinPolicy,
+    policy: Option<JoinPolicy>,
+    /// A member to look for if there is no join target, and for how long.
+    default_seed: Option<(SocketAddr, Duration)>,
     keys: Vec<ClusterKey>,
     is_insecure: bool,
     pub(super) has_watchdog: bool,
@@ -85,7 +87,8 @@ impl Builder {
         Self {
             plan,
             join: Vec::new(),
-            policy: JoinPolicy::default(),
+            policy: None,
+            default_seed: None,
             keys: Vec::new(),
             is_insecure: false,
             has_watchdog: false,
@@ -119,6 +122,13 @@ impl Builder {
     /// same list.
     pub fn join(mut self, targets: impl IntoIterator<Item: Into<String>>) -> Self {
         self.join.extend(targets.into_iter().map(Into::into));
+        self
+    }
+
+    /// Unless other targets are given, joins through `seed`. Without a policy, the member starts alone after `wait`.
+    /// The start fails if a member there has refused it, because the user has most likely meant that member.
+    pub(super) fn join_by_default(mut self, seed: SocketAddr, wait: Duration) -> Self {
+        self.default_seed = Some((seed, wait));
         self
     }
 
@@ -169,7 +179,7 @@ impl Builder {
 
     /// What the start does while no join target answers; default [`JoinPolicy::Require`] with [`JOIN_WAIT`].
     pub fn join_policy(mut self, policy: JoinPolicy) -> Self {
-        self.policy = policy;
+        self.policy = Some(policy);
         self
     }
 
@@ -222,12 +232,14 @@ impl Builder {
                 none => *none = Some(Keyring::new(key)?),
             }
         }
-        let join = self.join;
+        let default_seed = self.default_seed.filter(|_| self.join.is_empty());
+        let join = default_seed.map_or(self.join, |(seed, _)| vec![seed.to_string()]);
+        let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
         self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
         warn_if_insecure(&self.plan);
         self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
-        let (wait, is_required) = match self.policy {
+        let (wait, is_required) = match default_wait.map(JoinPolicy::Warn).or(self.policy).unwrap_or_default() {
             JoinPolicy::Background => return Ok(registry),
             JoinPolicy::Require(wait) => (wait, true),
             JoinPolicy::Warn(wait) => (wait, false),
@@ -238,7 +250,8 @@ impl Builder {
             ready = registry.ready() => ready.map(|()| registry).map_err(StartError::Stopped),
             over = is_over => {
                 over.map_err(StartError::Stopped)?;
-                if is_required {
+                let is_refused = default_wait.is_some() && registry.driver().shared().refusal().is_some();
+                if is_required || is_refused {
                     let shared = Arc::clone(registry.driver().shared());
                     drop(registry);
                     shared.stop_reason().await;
@@ -289,7 +302,7 @@ fn warn_if_insecure(plan: &DriverConfig) {
 }
 
 /// Why a member could not start. Nothing is left running.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum StartError {
     /// The cluster name, the member name or the zone breaks a rule.
     #[error(transparent)]
@@ -340,8 +353,14 @@ pub enum StartError {
     Stopped(StopReason),
 }
 
+tidings_core::debug_as_message!(StartError);
+
 fn refusal_text(refusal: &Option<Warning>) -> String {
-    refusal.as_ref().map_or_else(|| "no answer".into(), ToString::to_string)
+    match refusal {
+        None => "no answer".into(),
+        Some(warning @ Warning::OtherCluster { .. }) => format!("{warning}; use the same cluster name for all members"),
+        Some(warning) => warning.to_string(),
+    }
 }
 
 impl From<DriverStartError> for StartError {

@@ -70,7 +70,7 @@ async fn wait_for_service(registry: &Registry, service: &str, until: Time) -> Re
 }
 
 /// Services that still had no healthy instance when the waiting time was over.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}", .services.iter().map(|(_, error)| error.to_string()).reduce(|all, one| all + "; " + &one)
     .unwrap_or_else(|| LookupError::NotReady.to_string()))]
 pub struct MissingServices {
@@ -78,6 +78,8 @@ pub struct MissingServices {
     /// this member has not joined.
     pub services: Vec<(String, LookupError)>,
 }
+
+tidings_core::debug_as_message!(MissingServices);
 
 #[cfg(test)]
 mod tests {

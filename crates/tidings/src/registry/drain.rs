@@ -107,12 +107,14 @@ impl Drained {
 }
 
 /// The member stopped before it could drain or send a leave message.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the member has stopped already: {reason}")]
 pub struct LeaveError {
     /// Why the member stopped.
     pub reason: StopReason,
 }
+
+tidings_core::debug_as_message!(LeaveError);
 
 /// The result of draining one instance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

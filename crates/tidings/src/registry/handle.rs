@@ -52,7 +52,8 @@ impl Registry {
         &self.driver
     }
 
-    /// Prepares a member named `name` in the cluster `cluster`. Member names are unique in a cluster.
+    /// Prepares a member named `name` in the cluster `cluster`. Member names are unique in a cluster. This ignores the
+    /// environment; [`Builder::from_env`] reads it.
     pub fn builder(cluster: &str, name: &str) -> Builder {
         Builder::new(cluster, name)
     }
@@ -480,7 +481,7 @@ impl Registry {
     /// # use tidings::{Instance, Registry};
     /// # async fn serve(registry: Registry, app: axum::Router) -> Result<(), Box<dyn std::error::Error>> {
     /// let listener = tokio::net::TcpListener::bind("0.0.0.0:8080").await?;
-    /// let _shop = registry.register(Instance::new("shop", "10.0.0.7:8080".parse::<std::net::SocketAddr>()?)?).await?;
+    /// let _shop = registry.register(Instance::on_port("shop", 8080)?).await?;
     /// let server = axum::serve(listener, app).with_graceful_shutdown(registry.gate().closed());
     /// registry.serve_until_signal(server, Duration::from_secs(20)).await?;
     /// # Ok(())
@@ -551,7 +552,7 @@ impl WeakRegistry {
 pub type IdReader = Box<dyn Fn() -> NodeId + Send + Sync>;
 
 /// Why a member was not forgotten.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForgetError {
     /// The member is alive or is gone already, or too few other members could check whether it is alive; see
     /// [`ForgetRefusal`](tidings_core::effect::ForgetRefusal).
@@ -561,6 +562,8 @@ pub enum ForgetError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(ForgetError);
 
 #[cfg(test)]
 mod tests {

@@ -4,6 +4,7 @@ mod agreement;
 mod builder;
 mod discover;
 mod drain;
+mod environment;
 mod explain;
 #[cfg(test)]
 pub(crate) mod fixture;
@@ -17,6 +18,7 @@ mod watch;
 pub use self::builder::{ALONE_AFTER, Builder, CANARY_EVERY, JOIN_MAX, JOIN_WAIT, JoinPolicy, StartError};
 pub use self::discover::MissingServices;
 pub use self::drain::{CONFIRM_WAIT_MAX, Drained, DrainedInstance, LeaveError};
+pub use self::environment::EnvError;
 #[doc(hidden)]
 pub use self::handle::IdReader;
 pub use self::handle::{ForgetError, Registry, WeakRegistry};
@@ -48,6 +50,7 @@ pub use tidings_core::effect::{
 };
 pub use tidings_core::node::{Agreement, Tuning};
 pub use tidings_core::settings::SettingError;
+pub use tidings_core::settings::profile::Profile;
 pub use tidings_core::view::scope::LookupScope;
 pub use tidings_core::view::{
     Diff, Instances, KeepReason, LookupError, Members, Service, ServiceInstance, Sizes, Status, StopReason,

@@ -30,6 +30,27 @@ pub struct Registration {
     withdraws_on_drop: bool,
 }
 
+#[cfg(unix)]
+impl Registry {
+    /// Registers an instance of the service at the address of a listening socket, of `std` or of tokio. A socket that
+    /// listens on `0.0.0.0` or `::` is published at the present address of this member. To say more about the instance,
+    /// [`register`](Self::register) it.
+    ///
+    /// # Errors
+    /// See [`RegisterError`]; nothing is registered.
+    pub async fn register_listener(
+        &self,
+        service: &str,
+        listener: &(impl std::os::fd::AsFd + Sync),
+    ) -> Result<Registration, RegisterError> {
+        let bound = socket2::SockRef::from(listener).local_addr().ok().and_then(|bound| bound.as_socket());
+        let bound = bound.filter(|bound| bound.port() != 0);
+        let address = bound.ok_or_else(|| InstanceError::Address { value: "a socket without an IP port".to_owned() });
+        let instance = address.and_then(|address| Instance::new(service, address));
+        self.register(instance.map_err(RegisterError::Invalid)?).await
+    }
+}
+
 impl Registration {
     /// Registers an instance; see [`Registry::register`].
     pub(super) async fn begin(registry: &Registry, mut instance: Instance) -> Result<Self, RegisterError> {
@@ -68,7 +89,8 @@ impl Registration {
     }
 
     /// The instance as the program has stated it. A [check](Self::set_check) or the
-    /// [watchdog](super::Builder::watchdog) may publish another status.
+    /// [watchdog](super::Builder::watchdog) may publish another status, and a wildcard is published as the address of
+    /// the member.
     pub fn instance(&self) -> Arc<Instance> {
         self.instance.load_full()
     }
@@ -161,7 +183,7 @@ impl Drop for Registration {
 }
 
 /// Why an instance was not registered.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum RegisterError {
     /// A field of the instance breaks a rule or a limit.
     #[error(transparent)]
@@ -180,8 +202,10 @@ pub enum RegisterError {
     Stopped(StopReason),
 }
 
+tidings_core::debug_as_message!(RegisterError);
+
 /// Why an instance was not changed.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UpdateError {
     /// A field of the instance breaks a rule or a limit.
     #[error(transparent)]
@@ -202,8 +226,10 @@ pub enum UpdateError {
     Stopped(StopReason),
 }
 
+tidings_core::debug_as_message!(UpdateError);
+
 /// Why an instance could not be withdrawn.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum WithdrawError {
     /// The member has left, and leaving has already withdrawn the instance.
     #[error(transparent)]
@@ -212,6 +238,8 @@ pub enum WithdrawError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(WithdrawError);
 
 #[cfg(test)]
 mod tests {
@@ -222,6 +250,18 @@ mod tests {
     use super::*;
     use crate::registry::fixture::{member, soon, until, web};
     use tidings_core::effect::Event;
+
+    #[tokio::test]
+    async fn other_members_see_the_address_of_the_member_in_place_of_a_wildcard() {
+        let (a, listener) = (member("a", &[]).await, std::net::TcpListener::bind("0.0.0.0:0").unwrap());
+        let seen = member("b", &[&a]).await;
+        let web = soon(a.register_listener("web", &listener)).await.unwrap();
+        soon(web.update(|web| web.weight = 2)).await.unwrap();
+        let mut watch = seen.watch("web");
+        until(&mut watch, |web| web.healthy().iter().any(|one| one.instance.weight == 2)).await;
+        let expected = (a.peer().addr.ip(), listener.local_addr().unwrap().port()).into();
+        assert_eq!(watch.current().healthy()[0].instance.address, expected);
+    }
 
     #[tokio::test]
     async fn dropping_a_guard_withdraws_and_keeping_does_not() {

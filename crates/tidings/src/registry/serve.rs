@@ -95,7 +95,7 @@ fn first_signal() -> io::Result<oneshot::Receiver<()>> {
 }
 
 /// Why [`Registry::serve_until_signal`] failed.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 pub enum ServeError {
     /// The signal handlers could not be installed; the server did not run.
     #[error("cannot catch signals: {0}")]
@@ -107,6 +107,8 @@ pub enum ServeError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(ServeError);
 
 #[cfg(test)]
 mod tests {

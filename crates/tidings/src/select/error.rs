@@ -9,7 +9,7 @@ use tidings_core::records::Key;
 use tidings_core::view::{LookupError, Service, ServiceInstance, StopReason, UnhealthyReason};
 
 /// Why there was no instance to call.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum PickError {
     /// No instance of the service is known.
     #[error("no service {name:?} is known")]
@@ -46,6 +46,8 @@ pub enum PickError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(PickError);
 
 /// Why an instance gets no call.
 #[derive(Clone, PartialEq, Eq, Debug)]

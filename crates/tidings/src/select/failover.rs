@@ -71,7 +71,7 @@ impl Default for Failover {
 }
 
 /// A setting of [`Failover`] or [`Budget`] is invalid.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FailoverError {
     /// The number of tries is 0, or more than a call can remember.
     #[error("tries_max must be 1 to {limit}, not {tries}", limit = Call::TRIES_MAX)]
@@ -92,6 +92,8 @@ pub enum FailoverError {
         percent: u32,
     },
 }
+
+tidings_core::debug_as_message!(FailoverError);
 
 impl Failover {
     /// Settings for a single try. Use them for calls that must never reach a second instance.

@@ -88,7 +88,7 @@ impl InstanceOwners {
     /// Turns the instance that the program gave into the instance that is published. Whenever something that this reads
     /// changes, call [`publish_all`](Self::publish_all).
     fn to_publish(&self, given: &Arc<Instance>, check: Option<&CheckStatus>) -> Arc<Instance> {
-        let mut instance = Instance::clone(given);
+        let mut instance = Instance::clone(given).published_at(self.shared.peer().addr.ip());
         if let Some(check) = check {
             instance.status = check.status(&instance.status);
         }

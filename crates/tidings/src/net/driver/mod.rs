@@ -416,6 +416,7 @@ impl Driver {
             DriverEvent::AddressChanged(addr) => {
                 tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
                 let _ = self.effects.handle_input(Input::ChangeAddress(addr));
+                self.owners.publish_all(&mut self.effects);
             }
             DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
             DriverEvent::Command(Some(command)) => self.handle_command(command),

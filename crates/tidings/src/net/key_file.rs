@@ -1,0 +1,75 @@
+//! Reads files with cluster keys: one key per line, and `#` begins a comment.
+
+use std::fs::{File, Metadata};
+use std::io::{self, Read as _};
+use std::path::Path;
+
+use zeroize::Zeroizing;
+
+use super::keys::{ClusterKey, KeyError};
+
+/// Largest size of a key file in bytes. A file with eight keys and comments is far smaller.
+const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
+
+/// Why a key file is not used. No variant contains a line of the file.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum KeyFileError {
+    /// The file cannot be read.
+    #[error("{0}")]
+    Io(#[from] io::Error),
+    /// Other users can read the file.
+    #[error("other users can read it (mode {0:03o}); chmod 600 it")]
+    Exposed(u32),
+    /// The file is too large to be a key file.
+    #[error("it has {0} bytes, the limit is {KEY_FILE_BYTES_MAX}")]
+    TooLarge(u64),
+    /// The line with this number is no key.
+    #[error("line {0}: {1}")]
+    Line(usize, KeyError),
+    /// The file has only comments and empty lines.
+    #[error("it holds no key")]
+    Empty,
+}
+
+/// Returns the keys of a file in their order. Unless `allow_readable` is set, other users must not be able to read it.
+///
+/// # Errors
+/// See [`KeyFileError`].
+pub fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, KeyFileError> {
+    let file = File::open(path)?;
+    // The mode is read from the open file, not from the path, because another file could replace it after this check.
+    let metadata = file.metadata()?;
+    if let (false, Some(mode)) = (allow_readable, mode_if_exposed(&metadata)) {
+        return Err(KeyFileError::Exposed(mode));
+    }
+    if metadata.len() > KEY_FILE_BYTES_MAX {
+        return Err(KeyFileError::TooLarge(metadata.len()));
+    }
+    let mut text = Zeroizing::new(String::new());
+    file.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text)?;
+    let mut keys = Vec::new();
+    for (index, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
+        let line = line.split('#').next().unwrap_or_default().trim();
+        if !line.is_empty() {
+            keys.push(line.parse().map_err(|error| KeyFileError::Line(index + 1, error))?);
+        }
+    }
+    if keys.is_empty() { Err(KeyFileError::Empty) } else { Ok(keys) }
+}
+
+/// The mode of a file with secrets, if users other than its owner can read or write it. A file of another user may be
+/// readable by its group, because this process may have no other access to it: Kubernetes mounts secrets like that.
+#[cfg(unix)]
+pub fn mode_if_exposed(metadata: &Metadata) -> Option<u32> {
+    use std::os::unix::fs::MetadataExt as _;
+    let is_own = metadata.uid() == rustix::process::geteuid().as_raw();
+    let others = if is_own { 0o066 } else { 0o026 };
+    Some(metadata.mode() & 0o777).filter(|mode| mode & others != 0)
+}
+
+/// The mode of a file with secrets, if users other than its owner can read or write it. Unknown on this system.
+#[cfg(not(unix))]
+pub fn mode_if_exposed(_: &Metadata) -> Option<u32> {
+    None
+}

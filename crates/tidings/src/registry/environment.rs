@@ -1,0 +1,358 @@
+//! Takes the settings of a member from the variables that the agent reads too.
+
+use std::ffi::OsString;
+use std::fmt::Display;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::time::Duration;
+
+use super::{
+    ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext, Profile,
+    RECORDING_BYTES_MAX, RecordPlan, Target, Tuning,
+};
+use crate::net::NODE_LOG;
+use crate::net::key_file::read_key_file;
+use crate::net::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
+use crate::net::random::salt;
+use tidings_core::duration::parse_span;
+use tidings_core::records::check_name;
+
+/// How long a start waits for a member at [`DEFAULT_GOSSIP`], which answers within milliseconds if it runs.
+const LOCAL_JOIN_WAIT: Duration = Duration::from_secs(1);
+
+/// The most characters that a default name takes from the name of the program, and from that of the machine.
+const NAME_PART_CHARS_MAX: usize = 48;
+
+impl Builder {
+    /// Prepares a member with the settings in the environment, so that one program runs on a laptop and in production.
+    /// The variables are those of `tidings node`. An empty variable is not set. Later calls of the builder replace
+    /// what a variable says, but [`join`](Self::join) and [`key`](Self::key) add to it.
+    ///
+    /// | variable | default |
+    /// |---|---|
+    /// | `TIDINGS_CLUSTER` | `dev`, the cluster of `tidings dev` |
+    /// | `TIDINGS_NAME` | the names of the program and the machine, and a random number |
+    /// | `TIDINGS_KEY_FILE`, `TIDINGS_KEY` | no key, so only members on this machine |
+    /// | `TIDINGS_BIND` | a free port: on loopback without a key, and on all addresses with one |
+    /// | `TIDINGS_JOIN` | the member at `127.0.0.1:7900`, unless `TIDINGS_BIND` is set |
+    ///
+    /// If no member runs at that default address, this one starts alone after a second, and keeps trying.
+    ///
+    /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
+    /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
+    /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
+    /// `RECORD_MAX_BYTES` and `TAGS`.
+    ///
+    /// The [watchdog](Self::watchdog) is on. No configuration file is read.
+    /// [`Registry::builder`](super::Registry::builder) ignores the environment.
+    ///
+    /// # Errors
+    /// A variable has a wrong value, names a key file that cannot be used, or needs another variable.
+    pub fn from_env() -> Result<Self, EnvError> {
+        Variables(&|name| std::env::var_os(name)).builder()
+    }
+}
+
+/// Why the settings in the environment cannot be used.
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{variable}: {problem}")]
+#[non_exhaustive]
+pub struct EnvError {
+    /// The name of the variable.
+    pub variable: &'static str,
+    /// What is wrong, and what to do. It never contains a key.
+    pub problem: String,
+}
+
+tidings_core::debug_as_message!(EnvError);
+
+fn refused(variable: &'static str, problem: impl Display) -> EnvError {
+    EnvError { variable, problem: problem.to_string() }
+}
+
+/// The environment, as a function from names to values.
+struct Variables<'a>(&'a dyn Fn(&str) -> Option<OsString>);
+
+impl Variables<'_> {
+    fn builder(&self) -> Result<Builder, EnvError> {
+        if self.path("TIDINGS_CONFIG").is_some() {
+            tracing::warn!(target: NODE_LOG, "TIDINGS_CONFIG is set, but only the agent reads a configuration file");
+        }
+        let cluster = self.name("TIDINGS_CLUSTER", "cluster name")?.unwrap_or_else(|| DEFAULT_CLUSTER.to_owned());
+        let name = self.name("TIDINGS_NAME", "member name")?.unwrap_or_else(unique_name);
+        let mut builder = Builder::new(&cluster, &name).tuning(self.tuning()?).watchdog(true);
+        if let Some(zone) = self.name("TIDINGS_ZONE", "zone")? {
+            builder = builder.zone(&zone);
+        }
+        if let Some(tags) = self.read("TIDINGS_TAGS", str::parse)? {
+            builder = builder.tags(tags);
+        }
+        if let Some(dir) = self.path("TIDINGS_DATA_DIR") {
+            builder = builder.data_dir(dir);
+        }
+        if let Some(every) = self.read("TIDINGS_CANARY_EVERY", parse_span)? {
+            builder = builder.canary_every(every);
+        }
+        if let Some(are_kept) = self.parsed("TIDINGS_NEIGHBOUR_CONNECTIONS", "true or false")? {
+            builder = builder.neighbour_connections(are_kept);
+        }
+        if let Some(path) = self.path("TIDINGS_RECORD") {
+            let bytes_max = self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number")?.unwrap_or(RECORDING_BYTES_MAX);
+            builder = builder.record(RecordPlan { path, bytes_max });
+        }
+        let (keys, is_insecure) = (self.keys()?, self.switch("TIDINGS_INSECURE")?);
+        builder = self.with_addresses(builder, !keys.is_empty() || is_insecure)?;
+        self.with_security(builder.insecure(is_insecure), keys)
+    }
+
+    fn tuning(&self) -> Result<Tuning, EnvError> {
+        let profile: Profile = self.read("TIDINGS_PROFILE", str::parse)?.unwrap_or_default();
+        let within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
+        let parse = |text: &str| tidings_core::compat::settings::parse(&text.split(',').collect::<Vec<_>>());
+        let explicit = self.read("TIDINGS_TUNING", parse)?.unwrap_or_default();
+        explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
+        let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };
+        profile.settings(within, &explicit.values).map_err(|error| refused(variable, error))
+    }
+
+    /// `may_reach_out` if the member may use other addresses than loopback.
+    fn with_addresses(&self, builder: Builder, may_reach_out: bool) -> Result<Builder, EnvError> {
+        let advertise: Advertise = self.read("TIDINGS_ADVERTISE", str::parse)?.unwrap_or_default();
+        let bind: Option<SocketAddr> = self.parsed("TIDINGS_BIND", "an address with a port, such as 0.0.0.0:7900")?;
+        let seeds = self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default();
+        let is_remote = |seed: &&String| seed.parse().is_ok_and(|at: SocketAddr| !at.ip().to_canonical().is_loopback());
+        if let Some(remote) = seeds.iter().find(is_remote).filter(|_| !may_reach_out) {
+            let problem = format!("{remote} is not on loopback, which needs the cluster key; set TIDINGS_KEY_FILE");
+            return Err(refused("TIDINGS_JOIN", problem));
+        }
+        let address = bind.unwrap_or_else(|| default_bind(&advertise, may_reach_out));
+        let builder = builder.bind(address).advertise_as(advertise);
+        Ok(match (self.join_policy()?, seeds.is_empty() && bind.is_none()) {
+            (policy, false) => builder.join(seeds).join_policy(policy.unwrap_or_default()),
+            (Some(policy), true) => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT).join_policy(policy),
+            (None, true) => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT),
+        })
+    }
+
+    /// `None` if neither of its two variables is set.
+    fn join_policy(&self) -> Result<Option<JoinPolicy>, EnvError> {
+        let timeout = self.read("TIDINGS_JOIN_TIMEOUT", parse_span)?;
+        let policy = self.read("TIDINGS_JOIN_POLICY", |text| match text {
+            "require" => Ok(JoinPolicy::Require(timeout.unwrap_or(JOIN_WAIT))),
+            "warn" => Ok(JoinPolicy::Warn(timeout.unwrap_or(ALONE_AFTER))),
+            "background" => Ok(JoinPolicy::Background),
+            _ => Err(format!("must be require, warn or background, not {text:?}")),
+        })?;
+        Ok(policy.or(timeout.map(JoinPolicy::Require)))
+    }
+
+    fn keys(&self) -> Result<Vec<ClusterKey>, EnvError> {
+        let mut keys = Vec::new();
+        if let Some(path) = self.path("TIDINGS_KEY_FILE") {
+            let read = read_key_file(&path, self.switch("TIDINGS_ALLOW_READABLE_KEY_FILE")?);
+            keys = read.map_err(|error| refused("TIDINGS_KEY_FILE", format!("{path:?}: {error}")))?;
+        }
+        keys.extend(self.read("TIDINGS_KEY", |text| text.trim().parse::<ClusterKey>())?);
+        Ok(keys)
+    }
+
+    fn with_security(&self, mut builder: Builder, keys: Vec<ClusterKey>) -> Result<Builder, EnvError> {
+        let plaintext = self.read("TIDINGS_ACCEPT_PLAINTEXT", |text| match text {
+            _ if keys.is_empty() => Err("needs a key: without one, nothing is encrypted".to_owned()),
+            "sending" => Ok(Plaintext::AcceptAndSend),
+            "sealing" => Ok(Plaintext::Accept),
+            _ => Err(format!("must be sending or sealing, not {text:?}")),
+        })?;
+        builder = keys.into_iter().fold(builder, Builder::key).accept_plaintext(plaintext.unwrap_or_default());
+        let parts = ["TIDINGS_TLS_CA", "TIDINGS_TLS_CERT", "TIDINGS_TLS_KEY"];
+        if parts.iter().all(|part| self.path(part).is_none()) {
+            return Ok(builder);
+        }
+        let missing = |part| refused(part, format!("is not set; set all of {}, or none", parts.join(", ")));
+        let [authority, certificate, key] = parts.map(|part| self.path(part).ok_or_else(|| missing(part)));
+        Ok(builder.tls_pem(PemFiles { authority: authority?, certificate: certificate?, key: key? }))
+    }
+
+    fn path(&self, variable: &str) -> Option<PathBuf> {
+        self.0(variable).filter(|value| !value.is_empty()).map(PathBuf::from)
+    }
+
+    fn read<T, E: Display>(
+        &self,
+        variable: &'static str,
+        parse: impl FnOnce(&str) -> Result<T, E>,
+    ) -> Result<Option<T>, EnvError> {
+        let Some(value) = self.path(variable) else { return Ok(None) };
+        let text = value.to_str().ok_or_else(|| refused(variable, "is not valid UTF-8"))?;
+        parse(text).map(Some).map_err(|error| refused(variable, error))
+    }
+
+    /// For types whose own errors name neither the value nor what is `expected`.
+    fn parsed<T: FromStr>(&self, variable: &'static str, expected: &str) -> Result<Option<T>, EnvError> {
+        self.read(variable, |text| text.parse().map_err(|_| format!("must be {expected}, not {text:?}")))
+    }
+
+    fn switch(&self, variable: &'static str) -> Result<bool, EnvError> {
+        Ok(self.parsed(variable, "true or false")?.unwrap_or(false))
+    }
+
+    fn name(&self, variable: &'static str, what: &'static str) -> Result<Option<String>, EnvError> {
+        self.read(variable, |text| check_name(what, text).map(|()| text.to_owned()))
+    }
+}
+
+/// A free port: on all addresses if the member may use them and the machine has one to advertise, else on loopback.
+fn default_bind(advertise: &Advertise, may_reach_out: bool) -> SocketAddr {
+    let all = [Ipv4Addr::UNSPECIFIED.into(), std::net::Ipv6Addr::UNSPECIFIED.into()].map(|ip| SocketAddr::new(ip, 0));
+    let fits = |bind: &SocketAddr| match advertise.resolve(*bind, None) {
+        Ok(advertised) => advertised.is_ipv4() == bind.is_ipv4(),
+        // The start reports any other error.
+        Err(error) => !matches!(error, AdvertiseError::NoneFits { .. }),
+    };
+    all.into_iter().filter(|_| may_reach_out).find(fits).unwrap_or(SocketAddr::new(Ipv4Addr::LOCALHOST.into(), 0))
+}
+
+/// A name such as `shop-laptop-5c01e7a9`. The id of the process would not be unique: it is 1 in many containers.
+fn unique_name() -> String {
+    let program = std::env::current_exe().ok().and_then(|path| Some(path.file_stem()?.to_string_lossy().into_owned()));
+    let part = |text: &str| -> String {
+        let allowed = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
+        text.chars().take(NAME_PART_CHARS_MAX).map(allowed).collect()
+    };
+    format!("{}-{}-{:08x}", part(program.as_deref().unwrap_or("member")), part(&host_name()), salt())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::PermissionsExt as _;
+
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+    use crate::Registry;
+    use crate::registry::StartError;
+    use crate::registry::fixture::{cluster, member, silent, soon};
+
+    fn builder(variables: &[(&str, &str)]) -> Result<Builder, EnvError> {
+        let value =
+            |name: &str| variables.iter().find(|(set, _)| name == format!("TIDINGS_{set}")).map(|it| it.1.into());
+        Variables(&value).builder()
+    }
+
+    async fn start(variables: &[(&str, &str)]) -> Registry {
+        let variables = [&[("CLUSTER", cluster()), ("BIND", "127.0.0.1:0")], variables].concat();
+        soon(builder(&variables).expect("they are right").start()).await.expect("it starts")
+    }
+
+    #[tokio::test]
+    async fn two_copies_with_the_same_variables_have_different_names_and_join_with_the_key() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let (file, key) = (dir.path().join("key"), ClusterKey::new([7; 32]));
+        std::fs::write(&file, format!("\u{feff}# the key\r\n{}\r\n", *key.secret_text())).expect("it is written");
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).expect("it is ours");
+        let seed = soon(Registry::builder(cluster(), "seed").key(key).start()).await.expect("it starts");
+        let (_silent, other) = silent();
+        let join = format!("{other},{}", seed.local_addr());
+        let variables = [("JOIN", &*join), ("KEY_FILE", file.to_str().expect("text")), ("ZONE", "z1"), ("NAME", "")];
+        let (a, b) = (start(&variables).await, start(&variables).await);
+        assert_ne!(a.name(), b.name());
+        let members = b.members();
+        assert_eq!(members.iter().filter(|member| &*member.zone == "z1").count(), 2, "{members:?}");
+    }
+
+    #[tokio::test]
+    async fn a_data_directory_keeps_the_id() {
+        let dir = tempfile::tempdir().expect("a temporary directory");
+        let variables = [("DATA_DIR", dir.path().to_str().expect("text"))];
+        let first = start(&variables).await;
+        soon(first.leave()).await.expect("it leaves");
+        assert_eq!(start(&variables).await.id(), first.id());
+    }
+
+    #[tokio::test]
+    async fn the_default_seed_may_be_absent_but_must_not_be_of_another_cluster() {
+        let by_default =
+            |cluster: &str, seed| Builder::new(cluster, "b").join_by_default(seed, LOCAL_JOIN_WAIT).start();
+        let (a, (_silent, absent)) = (member("a", &[]).await, silent());
+        let other = format!("other-{}", cluster());
+        let (joined, alone, refused) = tokio::join!(
+            by_default(cluster(), a.local_addr()),
+            by_default(cluster(), absent),
+            by_default(&other, a.local_addr())
+        );
+        soon(joined.expect("it starts").wait_for_agreement(1.0, JOIN_WAIT)).await.expect("it runs");
+        assert!(alone.expect("it starts").reader().is_alone());
+        let error = refused.expect_err("it is refused");
+        assert!(matches!(error, StartError::NotJoined { refusal: Some(_), .. }));
+        assert_eq!(format!("{error:?}"), error.to_string(), "main prints the message");
+    }
+
+    #[tokio::test]
+    async fn seeds_of_the_program_replace_the_default_seed() {
+        let (unasked, address) = silent();
+        let a = member("a", &[]).await;
+        let builder = Builder::new(cluster(), "b").join_by_default(address, LOCAL_JOIN_WAIT);
+        soon(builder.join([a.local_addr().to_string()]).start()).await.expect("it starts");
+        unasked.set_nonblocking(true).expect("it can be set");
+        assert!(unasked.recv(&mut [0; 1]).is_err());
+    }
+
+    #[test]
+    fn the_protocol_settings_are_those_of_the_agent() {
+        let value = |name: &str| match name {
+            "TIDINGS_PROFILE" => Some("wan".into()),
+            "TIDINGS_TUNING" => Some("probe_interval=700ms,witnesses=4".into()),
+            _ => None,
+        };
+        let (found, wan) =
+            (Variables(&value).tuning().expect("they are right").detector, Profile::Wan.tuning().detector);
+        assert_eq!((found.probe_interval.as_millis(), found.indirect_probes), (700, 4));
+        assert_eq!(found.evict_after, wan.evict_after);
+    }
+
+    #[test]
+    fn an_error_names_the_variable_and_what_to_do() {
+        let cases = [
+            ("BIND", "7900", "TIDINGS_BIND: must be an address with a port"),
+            ("JOIN", "127.0.0.1:1,nowhere", "TIDINGS_JOIN: \"nowhere\" is not HOST:PORT"),
+            ("JOIN", "192.0.2.1:7900", "set TIDINGS_KEY_FILE"),
+            ("KEY_FILE", "/no/such/key", "TIDINGS_KEY_FILE: \"/no/such/key\": "),
+            ("KEY", "tdk1_s3cret", "TIDINGS_KEY: "),
+            ("PROFILE", "fast", "lan"),
+            ("TAGS", "role", "TIDINGS_TAGS: "),
+            ("DETECT_WITHIN", "1ms", "TIDINGS_DETECT_WITHIN: detect_within must be"),
+            ("INSECURE", "maybe", "true or false"),
+            ("TLS_CA", "ca.pem", "TIDINGS_TLS_CERT: is not set"),
+            ("ACCEPT_PLAINTEXT", "sending", "needs a key"),
+            ("JOIN_POLICY", "never", "require, warn or background"),
+        ];
+        for (name, value, expected) in cases {
+            let error = format!("{:?}", builder(&[(name, value)]).expect_err(name));
+            assert!(error.contains(expected) && !error.contains("s3cret"), "{error}");
+        }
+    }
+
+    #[test]
+    fn only_a_member_that_may_reach_out_binds_all_addresses() {
+        let fixed = |text: &str| text.parse::<Advertise>().expect("an address");
+        assert_eq!(default_bind(&fixed("192.0.2.1"), false).to_string(), "127.0.0.1:0");
+        assert_eq!(default_bind(&fixed("192.0.2.1"), true).to_string(), "0.0.0.0:0");
+        assert_eq!(default_bind(&fixed("2001:db8::1"), true).to_string(), "[::]:0");
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+        #[test]
+        fn any_value_gives_a_builder_or_names_its_variable(
+            name in "CLUSTER|NAME|ZONE|JOIN|BIND|ADVERTISE|KEY|PROFILE|TUNING|DETECT_WITHIN|JOIN_TIMEOUT",
+            value in "\\PC{0,12}|[a-z_]{0,9}[:=,][0-9.:,ms]{0,9}",
+        ) {
+            if let Err(error) = builder(&[(&name, &value)]) {
+                prop_assert_eq!(error.variable, format!("TIDINGS_{name}"));
+            }
+        }
+    }
+}
