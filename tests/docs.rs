@@ -87,7 +87,8 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
     let mut shown = BTreeSet::new();
     for file in files("", ".md") {
         for block in file.text.split("<!-- examples/").skip(1) {
-            let (name, rest) = block.split_once(" -->\n```rust\n").expect("a program follows");
+            let (name, rest) = block.split_once(" -->\n```rust").expect("a program follows");
+            let (_attributes, rest) = rest.split_once('\n').expect("a program follows");
             let (program, _) = rest.split_once("```\n").expect("it ends");
             let example = fs::read_to_string(root().join("crates/tidings/examples").join(name));
             let is_part = example.expect("there is such an example").contains(program);
@@ -96,6 +97,31 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
         }
     }
     assert!(shown.contains("README.md") && shown.contains("docs/library.md"), "only {shown:?} show examples");
+}
+
+/// rustdoc compiles `docs/library.md`, and refuses a link to an item that does not exist. So a name must be a link.
+#[test]
+fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
+    let is_rust = |code: &str| {
+        let is_word = code.chars().all(|c| c.is_alphanumeric() || c == '_');
+        let is_type = is_word && code.starts_with(char::is_uppercase) && code.contains(char::is_lowercase);
+        is_type || code.ends_with("()") || (code.contains("::") && code != "::")
+    };
+    let (mut breaches, mut links) = (Vec::new(), 0);
+    for file in files("docs", "library.md") {
+        for (line, text) in prose(&file) {
+            let parts: Vec<&str> = text.split('`').collect();
+            for pair in parts.chunks_exact(2) {
+                let (before, code) = (pair[0], pair[1]);
+                links += usize::from(before.ends_with('['));
+                if !before.ends_with('[') && is_rust(code) {
+                    breaches.push(file.breach(line, format!("write [`{code}`]")));
+                }
+            }
+        }
+    }
+    assert!(links > 30, "found only {links} links: this test looks in the wrong place");
+    none("every Rust name in docs/library.md is a link", breaches);
 }
 
 /// A command of a code block, with all its lines.

@@ -18,6 +18,10 @@ not_run=(
     "README: On one screen 2 = tests/docs.rs runs it, except open, which needs a browser"
     "install: Installing tidings 1 = tests/install.sh runs contrib/release.sh"
     "install: From source 1 = takes ten minutes; .ci/run builds the same sources"
+    "embedding: On your laptop 1 = tests/embedding.py runs it"
+    "embedding: Make a key 1 = tests/embedding.py runs it"
+    "embedding: Start on each machine 1 = tests/embedding.py runs it"
+    "embedding: Look at the cluster 1 = tests/embedding.py runs it"
     "upgrade: Kubernetes 1 = $NO_KUBERNETES"
     "kubernetes: Prepare 1 = $NO_KUBERNETES"
     "kubernetes: An agent on each node 1 = $NO_KUBERNETES"
@@ -198,6 +202,11 @@ for n in 1 2 3; do
 until_true 'tidings get web | grep -c passing | grep 2'
 $(block three-machines 'Register a service' 2)"
 done
+
+on 1 "cd /
+systemd-run --quiet --unit=files $(block three-machines 'Run a program')"
+on 3 "until_true 'tidings get files | grep 10.0.0.1:8000 | grep passing'"
+on 1 "systemctl stop files"
 
 step "upgrade.md"
 on 1 'while [ ! -e /shared/upgraded ]; do tidings get web --check; sleep 0.05; done' &

@@ -42,8 +42,8 @@ pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Every file below `dir` whose name ends with `ending`, except build output, hidden files and the frozen files of
-/// releases.
+/// Every file below `dir` whose name ends with `ending`, except build output, hidden files, links, and the frozen
+/// files of releases.
 pub fn files(dir: &str, ending: &str) -> Vec<File> {
     let mut found = Vec::new();
     let mut dirs = vec![root().join(dir)];
@@ -60,7 +60,7 @@ pub fn files(dir: &str, ending: &str) -> Vec<File> {
                 if name != "target" && !is_hidden && !is_frozen {
                     dirs.push(path);
                 }
-            } else if name.ends_with(ending) {
+            } else if name.ends_with(ending) && !path.is_symlink() {
                 let text = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
                 let name =
                     path.strip_prefix(root()).expect("it lies under the root").to_string_lossy().replace('\\', "/");

@@ -1,26 +1,24 @@
-//! A service in production: it registers itself, calls another service, and drains on SIGTERM. Try it with
-//! `TIDINGS_JOIN=127.0.0.1:7900 cargo run --example shop --features http`. The address is that of any member of the
-//! cluster `demo`.
+//! A service in production: it registers itself, calls another service, and drains on SIGTERM. Its settings come from
+//! the environment. Try it beside `tidings dev` with `cargo run --example shop --features http`.
 
 use std::error::Error;
 use std::time::Duration;
 
 use axum::{Router, extract::Request, http::StatusCode, routing::get};
 use tidings::select::http::HttpClient;
-use tidings::{Instance, Registry};
 use tokio::net::TcpListener;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
-    let registry = Registry::builder("demo", "shop").join(std::env::var("TIDINGS_JOIN")).start().await?;
+    let registry = tidings::Builder::from_env()?.start().await?;
     let payments = HttpClient::new(registry.service("payments"));
     let pay = async move |order: Request| {
         payments.request(order).await.map_err(|error| (StatusCode::BAD_GATEWAY, error.to_string()))
     };
     let app = Router::new().route("/", get(pay));
 
-    let listener = TcpListener::bind("127.0.0.1:0").await?;
-    let _shop = registry.register(Instance::new("shop", listener.local_addr()?)?).await?;
+    let listener = TcpListener::bind("0.0.0.0:0").await?;
+    let _shop = registry.register_listener("shop", &listener).await?;
     let server = axum::serve(listener, app).with_graceful_shutdown(registry.gate().closed());
     registry.serve_until_signal(server, Duration::from_secs(20)).await?;
     Ok(())
@@ -30,19 +28,22 @@ async fn main() -> Result<(), Box<dyn Error>> {
 #[test]
 fn the_example_calls_payments_and_leaves_on_sigterm() {
     use rustix::process::{Pid, Signal, kill_process};
+    use tidings::Registry;
 
     if std::env::var_os("TIDINGS_JOIN").is_some() {
         return main().expect("it ends well");
     }
     let test = async {
-        let till = Registry::builder("demo", "till").start().await?;
+        let cluster = format!("shop-{}", std::process::id());
+        let till = Registry::builder(&cluster, "till").start().await?;
         let listener = TcpListener::bind("127.0.0.1:0").await?;
-        let _payments = till.register(Instance::new("payments", listener.local_addr()?)?).await?;
+        let _payments = till.register_listener("payments", &listener).await?;
         tokio::spawn(axum::serve(listener, Router::new().fallback(async || "paid")).into_future());
 
         let name = "the_example_calls_payments_and_leaves_on_sigterm";
         let mut command = std::process::Command::new(std::env::current_exe()?);
-        let mut child = command.args(["--exact", name]).env("TIDINGS_JOIN", till.local_addr().to_string()).spawn()?;
+        let variables = [("TIDINGS_CLUSTER", cluster), ("TIDINGS_JOIN", till.local_addr().to_string())];
+        let mut child = command.args(["--exact", name]).env_clear().envs(variables).spawn()?;
         let found = till.discover("shop", Duration::from_secs(20)).await?;
         assert_eq!(ask(&found.healthy()[0].instance.address.to_string()).await?, "paid");
         kill_process(Pid::from_child(&child), Signal::TERM)?;

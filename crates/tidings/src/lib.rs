@@ -28,6 +28,9 @@
 //! (a gRPC channel), `srv` (find members through SRV records).
 
 mod compat;
+// The guide uses every feature.
+#[cfg(all(any(doc, doctest), feature = "tonic"))]
+pub mod guide;
 #[doc(hidden)]
 pub mod net;
 pub mod registry;
