@@ -199,6 +199,8 @@ fn the_control_channel_answers_every_line() {
     assert_eq!(node.ask("withdraw api-1", "withdrawn")["instance"], "api-1");
     assert_eq!(node.until("service_down", |line| line["instance"] == "api-1")["reason"], "withdrawn");
     assert!(node.ask("stats", "stats")["stats"].is_object());
+    assert_eq!(node.ask("tags set a=1,b=2", "tags")["tags"], serde_json::json!({ "a": "1", "b": "2" }));
+    assert_eq!(node.ask("tags remove a", "tags")["tags"], serde_json::json!({ "b": "2" }));
 
     let long = format!("register name=web,addr=h:1,meta.k={}", "x".repeat(130 * 1024));
     let refusals = [
@@ -206,6 +208,7 @@ fn the_control_channel_answers_every_line() {
             "jump",
             "allowed: register, replace, update, withdraw, report, checks, maintenance, drain, leave, view, stats",
         ),
+        ("tags a=1", "tags takes set KEY=VALUE"),
         ("regsiter name=x", "did you mean register?"),
         ("withdraw api-1", "registered are: web@a:80"),
         ("update web@a:80 wieght=1", "did you mean weight?"),

@@ -24,7 +24,7 @@ impl Samples {
     }
 
     /// The smallest sample that at least this share of all samples does not exceed (nearest rank, no interpolation).
-    fn quantile(&self, share: f64) -> f64 {
+    pub(crate) fn quantile(&self, share: f64) -> f64 {
         let mut sorted = self.0.clone();
         sorted.sort_by(f64::total_cmp);
         let rank = (share * sorted.len() as f64).ceil() as usize;

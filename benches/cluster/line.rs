@@ -16,6 +16,8 @@ pub(crate) struct Line {
     pub(crate) addr: Option<String>,
     pub(crate) instance: Option<String>,
     pub(crate) reason: Option<String>,
+    #[serde(default)]
+    pub(crate) tags: BTreeMap<String, String>,
     pub(crate) record: Option<Value>,
     pub(crate) stats: Option<BTreeMap<String, u64>>,
     pub(crate) members: Option<Vec<Value>>,

@@ -12,6 +12,7 @@ mod line;
 mod network;
 mod process;
 mod relay;
+mod tags;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -24,7 +25,8 @@ usage: cargo bench --bench cluster -- [EXPERIMENT ...] [OPTION ...]
 
 experiments (with their default numbers of members and trials):
   join      start members through one seed; time until every view is complete    50, 20
-  change    change a tag; time until the last of the others reports it           50, 100
+  change    change an instance; time until the last of the others reports it     50, 100
+  tags      the same for a tag of a member, compared with an instance            50, 50 each
   late      a member joins long after all registrations; time until it has all   50, 5
   idle      traffic, CPU time and memory of members that do nothing              50
   restart   kill -9 and restart, with and without the data directory             10, 20 each
@@ -52,7 +54,7 @@ options:
                  recorded (default 60s); flood: its time (default 30s); freeze, loss, flap: time of each part (60s)
   --key          the members have a cluster key and encrypt everything (rotate, replay and flood always have one)
   --after TIME   late: time between the last registration and the join (default 60s)
-  --pause TIME   change: time between two changes (default 300ms)
+  --pause TIME   change, tags: time between two changes (default 300ms)
   --tuning N=V   a setting of all members, as of `tidings node`; may be given again
   --member ARG   a further argument of all members, such as --detect-within=1s; may be given again
   --program FILE the command `tidings` to measure, such as that of another commit
@@ -87,6 +89,7 @@ type Experiment = fn(&Options, &mut Report) -> Result<(), fleet::FleetError>;
 const EXPERIMENTS: &[(&str, Experiment)] = &[
     ("join", experiments::join),
     ("change", experiments::change),
+    ("tags", tags::tags),
     ("late", experiments::late),
     ("idle", experiments::idle),
     ("restart", experiments::restart),

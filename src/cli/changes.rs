@@ -21,6 +21,8 @@ pub(super) enum ClusterChange {
     MemberLeft(Arc<Member>),
     /// The state of a member that is present has changed.
     MemberState(Arc<Member>),
+    /// The tags of a member that is present have changed.
+    MemberTags(Arc<Member>),
     /// So many members are unreachable at once that a partition is suspected.
     PartitionSuspected(Arc<Partition>),
     PartitionOver,
@@ -66,6 +68,13 @@ pub(super) struct ReportedState {
 }
 
 impl ReportedState {
+    /// The change to print if a member has other tags than were reported. Call this before the member is taken into
+    /// account: one event can change both its tags and its state.
+    pub(super) fn tag_change(&self, member: &Arc<Member>) -> Option<ClusterChange> {
+        let known = self.present.get(&member.peer.id).filter(|known| known.peer.is_same_start(&member.peer))?;
+        (known.tags != member.tags).then(|| ClusterChange::MemberTags(Arc::clone(member)))
+    }
+
     /// Takes an event into account. Returns the change to print, if there is one.
     pub(super) fn handle_event(&mut self, event: Event) -> Option<ClusterChange> {
         match event {
@@ -140,6 +149,7 @@ impl ReportedState {
         }
         for member in members.iter().filter(|m| m.state.is_present()) {
             let was = self.present.get(&member.peer.id).map_or(MemberState::Reachable, |before| before.state);
+            changes.extend(self.tag_change(member));
             changes.extend(self.member_up(Arc::clone(member)));
             if was != member.state {
                 changes.push(ClusterChange::MemberState(Arc::clone(member)));

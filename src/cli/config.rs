@@ -25,7 +25,7 @@ use super::config_location::{FILE_ENV, config_argument, find, named};
 use super::exit::{CliFailure, Exit};
 use super::node_args::check_ids;
 use super::setting::{is_list, is_switch, key, settings};
-use super::{hints, keys};
+use super::{hints, keys, tags};
 
 const EXAMPLES: &str = "\
 The configuration file is the one named by --config or TIDINGS_CONFIG. Without these, tidings node takes \
@@ -284,6 +284,7 @@ pub(super) fn run(args: &ConfigArgs, command: &Command) -> Result<String, CliFai
             let matches = parse_options(&settings, &file, &[])?;
             check_needs(&settings, &matches, &file)?;
             protocol_settings(&matches)?;
+            tags::merged(matches.get_many("tags").into_iter().flatten())?;
             let services: Vec<&ServiceDefinition> = matches.get_many("service").into_iter().flatten().collect();
             check_ids(&services, matches.get_one::<String>("name").map_or("", String::as_str))?;
             Ok(format!("{}: {} settings, nothing wrong\n", path.display(), file.values.len()))

@@ -7,6 +7,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Arg, Command};
+use tidings::MemberTags;
 use tidings_core::settings;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
@@ -137,6 +138,9 @@ impl ConfigFileReader<'_> {
         if let (DeValue::Table(table), "tuning") = (value.get_ref(), key(setting).as_str()) {
             return self.tuning(setting, table);
         }
+        if let (DeValue::Table(table), "tags") = (value.get_ref(), key(setting).as_str()) {
+            return table.iter().map(|(name, value)| self.tag(name.get_ref(), value)).collect();
+        }
         let values = match value.get_ref() {
             DeValue::Array(array) if is_list(setting) => {
                 array.iter().map(|one| self.text_of(setting, one)).collect::<Result<Vec<_>, _>>()?
@@ -232,6 +236,16 @@ impl ConfigFileReader<'_> {
             values.push(value);
         }
         Ok(values)
+    }
+
+    /// Converts an entry of the `[tags]` table to `KEY=VALUE`, as `--tags` takes it.
+    fn tag(&self, name: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
+        let text = self.scalar(&format!("tags.{name}"), value)?;
+        MemberTags::new([(name, text)]).map(|tag| tag.to_string()).map_err(|error| FileError::Value {
+            place: self.place(value.span().start),
+            key: "tags".to_owned(),
+            message: error.to_string(),
+        })
     }
 
     fn spec(&self, table: &DeTable<'_>) -> Result<String, FileError> {

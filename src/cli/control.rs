@@ -12,7 +12,7 @@ use tidings_agent::services::{
     ExistingInstance, LocalServiceError, LocalServices, Maintenance, Origin, ServiceDefinition,
 };
 use tidings_core::membership::Member;
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, MemberTags, TagError};
 use tokio::sync::mpsc;
 
 use super::exit::{CliFailure, Exit, chain};
@@ -43,6 +43,7 @@ const COMMANDS: &[&str] = &[
     "explain",
     "forget",
     "keys",
+    "tags",
 ];
 
 /// A parsed control command.
@@ -66,6 +67,10 @@ enum ControlCommand {
     Maintenance {
         id: Option<String>,
         maintenance: Option<Maintenance>,
+    },
+    Tags {
+        set: MemberTags,
+        remove: Vec<String>,
     },
     Drain,
     Leave,
@@ -101,6 +106,8 @@ enum ControlError {
     Key(#[from] KeyError),
     #[error(transparent)]
     Offer(#[from] LocalServiceError),
+    #[error(transparent)]
+    Tag(#[from] TagError),
     #[error("{0}")]
     Registry(String),
 }
@@ -222,6 +229,10 @@ impl<'a> Control<'a> {
                 }
                 jsonl::maintenance(id.as_deref(), is_on)
             }
+            ControlCommand::Tags { set, remove } => {
+                let tags = self.registry.change_tags(set, remove).await;
+                jsonl::tags(&tags.map_err(|e| ControlError::Registry(chain(&e)))?)
+            }
             ControlCommand::Leave => {
                 self.registry.leave().await.map_err(|e| ControlError::Registry(chain(&e)))?;
                 return Ok((jsonl::left(self.me), AfterCommand::Left(Ok(()))));
@@ -325,6 +336,13 @@ impl ControlCommand {
             "report" => Self::parse_report(rest),
             "checks" => alone("checks", Self::Checks),
             "maintenance" => Self::parse_maintenance(rest),
+            "tags" => match split_word(rest) {
+                ("set", tags) if !tags.is_empty() => Ok(Self::Tags { set: tags.parse()?, remove: Vec::new() }),
+                ("remove", keys) if !keys.is_empty() => {
+                    Ok(Self::Tags { set: MemberTags::default(), remove: keys.split(',').map(str::to_owned).collect() })
+                }
+                _ => Err(ControlError::Arguments { command: "tags", takes: "set KEY=VALUE,... or remove KEY,..." }),
+            },
             "drain" => alone("drain", Self::Drain),
             "leave" => alone("leave", Self::Leave),
             "view" => alone("view", Self::View),

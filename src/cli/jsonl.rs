@@ -12,7 +12,7 @@ use tidings::registry::{Drained, Explanation, StoryStep};
 use tidings_agent::services::LocalCheck;
 use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::settings::estimate::Estimate;
 
 use super::changes::{ClusterChange, MemberInstance};
@@ -59,6 +59,8 @@ struct EventLine<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     zone: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    tags: Option<&'a MemberTags>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     service: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     instance: Option<&'a str>,
@@ -100,6 +102,7 @@ impl<'a> EventLine<'a> {
             member_id: Some(member.peer.id.to_string()),
             addr: Some(member.peer.addr.to_string()),
             zone: Some(&*member.zone).filter(|zone| !zone.is_empty()),
+            tags: Some(&member.tags),
             ..Self::new(event)
         }
     }
@@ -151,6 +154,7 @@ pub(super) fn change(me: &OwnMember, change: &ClusterChange) -> String {
         }
         ClusterChange::MemberLeft(member) => EventLine::member("member_left", member),
         ClusterChange::MemberState(member) => EventLine::member(state_event(member.state), member),
+        ClusterChange::MemberTags(member) => EventLine::member("member_tags", member),
         ClusterChange::PartitionSuspected(split) => EventLine {
             lost: Some(split.unreachable),
             kept: Some(split.reachable),
@@ -188,6 +192,11 @@ pub(super) fn change(me: &OwnMember, change: &ClusterChange) -> String {
 /// Formats the answer `registered`, `updated` or `withdrawn`.
 pub(super) fn answer(event: &'static str, service: &str, instance: &str) -> String {
     EventLine { service: Some(service), instance: Some(instance), ..EventLine::new(event) }.text()
+}
+
+/// Formats the answer to the command `tags`.
+pub(super) fn tags(tags: &MemberTags) -> String {
+    EventLine { tags: Some(tags), ..EventLine::new("tags") }.text()
 }
 
 /// Formats the answer to the command `leave`.

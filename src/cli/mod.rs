@@ -35,6 +35,7 @@ mod run;
 mod setting;
 mod spec;
 mod table;
+mod tags;
 mod view;
 
 use std::ffi::OsString;

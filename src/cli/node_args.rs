@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use tidings::MemberTags;
 use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
 use tidings_agent::compat;
@@ -21,7 +22,7 @@ use super::exit::{CliFailure, Exit};
 use super::http::HttpArgs;
 use super::keys::KeyArgs;
 use super::printer::PrintMode;
-use super::{check, config, dev, parse_span, reload, spec};
+use super::{check, config, dev, parse_span, reload, spec, tags};
 
 /// The maximum number of `--service` options of a node. More instances can be registered by control commands or over
 /// HTTP.
@@ -57,6 +58,8 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
   maintenance on|off INSTANCE|member [for=TIME] [REASON]
                               take an instance, or all of this member, out of
                               service or back in
+  tags set KEY=VALUE,... | tags remove KEY,...
+                              change tags of this member
   drain                       accept no new work, wait until the other members
                               have confirmed this, then leave and end
   leave                       leave the cluster and end
@@ -78,8 +81,8 @@ Exit codes: see tidings --help.";
 /// SIGTERM or SIGINT drains the member, leaves the cluster and ends with code 0. A second signal ends the process at
 /// once.
 ///
-/// SIGHUP reads the configuration again: service, drain_timeout, log_level and the files of http_tokens, http_cert and
-/// http_key take effect at once. If another setting changed, the node reports that it needs a restart.
+/// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
+/// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, next_help_heading = "Cluster")]
 pub(super) struct NodeArgs {
@@ -144,6 +147,10 @@ pub(super) struct NodeArgs {
     /// The location of the member, such as a rack or an availability zone
     #[arg(long, env = "TIDINGS_ZONE", value_parser = |name: &str| checked("zone", name))]
     zone: Option<String>,
+
+    /// Tags of the member, such as role=db,rack=b7; repeatable or comma-separated; all members see them
+    #[arg(long, env = "TIDINGS_TAGS", value_name = "KEY=VALUE")]
+    pub(super) tags: Vec<MemberTags>,
 
     /// The kind of network between the members: lan, wan or local (one machine); the protocol settings depend on it
     #[arg(long, env = "TIDINGS_PROFILE", value_name = "NETWORK", default_value_t = Profile::Lan)]
@@ -231,6 +238,7 @@ impl NodeArgs {
             .bind(self.bind)
             .advertise_as(self.advertise.clone())
             .join(self.join.iter().flat_map(|targets| targets.0.iter().cloned()))
+            .tags(tags::merged(&self.tags)?)
             .canary_every(self.canary_every)
             .neighbour_connections(self.neighbour_connections && !self.serves_at_gossip_port())
             .join_policy(match self.join_policy {

@@ -85,6 +85,11 @@ impl<'a> Printer<'a> {
         // The table is redrawn after every event, because some events change it although they have no line of their
         // own.
         self.idle = REDRAWS_IDLE;
+        if let Event::MemberUp(member) | Event::MemberChanged(member) = &event
+            && let Some(change) = self.reported.tag_change(member)
+        {
+            self.print_change(&change).await?;
+        }
         match self.reported.handle_event(event) {
             Some(change) => self.print_change(&change).await,
             None => Ok(()),

@@ -10,16 +10,16 @@ use clap::FromArgMatches as _;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, MemberTags};
 use tokio::time::Instant;
 
 use super::config::{self, ReloadedConfig, Values};
 use super::exit::CliFailure;
 use super::node_args::NodeArgs;
-use super::{Cli, CliCommand, set_log_level};
+use super::{Cli, CliCommand, set_log_level, tags};
 
 /// Settings that take effect in a running node, by their names in the file. All others need a restart.
-pub(super) const CHANGEABLE: &[&str] = &["service", "drain_timeout", "log_level"];
+pub(super) const CHANGEABLE: &[&str] = &["service", "tags", "drain_timeout", "log_level"];
 
 /// Settings that name files whose content is read again. A reload reports a changed content under these names.
 const TOKENS: &str = "http_tokens";
@@ -43,7 +43,7 @@ pub(super) struct Reloaded {
     pub(super) deregistered: Vec<String>,
     /// Settings that changed, but need a restart.
     pub(super) needs_restart: Vec<String>,
-    /// Errors of single instances or of the certificate. Everything else took effect.
+    /// Errors of single instances, of the tags or of the certificate. Everything else took effect.
     pub(super) failed: Vec<String>,
     /// The pause before what failed is tried again. `None` if nothing failed, or if only the next SIGHUP tries again.
     pub(super) retry: Option<Duration>,
@@ -77,6 +77,9 @@ pub(super) struct NodeSettings {
     values: Values,
     /// The instances from the configuration that are registered, with the values in effect.
     registered: BTreeMap<Key, ServiceDefinition>,
+    /// The tags of the configuration that were applied last, and those that it has now.
+    applied_tags: MemberTags,
+    wanted_tags: MemberTags,
     tokens: Option<Tokens>,
     /// Whether the certificate could not be read at the last reload.
     has_bad_certificate: bool,
@@ -96,7 +99,10 @@ impl NodeSettings {
     pub(super) fn of_process(args: &NodeArgs, tokens: Option<Tokens>) -> Result<Self, CliFailure> {
         let arguments: Vec<OsString> = std::env::args_os().collect();
         let ReloadedConfig { values, .. } = config::read_again(&arguments)?;
+        let tags = tags::merged(&args.tags)?;
         Ok(Self {
+            applied_tags: tags.clone(),
+            wanted_tags: tags,
             arguments,
             values,
             registered: configured_instances(args),
@@ -120,6 +126,7 @@ impl NodeSettings {
         new.check_ids()?;
         // The token file is read from the path that is in use, because a new path needs a restart.
         let tokens = args.http.tokens()?;
+        self.wanted_tags = tags::merged(&new.tags)?;
         let mut reloaded = Reloaded::default();
         for name in differing(&self.values, &values) {
             let list =
@@ -143,6 +150,7 @@ impl NodeSettings {
         }
         args.service = new.service;
         self.change_offers(args, offers, &mut reloaded).await;
+        self.change_tags(offers, &mut reloaded).await;
         self.plan_retry(0, &mut reloaded);
         // The other settings keep their old values here, so that every reload names them until the node is restarted.
         for (name, value) in values {
@@ -169,6 +177,7 @@ impl NodeSettings {
             self.change_certificate(running.http, &mut reloaded);
         }
         self.change_offers(running.args, running.offers, &mut reloaded).await;
+        self.change_tags(running.offers, &mut reloaded).await;
         self.plan_retry(tries, &mut reloaded);
         reloaded
     }
@@ -188,6 +197,21 @@ impl NodeSettings {
             Ok(false) => {}
             Ok(true) => reloaded.changed.push(CERTIFICATE.to_owned()),
             Err(error) => reloaded.failed.push(format!("{CERTIFICATE}: {error}")),
+        }
+    }
+
+    /// Applies the differences between the last and the present configuration. So a tag that was changed at run time
+    /// stays, unless its entry in the configuration has changed too.
+    async fn change_tags(&mut self, offers: &LocalServices, reloaded: &mut Reloaded) {
+        let (applied, wanted) = (&self.applied_tags, &self.wanted_tags);
+        if applied == wanted {
+            return;
+        }
+        let set = MemberTags::new(wanted.iter().filter(|(key, value)| applied.get(key) != Some(value)));
+        let remove = applied.iter().filter(|(key, _)| wanted.get(key).is_none()).map(|(key, _)| key.to_owned());
+        match offers.registry().change_tags(set.expect("a part of valid tags is valid"), remove.collect()).await {
+            Ok(_) => self.applied_tags = self.wanted_tags.clone(),
+            Err(error) => reloaded.failed.push(format!("tags: {error}")),
         }
     }
 

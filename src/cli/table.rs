@@ -66,12 +66,16 @@ pub(super) fn line(now: &str, change: &ClusterChange) -> String {
         ClusterChange::Ready => ("ready", String::new()),
         ClusterChange::MemberUp(member) => {
             let zone = if member.zone.is_empty() { String::new() } else { format!(" zone={}", member.zone) };
-            ("member_up", format!("{} {}{zone}", member.name, member.peer.addr))
+            let tags = if member.tags.is_empty() { String::new() } else { format!(" tags={}", member.tags) };
+            ("member_up", format!("{} {}{zone}{tags}", member.name, member.peer.addr))
         }
         ClusterChange::MemberDown { member, .. } => ("member_down", format!("{} {}", member.name, member.peer.addr)),
         ClusterChange::MemberLeft(member) => ("member_left", format!("{} {}", member.name, member.peer.addr)),
         ClusterChange::MemberState(member) => {
             (jsonl::state_event(member.state), format!("{} {}", member.name, member.peer.addr))
+        }
+        ClusterChange::MemberTags(member) => {
+            ("member_tags", format!("{} {} tags={}", member.name, member.peer.addr, member.tags))
         }
         ClusterChange::PartitionSuspected(split) => ("partition_suspected", split.to_string()),
         ClusterChange::PartitionOver => ("partition_over", String::new()),

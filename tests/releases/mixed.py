@@ -2,15 +2,18 @@
 """Runs today's program in one cluster with that of each release since f32790b, with a key.
 
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
-see that. Halfway, a member of each version crashes, and each version changes the key.
+see that. Today's members also change their tags. Halfway, a member of each version crashes, and each version changes
+the key. At last, a tag crosses a member of the release.
 """
 
+import signal
 import sys
 from pathlib import Path
 
 from members import FIRST_RELEASE, TODAY, Member, isolate, program_of, releases, run, until
 
 MEMBERS = 4
+TAG_BYTES_MAX = 300
 
 
 class Cluster:
@@ -56,10 +59,26 @@ class Cluster:
         for member in self.members:
             member.must("DELETE", f"/v2/registrations/{member.name}-large")
         self.agree(names)
+        self.change_tags()
+        self.agree(names)
         for member in self.members:
             unread = {name: n for name, n in member.get("/v2/stats")["stats"].items() if n and "malformed" in name}
             if unread:
                 sys.exit(f"FAILED: {member.name} could not read everything: {unread}")
+
+    def change_tags(self) -> None:
+        """Today's members set the longest tags. They see those of each other, and all members keep the same view."""
+        tagged = [member for member in self.members if member.program == TODAY]
+        before = [generations(member) for member in self.members]
+        wanted = {member.name: {"k": f"{member.name}-{self.weight}".ljust(TAG_BYTES_MAX - 2, "x")} for member in tagged}
+        for member in tagged:
+            member.must("PUT", "/v2/tags", {"tags": wanted[member.name]})
+        until("today's members see all tags", lambda: all(tags(member) == wanted for member in tagged))
+        for member in self.members:
+            until(f"all have the records of {member.name}", lambda m=member: m.get("/v2/agreement")["share"] == 1)
+        until("all views are equal", lambda: len({m.get("/v2/view")["fingerprint"] for m in self.members}) == 1)
+        if [generations(member) for member in self.members] != before:
+            sys.exit("FAILED: a change of tags began a new generation")
 
     def crash(self, number: int) -> None:
         crashed = self.members[number]
@@ -75,6 +94,31 @@ def instance(name: str, port: int) -> dict[str, object]:
 def healthy(member: Member) -> dict[str, int]:
     instances = member.get("/v2/instances?healthy=true")["instances"]
     return {one["record"]["id"]: one["record"]["weight"] for one in instances}
+
+
+def tags(member: Member) -> dict[str, dict[str, str]]:
+    return {one["member"]: one["tags"] for one in member.get("/v2/members")["members"] if one["tags"]}
+
+
+def generations(member: Member) -> dict[str, str]:
+    return {one["member"]: one["generation"] for one in member.get("/v2/members")["members"]}
+
+
+def pass_on_tags(commit: str, released: Path) -> None:
+    """The owner of a tag is stopped before another member joins, so only the released member can tell the tag."""
+    old = Member(released, 0, "old", "").ready()
+    owner = Member(TODAY, 1, "owner", f"--join {old.gossip} --tags role=replica").ready()
+    owner.must("POST", "/v2/tags", {"set": {"role": "primary"}})
+    until("the released member has the record", lambda: owner.get("/v2/agreement")["agreeing"] == 2)
+    owner.process.send_signal(signal.SIGSTOP)
+    late = Member(TODAY, 2, "late", f"--join {old.gossip}").ready()
+    until("the tag has crossed the released member", lambda: tags(late) == {"owner": {"role": "primary"}})
+    owner.process.send_signal(signal.SIGCONT)
+    owner.stop()
+    until("the released member reads a leave message with tags", lambda: "owner" not in generations(old))
+    late.stop()
+    old.stop()
+    print(f"{commit}: a tag has crossed a member of the release", flush=True)
 
 
 def upgrade_and_roll_back(commit: str, released: Path) -> None:
@@ -99,4 +143,5 @@ if __name__ == "__main__":
     isolate()
     for commit, program in programs.items():
         upgrade_and_roll_back(commit, program)
+        pass_on_tags(commit, program)
     print("the mixed cluster passed")

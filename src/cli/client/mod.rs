@@ -8,6 +8,7 @@ mod keys;
 mod read;
 mod registration_body;
 mod show;
+mod tags;
 #[cfg(unix)]
 mod template;
 mod top;
@@ -40,6 +41,7 @@ pub(super) enum ClientCommand {
     Registrations(read::RegistrationsArgs),
     Weight(write::WeightArgs),
     Maint(write::MaintArgs),
+    Tags(tags::TagsArgs),
     Drain(write::DrainArgs),
     Join(write::JoinArgs),
     Leave(write::LeaveArgs),
@@ -72,6 +74,7 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         ClientCommand::Register(args) => write::register(*args, output).await,
         ClientCommand::Deregister(args) => write::deregister(args, output).await,
         ClientCommand::Maint(args) => write::maint(args, output).await,
+        ClientCommand::Tags(args) => tags::run(args, output).await,
         ClientCommand::Weight(args) => write::weight(args, output).await,
         ClientCommand::Drain(args) => write::drain(args, output).await,
         ClientCommand::Join(args) => write::join(args, output).await,

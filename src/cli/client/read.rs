@@ -9,7 +9,7 @@ use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
 use super::super::{spec, table};
 use super::http::{AgentClient, percent_encoded};
-use super::show::{Column, Sheet, age, bold, column, dim, endpoint, micros, plain, rows, state, text, wide};
+use super::show::{Column, Sheet, age, bold, column, dim, endpoint, micros, pairs, plain, rows, state, text, wide};
 use super::{Common, ScopeArgs, Screen};
 
 /// Show every member with its state.
@@ -23,6 +23,10 @@ pub(in crate::cli) struct MembersArgs {
     /// Show only members in this state
     #[arg(long, value_name = "STATE", value_parser = ["reachable", "suspect", "unreachable", "down", "left"])]
     state: Option<String>,
+
+    /// Show only members with this tag, or with any value for KEY; if repeated, only those with all the tags
+    #[arg(long, value_name = "KEY[=VALUE]")]
+    tag: Vec<String>,
 
     /// Show the members again at every change, until interrupted
     #[arg(long, short)]
@@ -137,6 +141,7 @@ pub(super) const MEMBERS: &[Column] = &[
     }),
     column("ADDRESS", |row| plain(row, "/addr")),
     column("ZONE", |row| plain(row, "/zone")),
+    column("TAGS", |row| (pairs(row, "/tags"), "")),
     wide("ID", |row| dim(row, "/member_id")),
     wide("GENERATION", |row| dim(row, "/generation")),
     wide("SOFTWARE", |row| plain(row, "/software")),
@@ -234,7 +239,7 @@ fn stale_notice(whole: &Value) -> Option<String> {
 
 fn members_sheet(whole: &Value) -> Sheet<'_> {
     let rows = rows(whole, "/members");
-    Sheet { whole, rows, columns: MEMBERS, nothing: "no member is in that state", notice: stale_notice(whole) }
+    Sheet { whole, rows, columns: MEMBERS, nothing: "no member matches", notice: stale_notice(whole) }
 }
 
 fn services_sheet(whole: &Value) -> Sheet<'_> {
@@ -287,8 +292,9 @@ pub(super) fn missing_index_failure() -> CliFailure {
 }
 
 pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), CliFailure> {
-    let state = args.state.map(|state| format!("?state={state}")).unwrap_or_default();
-    show(args.common.open(output)?, &format!("/v2/members{state}"), args.watch, members_sheet).await
+    let state = args.state.into_iter().map(|state| ("state", state));
+    let filters: Vec<_> = state.chain(args.tag.into_iter().map(|tag| ("tag", tag))).collect();
+    show(args.common.open(output)?, &with_query("/v2/members", &filters), args.watch, members_sheet).await
 }
 
 pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), CliFailure> {
@@ -296,9 +302,13 @@ pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), 
 }
 
 pub(super) fn service_path(service: &str, pairs: &[(&str, String)]) -> String {
+    with_query(&format!("/v2/services/{}", percent_encoded(service)), pairs)
+}
+
+fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
     let query: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect();
     let joint = if query.is_empty() { "" } else { "?" };
-    format!("/v2/services/{}{joint}{}", percent_encoded(service), query.join("&"))
+    format!("{path}{joint}{}", query.join("&"))
 }
 
 pub(super) async fn get(args: GetArgs, output: &Output) -> Result<(), CliFailure> {
@@ -435,6 +445,7 @@ fn event_line(event: &Value) -> String {
     say("reason", "/reason");
     say("lost", "/lost");
     say("kept", "/kept");
+    words.extend(Some(pairs(event, "/member/tags")).filter(|tags| !tags.is_empty()).map(|tags| format!("tags={tags}")));
     let rest = table::printable(&words.join(" "));
     format!("{} {style}{name:<19}\x1b[0m {rest}", text(event, "/ts"))
 }

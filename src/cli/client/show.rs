@@ -93,6 +93,12 @@ pub(super) fn text(value: &Value, path: &str) -> String {
     }
 }
 
+/// Returns the map at `path` as `KEY=VALUE,KEY=VALUE`.
+pub(super) fn pairs(value: &Value, path: &str) -> String {
+    let map = value.pointer(path).and_then(Value::as_object).into_iter().flatten();
+    map.map(|(key, value)| format!("{key}={}", text(value, ""))).collect::<Vec<_>>().join(",")
+}
+
 pub(super) fn plain(value: &Value, path: &str) -> Cell {
     (text(value, path), "")
 }

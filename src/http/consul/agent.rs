@@ -46,7 +46,7 @@ struct AgentMember<'a> {
     name: &'a str,
     addr: String,
     port: u16,
-    tags: BTreeMap<&'static str, String>,
+    tags: BTreeMap<&'a str, String>,
     status: u8,
     protocol_min: u8,
     protocol_max: u8,
@@ -59,7 +59,9 @@ struct AgentMember<'a> {
 impl<'a> AgentMember<'a> {
     fn of(http: &HttpState, member: &'a Member) -> Self {
         let (min, max) = member.wire;
-        let mut tags = BTreeMap::from([
+        let mut tags: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect();
+        // These win over the member's own tags, because clients of Consul tell servers and datacenters by them.
+        tags.extend([
             ("dc", http.datacenter.to_string()),
             ("id", uuid(member.peer.id)),
             ("role", "node".to_owned()),

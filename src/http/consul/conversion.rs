@@ -49,7 +49,8 @@ impl ConsulShapes {
         let ip = member.peer.addr.ip().to_canonical();
         let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
         let tagged = ["lan", "wan"].into_iter().chain(family).map(|tag| (tag, ip.to_string()));
-        let mut meta = BTreeMap::from([("tidings-id", member.peer.id.to_string())]);
+        let mut meta: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect();
+        meta.insert("tidings-id", member.peer.id.to_string());
         if !member.zone.is_empty() {
             meta.insert("zone", member.zone.to_string());
         }

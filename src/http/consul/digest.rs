@@ -1,6 +1,7 @@
 //! Hashes of the responses of `/v1`, for their change indexes.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::hash::Hasher as _;
 use std::io;
 
@@ -23,7 +24,11 @@ pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: Sc
                 hasher.add_entries(&service);
             }
         }
-        WatchedSubject::Services => hasher.add(&ConsulShapes::tags(&reader.services(), |_| true)),
+        WatchedSubject::Services => {
+            let services = reader.services();
+            hasher.add(&ConsulShapes::tags(&services, |_| true));
+            services.iter().for_each(|service| hasher.add_member_tags(service));
+        }
         WatchedSubject::Members => hasher.add_nodes(),
         WatchedSubject::Checks => {
             hasher.add_member_checks(&reader);
@@ -75,10 +80,18 @@ impl ResponseHasher<'_> {
         let shapes = self.shapes;
         for member in reader.members().iter() {
             let node = shapes.member(member);
+            self.add(&member.tags);
             for check in shapes.member_checks(&node, member) {
                 self.add(&ConsulCheck { output: Cow::Borrowed(""), ..check });
             }
         }
+    }
+
+    /// Adds the tags of the members that have a service, because the list of services can be filtered by them.
+    fn add_member_tags(&mut self, service: &Service) {
+        let tagged = service.all().iter().filter(|offered| !offered.member.tags.is_empty());
+        let tagged = tagged.map(|offered| (offered.member.tags.to_string(), &offered.instance.tags));
+        self.add(&tagged.collect::<BTreeSet<_>>());
     }
 
     fn add_entries(&mut self, service: &Service) {

@@ -18,7 +18,7 @@ pub(super) struct ConsulNode<'a> {
     pub(super) address: String,
     pub(super) datacenter: Cow<'a, str>,
     pub(super) tagged_addresses: BTreeMap<&'static str, String>,
-    pub(super) meta: BTreeMap<&'static str, String>,
+    pub(super) meta: BTreeMap<&'a str, String>,
     pub(super) create_index: u64,
     pub(super) modify_index: u64,
 }
@@ -104,7 +104,7 @@ pub(super) struct CatalogService<'a> {
     address: String,
     datacenter: Cow<'a, str>,
     tagged_addresses: BTreeMap<&'static str, String>,
-    node_meta: BTreeMap<&'static str, String>,
+    node_meta: BTreeMap<&'a str, String>,
     service_kind: &'static str,
     #[serde(rename = "ServiceID")]
     service_id: Cow<'a, str>,

@@ -12,7 +12,7 @@ use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::net::driver::unix_ms;
 use tidings_core::effect::Partition;
 use tidings_core::membership::{Member, MemberState};
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, MemberTags};
 use tidings_core::view::{ServiceInstance, UnhealthyReason};
 
 /// A member in a `/v2` response.
@@ -29,6 +29,7 @@ pub(super) struct MemberJson<'a> {
     generation: String,
     software: &'a str,
     wire: [u8; 2],
+    tags: &'a MemberTags,
 }
 
 /// An instance in a `/v2` response, with the state of its member.
@@ -123,6 +124,7 @@ impl<'a> MemberJson<'a> {
             generation: member.peer.generation.to_string(),
             software: &member.software,
             wire: [member.wire.0, member.wire.1],
+            tags: &member.tags,
         }
     }
 }

@@ -7,6 +7,7 @@ mod json;
 mod past_events;
 mod query;
 mod read;
+mod tags;
 mod write;
 
 use std::borrow::Cow;
@@ -167,6 +168,7 @@ pub(super) fn router(api: V2Api) -> Router<Arc<HttpState>> {
         .route("/v2/checks", get(read::checks))
         .route("/v2/checks/{check}", put(write::report_check))
         .route("/v2/maintenance", put(write::maintain_all).delete(write::end_maintenance_all))
+        .route("/v2/tags", get(tags::show).put(tags::replace).post(tags::change))
         .route("/v2/drain", post(write::drain))
         .route("/v2/leave", post(write::leave))
         .route("/v2/join", post(write::join))
@@ -202,6 +204,7 @@ fn digest(reader: &ViewReader, ScopedSubject { subject, scope }: ScopedSubject<'
         WatchedSubject::Members => {
             for member in reader.members().iter() {
                 take(&(member.peer, &member.name, &member.zone, member.state, &member.software, member.wire));
+                take(&member.tags);
             }
         }
         WatchedSubject::Services | WatchedSubject::Checks | WatchedSubject::All => {

@@ -16,6 +16,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::json::{self, InstanceJson, MemberJson, millis};
 use super::query::V2Query;
+use super::tags::TagFilter;
 use super::{V2Api, member as find, metrics};
 use crate::http::change_index::WatchedSubject;
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, check_service, json as answer, with_type};
@@ -107,9 +108,11 @@ pub(super) async fn members(State(api): State<V2Api>, query: V2Query) -> Result<
             })?)
         }
     };
+    let tags = TagFilter::of(&query.parameters)?;
     let index = api.wait_for_change(WatchedSubject::Members, &query).await;
     let members = api.http.reader.members();
-    let wanted = members.iter().filter(|member| state.is_none_or(|state| member.state == state));
+    let wanted =
+        members.iter().filter(|member| state.is_none_or(|state| member.state == state) && tags.matches(&member.tags));
     let members: Vec<_> = wanted.map(|member| MemberJson::of(&api.http, member)).collect();
     let stale = api.http.why_outdated().is_some();
     Ok(with_index(index, &json!({ "schema_version": SCHEMA_VERSION, "stale": stale, "members": members })))
@@ -294,6 +297,7 @@ impl MemberJson<'_> {
         if let Some(fields) = value.as_object_mut() {
             fields.remove("evidence_ms");
             fields.remove("is_self");
+            fields.remove("tags");
         }
         value
     }

@@ -46,7 +46,7 @@ fn done(text: impl Into<String>) -> Response {
 
 /// Parses a request body as the type that the handler expects. Accepts `3.0` for a whole number, because JSON does not
 /// tell it from `3`. Refuses null everywhere.
-fn read<T: for<'de> Deserialize<'de>>(said: Value) -> Result<T, ErrorResponse> {
+pub(super) fn read<T: for<'de> Deserialize<'de>>(said: Value) -> Result<T, ErrorResponse> {
     if let Some(path) = find_null(&said) {
         return Err(ErrorResponse::bad_request(format!("the body: {path} is null; leave it out instead")));
     }
