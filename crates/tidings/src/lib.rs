@@ -29,7 +29,7 @@
 
 mod compat;
 // The guide uses every feature.
-#[cfg(all(any(doc, doctest), feature = "tonic"))]
+#[cfg(all(any(doc, doctest), feature = "tonic", feature = "test-cluster"))]
 pub mod guide;
 #[doc(hidden)]
 pub mod net;
