@@ -44,6 +44,7 @@ pub mod histogram;
 mod id_map;
 pub mod membership;
 mod message;
+pub mod name_counters;
 pub mod node;
 pub mod rate_limit;
 pub mod recording;

@@ -32,6 +32,8 @@ mod compat;
 #[cfg(all(any(doc, doctest), feature = "tonic", feature = "test-cluster"))]
 pub mod guide;
 #[doc(hidden)]
+pub mod metrics;
+#[doc(hidden)]
 pub mod net;
 pub mod registry;
 pub mod select;

@@ -16,7 +16,7 @@ mod writer;
 pub use directory::{ServiceSlot, SlotListener};
 pub use lists::Instances;
 pub use reader::{LookupError, Members, ViewReader};
-pub use selections::{Chooser, SelectionCounts};
+pub use selections::{CallCounters, Chooser, SelectionCounts};
 pub use snapshot::{Diff, KeepReason, Service, ServiceInstance, UnhealthyReason};
 pub use status::{Status, StopReason};
 pub use writer::{Sizes, View};

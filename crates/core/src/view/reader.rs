@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use arc_swap::{ArcSwap, ArcSwapOption};
 
 use super::directory::{ServiceDirectory, ServiceSlot};
-use super::selections::{Chooser, Choosers, SelectionCounts};
+use super::selections::{CallCounters, Chooser, Choosers, SelectionCounts};
 use super::snapshot::Service;
 use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;
@@ -72,6 +72,7 @@ pub(super) struct SharedView {
     /// Incremented after each publication. Caches of the whole view compare it to see whether they are current.
     pub(super) published: AtomicU64,
     choosers: Choosers,
+    call_counters: CallCounters,
     pub(super) doubt_handler: DoubtHandler,
 }
 
@@ -84,6 +85,7 @@ impl SharedView {
             members: ArcSwap::default(),
             published: AtomicU64::new(0),
             choosers: Choosers::default(),
+            call_counters: CallCounters::default(),
             doubt_handler: DoubtHandler::default(),
         }
     }
@@ -261,6 +263,12 @@ impl ViewReader {
     /// How often each instance was chosen since the start, by all choosers that use this view.
     pub fn selections(&self) -> SelectionCounts {
         self.shared.choosers.selections()
+    }
+
+    /// The retries and ejections of all choosers that use this view.
+    #[doc(hidden)]
+    pub fn call_counters(&self) -> &CallCounters {
+        &self.shared.call_counters
     }
 
     /// Registers a chooser, so that its choices are counted until it is retired.

@@ -6,7 +6,17 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use crate::name_counters::NameCounters;
 use crate::records::Key;
+
+/// What went wrong with the calls of all choosers that use a view, by service.
+#[derive(Default, Debug)]
+pub struct CallCounters {
+    /// Tries after the first one of a call, by kind.
+    pub retries: NameCounters<&'static str>,
+    /// Ejections of instances, by cause.
+    pub ejections: NameCounters<&'static str>,
+}
 
 /// How often each instance was chosen, by service, load-balancing algorithm and instance id.
 pub type SelectionCounts = BTreeMap<(Arc<str>, Arc<str>, Key), u64>;

@@ -248,6 +248,15 @@ pub enum Cause {
 impl Cause {
     const ALL: [Self; 3] = [Self::Failures, Self::Refused, Self::SuccessRate];
 
+    /// The value of the label `cause` in the metrics.
+    const fn label(self) -> &'static str {
+        match self {
+            Self::Failures => "failures",
+            Self::Refused => "refused",
+            Self::SuccessRate => "success_rate",
+        }
+    }
+
     pub(super) fn of(vitals: &CallStats) -> Self {
         Self::ALL[vitals.cause.load(Relaxed) as usize % Self::ALL.len()]
     }
@@ -283,6 +292,7 @@ pub(super) struct Ejector {
     settings: Ejection,
     /// The view that the candidates come from.
     view: ViewReader,
+    service: Arc<str>,
     /// The call statistics of each candidate. The lock is held while an instance is ejected or comes back, which is
     /// rare. Other calls do not take it.
     watched: Mutex<Vec<Arc<CallStats>>>,
@@ -321,16 +331,22 @@ pub struct EjectionStats {
 }
 
 impl Ejector {
-    pub(super) fn new(settings: Ejection, view: ViewReader) -> Self {
+    pub(super) fn new(settings: Ejection, view: ViewReader, service: Arc<str>) -> Self {
         Self {
             settings,
             view,
+            service,
             watched: Mutex::default(),
             ejected: AtomicU32::new(0),
             candidates: AtomicU32::new(0),
             next_sweep: AtomicU64::new(0),
             counters: EjectionCounters::default(),
         }
+    }
+
+    /// Counts a further try of a call for the metrics.
+    pub(super) fn count_retry(&self, kind: &'static str) {
+        self.view.call_counters().retries.count(&self.service, kind);
     }
 
     pub(super) fn stats(&self) -> EjectionStats {
@@ -526,6 +542,7 @@ impl Ejector {
         vitals.probe_at.store((now + span).as_nanos().max(1), Relaxed);
         vitals.probe_began_at.store(0, Relaxed);
         self.counters.ejected[cause as usize].fetch_add(1, Relaxed);
+        self.view.call_counters().ejections.count(&self.service, cause.label());
         self.count(&watched);
     }
 

@@ -102,7 +102,7 @@ impl Picker {
         let seed = RandomState::new().hash_one(service);
         let name = Arc::from(service);
         let ledger = PickCounter::new(&name);
-        let ejector = Arc::new(Ejector::new(Ejection::default(), reader.clone()));
+        let ejector = Arc::new(Ejector::new(Ejection::default(), reader.clone(), Arc::clone(&name)));
         Self {
             selector: Selector::new().within(reader.scope()),
             reader,
@@ -138,7 +138,7 @@ impl Picker {
     /// See [`EjectionError`]. The picker is consumed, as by every `with_` method.
     pub fn with_ejection(mut self, ejection: Ejection) -> Result<Self, EjectionError> {
         ejection.check()?;
-        self.ejector = Arc::new(Ejector::new(ejection, self.reader.clone()));
+        self.ejector = Arc::new(Ejector::new(ejection, self.reader.clone(), Arc::clone(&self.name)));
         Ok(self)
     }
 

@@ -250,6 +250,9 @@ impl<P: InstancePicker> ServiceClient<P> {
                     });
                 }
             };
+            if tries.made() > 0 {
+                pick.candidate().ejector.count_retry("retry");
+            }
             let (outcome, last) = match self.hedged(pick, &mut tries, &attempt).await {
                 TryResult::Answered(answer) => return Ok(answer),
                 TryResult::Rejected(error) => return Err(CallError::Rejected(error)),
@@ -301,6 +304,7 @@ impl<P: InstancePicker> ServiceClient<P> {
         let Ok(mut pick) = self.picker.pick_for(tries.call()) else { return first.await };
         tries.trying(pick.token());
         pick.mark_hedged();
+        pick.candidate().ejector.count_retry("hedge");
         let mut second = pin!(self.try_once(pick, tries.clone(), attempt.clone()));
         tokio::select! {
             biased;

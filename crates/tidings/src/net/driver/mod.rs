@@ -236,6 +236,7 @@ impl Driver {
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
             clock,
+            cluster: Arc::clone(&config.cluster),
             name: Arc::clone(&config.name),
             local,
             reader: view.reader(),

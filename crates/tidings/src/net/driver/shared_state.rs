@@ -24,6 +24,7 @@ use tidings_core::view::{Status, StopReason, ViewReader};
 #[derive(Debug)]
 pub(crate) struct SharedDriverState {
     pub(crate) clock: MemberClock,
+    pub(crate) cluster: Arc<str>,
     pub(crate) name: Arc<str>,
     pub(crate) local: SocketAddr,
     pub(crate) reader: ViewReader,

@@ -7,11 +7,9 @@
 
 use std::fmt::{self, Write as _};
 
-use crate::http::content_negotiation;
-
 /// A text format for metrics.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum MetricsFormat {
+pub enum MetricsFormat {
     /// Prometheus's text format 0.0.4.
     Text,
     /// OpenMetrics 1.0.
@@ -19,34 +17,17 @@ pub(super) enum MetricsFormat {
 }
 
 impl MetricsFormat {
-    pub(super) const fn content_type(self) -> &'static str {
+    pub const fn content_type(self) -> &'static str {
         match self {
             Self::Text => "text/plain; version=0.0.4; charset=utf-8",
             Self::OpenMetrics => "application/openmetrics-text; version=1.0.0; charset=utf-8",
-        }
-    }
-
-    /// The format for a client with this `Accept` header: OpenMetrics if the client wants it at least as much as text.
-    pub(super) fn accepted(header: Option<&str>) -> Self {
-        let header = header.unwrap_or_default();
-        let is_open = |range: &content_negotiation::MediaRange<'_>| {
-            range.kind.eq_ignore_ascii_case("application/openmetrics-text")
-        };
-        let is_spoken = |range: &content_negotiation::MediaRange<'_>| {
-            range.quality > 0 && matches!(range.param("version"), None | Some("1.0.0" | "0.0.1"))
-        };
-        let open =
-            content_negotiation::ranges(header).filter(is_open).filter(is_spoken).map(|range| range.quality).max();
-        match open {
-            Some(quality) if quality >= content_negotiation::quality(header, "text/plain") => Self::OpenMetrics,
-            _ => Self::Text,
         }
     }
 }
 
 /// The type of a metric family.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum MetricKind {
+pub enum MetricKind {
     /// A value that only grows. Names of its series end in `_total`.
     Counter,
     /// A value that can grow and shrink.
@@ -58,7 +39,7 @@ pub(super) enum MetricKind {
 }
 
 impl MetricKind {
-    pub(super) const fn as_str(self) -> &'static str {
+    pub const fn as_str(self) -> &'static str {
         match self {
             Self::Counter => "counter",
             Self::Gauge => "gauge",
@@ -68,7 +49,7 @@ impl MetricKind {
     }
 
     /// What is appended to the family's name to name its series.
-    pub(super) const fn ending(self) -> &'static str {
+    pub const fn ending(self) -> &'static str {
         match self {
             Self::Counter => "_total",
             Self::Info => "_info",
@@ -79,15 +60,19 @@ impl MetricKind {
 
 /// A metric family: series that have one name and differ in their labels.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct MetricFamily {
+pub struct MetricFamily {
     /// The name, without the ending that depends on the kind. A unit is its last word.
-    pub(super) name: &'static str,
-    pub(super) kind: MetricKind,
+    pub name: &'static str,
+    pub kind: MetricKind,
     /// The description of the family, as a sentence.
-    pub(super) help: &'static str,
+    pub help: &'static str,
 }
 
 impl MetricFamily {
+    pub const fn new(kind: MetricKind, name: &'static str, help: &'static str) -> Self {
+        Self { name, kind, help }
+    }
+
     /// The unit at the end of the name, if there is one.
     fn unit(&self) -> Option<&'static str> {
         ["seconds", "bytes", "ratio"].into_iter().find(|unit| {
@@ -97,23 +82,23 @@ impl MetricFamily {
 }
 
 /// The labels of a series, as names and values.
-pub(super) type Labels<'a> = &'a [(&'a str, &'a str)];
+pub type Labels<'a> = &'a [(&'a str, &'a str)];
 
 /// The text of all metrics. It is written family by family.
 #[derive(Debug)]
-pub(super) struct MetricsPage {
+pub struct MetricsPage {
     format: MetricsFormat,
     text: String,
     family: Option<MetricFamily>,
 }
 
 impl MetricsPage {
-    pub(super) fn new(format: MetricsFormat) -> Self {
+    pub fn new(format: MetricsFormat) -> Self {
         Self { format, text: String::with_capacity(64 * 1024), family: None }
     }
 
     /// Begins a family. The series written next belong to it.
-    pub(super) fn family(&mut self, family: MetricFamily) {
+    pub fn family(&mut self, family: MetricFamily) {
         let MetricFamily { name, kind, help } = family;
         // In the text format, a description begins with the full name of the series; in OpenMetrics, with the name of
         // the family.
@@ -132,7 +117,7 @@ impl MetricsPage {
     }
 
     /// Writes a series of the current family.
-    pub(super) fn series(&mut self, labels: Labels<'_>, value: f64) {
+    pub fn series(&mut self, labels: Labels<'_>, value: f64) {
         let Some(MetricFamily { name, kind, .. }) = self.family else { return };
         debug_assert!(kind != MetricKind::Histogram, "that has buckets");
         self.line(format_args!("{}{} {}", SeriesName(name, kind.ending()), LabelSet(labels, None), MetricValue(value)));
@@ -140,7 +125,7 @@ impl MetricsPage {
 
     /// Writes a histogram of the current family. `bounds` are the upper bounds of the buckets, ascending. `counts` has
     /// the number of values in each bucket alone, and one more entry for the values above all bounds.
-    pub(super) fn histogram(&mut self, labels: Labels<'_>, bounds: &[f64], counts: &[u64], sum: f64) {
+    pub fn histogram(&mut self, labels: Labels<'_>, bounds: &[f64], counts: &[u64], sum: f64) {
         let Some(MetricFamily { name, .. }) = self.family else { return };
         let mut seen = 0;
         let bounds = bounds.iter().copied().chain([f64::INFINITY]);
@@ -153,7 +138,7 @@ impl MetricsPage {
     }
 
     /// The finished text.
-    pub(super) fn finish(mut self) -> String {
+    pub fn finish(mut self) -> String {
         if self.format == MetricsFormat::OpenMetrics {
             self.text.push_str("# EOF\n");
         }
@@ -296,26 +281,5 @@ a_rtt_seconds_count 5
             assert!(told.lines().any(|other| other == line), "{line}\n{told}");
         }
         assert!(told.ends_with("_count 5\n# EOF\n") && !told.contains("# UNIT a_build"));
-    }
-
-    #[test]
-    fn openmetrics_is_for_those_who_ask_for_it() {
-        let prometheus = "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,\
-                          text/plain;version=0.0.4;q=0.5,*/*;q=0.1";
-        for header in [prometheus, "application/openmetrics-text", "application/openmetrics-text; version=1.0.0;q=0.2"]
-        {
-            assert_eq!(MetricsFormat::accepted(Some(header)), MetricsFormat::OpenMetrics, "{header}");
-        }
-        for header in [
-            "",
-            "*/*",
-            "text/plain",
-            "application/openmetrics-text;version=2.0.0",
-            "application/openmetrics-text;q=0",
-            "application/openmetrics-text;q=0.3,text/plain",
-        ] {
-            assert_eq!(MetricsFormat::accepted(Some(header)), MetricsFormat::Text, "{header}");
-        }
-        assert_eq!(MetricsFormat::accepted(None), MetricsFormat::Text);
     }
 }

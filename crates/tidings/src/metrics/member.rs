@@ -1,0 +1,131 @@
+//! Writes all metrics of a member.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::services;
+use super::table::{LIMITS_HIT, MEMBER_COUNTERS};
+use super::text::{MetricFamily, MetricKind, MetricsPage};
+use crate::registry::{Registry, Stats, Status};
+use tidings_core::histogram::{BOUNDS_US, Histogram};
+use tidings_core::membership::{MemberState, join, roster};
+use tidings_core::records::rumors;
+use tidings_core::{detector, node};
+
+const BUILD: MetricFamily = MetricFamily::new(MetricKind::Info, "tidings_build", "The version of tidings.");
+const MEMBER: MetricFamily = MetricFamily::new(MetricKind::Info, "tidings_member", "The identity of this member.");
+const READY: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_ready",
+    "1 while this member has joined, is not isolated and is not draining.",
+);
+const SIZE: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_cluster_size",
+    "Members that are neither down nor left, including this one.",
+);
+const MEMBERS: MetricFamily =
+    MetricFamily::new(MetricKind::Gauge, "tidings_members", "Members by state, as this member sees them.");
+const EVIDENCE: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_evidence_age_max_seconds",
+    "Longest time since a reachable member was last heard from.",
+);
+const RTT: MetricFamily =
+    MetricFamily::new(MetricKind::Histogram, "tidings_rtt_seconds", "Round-trip times of answered probes.");
+const PROPAGATION: MetricFamily = MetricFamily::new(
+    MetricKind::Histogram,
+    "tidings_propagation_seconds",
+    "How long canary records of other members took to reach this one.",
+);
+const QUEUE_LIMIT: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_queue_limit",
+    "Limits of tidings_queue_length; queues without a limit are absent.",
+);
+
+/// What the agent adds to families of its member. A family must be written in one piece.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct AddedSeries<'a> {
+    /// Series of `tidings_metrics_left_out`, each with the value of its label.
+    pub left_out: &'a [(&'a str, u64)],
+    /// Series of `tidings_limits_hit`, each with the value of its label.
+    pub limits_hit: &'a [(&'a str, u64)],
+}
+
+/// Writes all families of a member.
+pub fn write_member(page: &mut MetricsPage, registry: &Registry, cluster: &str, stats: &Stats, added: AddedSeries<'_>) {
+    identity(page, registry, cluster);
+    members(page, registry);
+    services::write(page, registry, added.left_out);
+    let figures: BTreeMap<_, _> = stats.each().collect();
+    MEMBER_COUNTERS.iter().for_each(|shown| shown.write(page, &figures));
+    LIMITS_HIT.write(page, &figures);
+    for (limit, count) in added.limits_hit {
+        page.series(&[("limit", limit)], *count as f64);
+    }
+    limits(page);
+    write_histogram(page, RTT, &stats.rtts);
+    write_histogram(page, PROPAGATION, &stats.propagation);
+}
+
+fn identity(page: &mut MetricsPage, registry: &Registry, cluster: &str) {
+    page.family(BUILD);
+    page.series(&[("version", env!("CARGO_PKG_VERSION"))], 1.0);
+    let id = registry.id();
+    let members = registry.members();
+    let zone = members.iter().find(|member| member.peer.id == id).map_or("", |member| &member.zone);
+    page.family(MEMBER);
+    let labels = [("cluster", cluster), ("member", &**registry.name()), ("zone", zone)];
+    let id = id.to_string();
+    page.series(&[labels[0], labels[1], ("member_id", &id), labels[2]], 1.0);
+    page.family(READY);
+    let is_ready =
+        registry.status() == Status::Ready && !registry.reader().is_isolated() && !registry.gate().is_closed();
+    page.series(&[], f64::from(u8::from(is_ready)));
+}
+
+/// Every member state, so that a state without members is shown as zero and not left out.
+const STATES: [MemberState; 5] =
+    [MemberState::Reachable, MemberState::Suspect, MemberState::Unreachable, MemberState::Down, MemberState::Left];
+
+fn members(page: &mut MetricsPage, registry: &Registry) {
+    let members = registry.members();
+    page.family(SIZE);
+    page.series(&[], members.iter().filter(|member| member.state.is_present()).count() as f64);
+    page.family(MEMBERS);
+    for state in STATES {
+        let count = members.iter().filter(|member| member.state == state).count();
+        page.series(&[("state", state.as_str())], count as f64);
+    }
+    let own = registry.id();
+    let others = members.iter().filter(|member| member.state == MemberState::Reachable && member.peer.id != own);
+    let oldest = others.filter_map(|member| registry.age(&member.last_heard)).max().unwrap_or(Duration::ZERO);
+    page.family(EVIDENCE);
+    page.series(&[], oldest.as_secs_f64());
+}
+
+fn limits(page: &mut MetricsPage) {
+    page.family(QUEUE_LIMIT);
+    for (queue, limit) in [
+        ("rumors", rumors::RUMORS_MAX),
+        ("status_updates", rumors::RUMORS_MAX),
+        ("contacts", join::CONTACTS_MAX),
+        ("orphan_records", node::ORPHANS_MAX),
+        ("leave_messages", node::LEAVE_MESSAGES_MAX),
+        ("tombstones", roster::MEMBER_TOMBSTONES_MAX),
+        ("members", roster::MEMBERS_MAX),
+        ("requests", node::exchange::CONVERSATIONS_MAX),
+        ("probes", detector::AWAITED_MAX),
+        ("suspicions", detector::SUSPICIONS_MAX),
+        ("indirect_probes", detector::INDIRECT_PROBES_MAX),
+    ] {
+        page.series(&[("queue", queue)], limit as f64);
+    }
+}
+
+fn write_histogram(page: &mut MetricsPage, family: MetricFamily, times: &Histogram) {
+    let bounds = BOUNDS_US.map(|us| us as f64 / 1e6);
+    page.family(family);
+    page.histogram(&[], &bounds, times.counts(), times.sum().as_secs_f64());
+}
