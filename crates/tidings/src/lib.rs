@@ -25,7 +25,8 @@
 //! - [`select`]: choose an instance for each call, retry on another instance, and avoid instances that fail.
 //!
 //! Features, all off by default: `tower` (a layer that drains, a stream of instances), `http` (an HTTP client), `tonic`
-//! (a gRPC channel), `srv` (find members through SRV records).
+//! (a gRPC channel), `srv` (find members through SRV records), `test-cluster` (several members in one test, with
+//! crashes, pauses and partitions).
 
 mod compat;
 // The guide uses every feature.
@@ -37,6 +38,8 @@ pub mod metrics;
 pub mod net;
 pub mod registry;
 pub mod select;
+#[cfg(feature = "test-cluster")]
+pub mod test_cluster;
 
 pub use tidings_core::effect::{Event, GoneReason};
 pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};

@@ -15,6 +15,8 @@ mod hub;
 mod icmp;
 pub mod key_file;
 pub mod keys;
+#[cfg(feature = "test-cluster")]
+mod link_faults;
 pub mod machine;
 pub mod name_counters;
 mod neighbours;

@@ -149,7 +149,7 @@ async fn accepted(mut stream: TcpStream, shared: Arc<SharedDriverState>, cluster
         Some(sender.0)
     });
     match introduced.await {
-        Ok(Some(id)) => (Some(id), hold(&mut stream, std::future::pending()).await),
+        Ok(Some(id)) => (Some(id), hold(&mut stream, std::future::pending::<()>()).await),
         _ => {
             shared.neighbours.refused.add(1);
             (None, End::Closed)
@@ -159,6 +159,14 @@ async fn accepted(mut stream: TcpStream, shared: Arc<SharedDriverState>, cluster
 
 /// Connects to a neighbour, and holds the connection until it ends or the sender of `is_unneeded` is dropped.
 async fn connect(peer: Peer, shared: Arc<SharedDriverState>, cluster: u32, is_unneeded: oneshot::Receiver<()>) -> End {
+    #[cfg(feature = "test-cluster")]
+    if shared.faults.is_cut(peer.addr) {
+        shared.faults.wait_until(peer.addr, false, is_unneeded).await;
+        return End::Closed;
+    }
+    // A partition closes the connection like one that is no longer needed, so neither side learns anything from it.
+    #[cfg(feature = "test-cluster")]
+    let is_unneeded = shared.faults.wait_until(peer.addr, true, is_unneeded);
     let introduced = timeout(INTRODUCED_WITHIN, async {
         let mut stream = TcpStream::connect(peer.addr).await.ok()?;
         let (ring, me) = (shared.keyring.borrow().clone(), shared.peer());
@@ -173,20 +181,20 @@ async fn connect(peer: Peer, shared: Arc<SharedDriverState>, cluster: u32, is_un
         return End::Closed;
     };
     shared.neighbours.open.fetch_add(1, Ordering::Relaxed);
-    let end = hold(&mut stream, async { drop(is_unneeded.await) }).await;
+    let end = hold(&mut stream, is_unneeded).await;
     shared.neighbours.open.fetch_sub(1, Ordering::Relaxed);
     end
 }
 
 /// Waits until the connection ends, or closes it when `is_unneeded` completes.
-async fn hold(stream: &mut TcpStream, is_unneeded: impl Future<Output = ()>) -> End {
+async fn hold(stream: &mut TcpStream, is_unneeded: impl Future) -> End {
     let keepalive = TcpKeepalive::new().with_time(KEEPALIVE_AFTER).with_interval(Duration::from_secs(10));
     // The result is ignored: without keepalive, a connection that the network has forgotten only stays useless.
     let _ = SockRef::from(&*stream).set_tcp_keepalive(&keepalive);
     let mut byte = [0];
     tokio::select! {
         read = stream.read(&mut byte) => if matches!(read, Ok(1)) { End::Closed } else { End::Lost },
-        () = is_unneeded => {
+        _ = is_unneeded => {
             // If the byte does not arrive, the neighbour sends one needless probe.
             let _ = stream.write_all(&[0]).await;
             End::Closed

@@ -119,6 +119,8 @@ pub struct Socket {
     /// Whether the last QUIC packet found no room in the kernel's send buffer.
     is_send_buffer_full: AtomicBool,
     counters: SocketCounters,
+    #[cfg(feature = "test-cluster")]
+    pub(super) faults: Arc<super::link_faults::LinkFaults>,
 }
 
 impl Socket {
@@ -213,6 +215,10 @@ impl Socket {
     /// # Errors
     /// The datagram can never be sent: it is too large, or the socket has no addresses of that family.
     pub fn send(&self, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
+        #[cfg(feature = "test-cluster")]
+        if self.faults.drops_datagram(to) {
+            return Ok(());
+        }
         // tokio's `try_send_to` would drop the first datagrams of every start: it does not know that a new socket is
         // ready until the reactor has run once.
         let send = || SockRef::from(&self.io).send_to(bytes, &self.reachable(to).into()).map(drop);
@@ -273,6 +279,8 @@ impl Socket {
             errors: Mutex::default(),
             is_send_buffer_full: AtomicBool::new(false),
             counters: SocketCounters::default(),
+            #[cfg(feature = "test-cluster")]
+            faults: Arc::default(),
         }))
     }
 
@@ -344,6 +352,10 @@ impl AsyncUdpSocket for QuicSocket {
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
+        #[cfg(feature = "test-cluster")]
+        if self.socket.faults.drops_datagram(canonical(transmit.destination)) {
+            return Ok(());
+        }
         let Socket { io, state, counters, .. } = &*self.socket;
         let size = transmit.segment_size.unwrap_or(transmit.contents.len()).max(1);
         let datagrams = transmit.contents.len().div_ceil(size) as u64;

@@ -48,7 +48,7 @@ impl Registry {
         Self { reader: driver.shared().reader.clone(), driver, clients: Arc::default() }
     }
 
-    pub(super) fn driver(&self) -> &DriverHandle {
+    pub(crate) fn driver(&self) -> &DriverHandle {
         &self.driver
     }
 

@@ -74,6 +74,12 @@ pub(crate) enum DriverCommand {
     After(Duration, oneshot::Sender<()>),
     /// Stop, because a task panicked.
     TaskPanicked { does: &'static str, error: Arc<str> },
+    /// Answer through `paused`, then stand still until the sender of `resumed` is dropped.
+    #[cfg(feature = "test-cluster")]
+    Pause { paused: oneshot::Sender<()>, resumed: std::sync::mpsc::Receiver<()> },
+    /// Stop without a leave message, although there are handles.
+    #[cfg(feature = "test-cluster")]
+    Kill,
     /// Panic, as a bug would.
     #[cfg(test)]
     Panic,

@@ -256,6 +256,8 @@ impl Driver {
             service_counters: ServiceCounters::default(),
             panics: panics.clone(),
             neighbours: NeighbourCounts::default(),
+            #[cfg(feature = "test-cluster")]
+            faults: Arc::clone(&socket.faults),
         });
         if !plan.join.is_empty() {
             let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), shared.status(), tell_seeds);
@@ -474,6 +476,14 @@ impl Driver {
             }
             DriverCommand::Runtime(progress) => self.owners.note_runtime(progress, &mut self.effects),
             DriverCommand::TaskPanicked { does, error } => self.effects.stop(StopReason::TaskPanicked { does, error }),
+            #[cfg(feature = "test-cluster")]
+            DriverCommand::Pause { paused, resumed } => {
+                let _ = paused.send(());
+                // This blocks the thread, and with it all tasks of the member.
+                let _ = resumed.recv();
+            }
+            #[cfg(feature = "test-cluster")]
+            DriverCommand::Kill => self.effects.stop(StopReason::Dropped),
             #[cfg(test)]
             DriverCommand::Panic => panic!("as a test asked for"),
             DriverCommand::Survey(done) => {

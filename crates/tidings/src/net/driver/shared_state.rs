@@ -46,6 +46,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) panics: Panics,
     /// Whom this member is connected to; see [`neighbours`](crate::net::neighbours).
     pub(crate) neighbours: NeighbourCounts,
+    #[cfg(feature = "test-cluster")]
+    pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     pub(super) peer: ArcSwap<Peer>,
     /// The last warning about a process that has another cluster, wire version or key.
     pub(super) refusal: ArcSwapOption<Warning>,
