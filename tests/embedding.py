@@ -59,7 +59,7 @@ class Machine:
 
     def shell(self, script, **options):
         environment = {"PATH": f"{Path('bin').resolve()}:{os.environ['PATH']}", "XDG_CONFIG_HOME": str(self.folder)}
-        command = ["ip", "netns", "exec", self.name, "bash", "-c", script]
+        command = ["ip", "netns", "exec", self.name, "unshare", "--uts", "bash", "-c", f"hostname {self.name}\n{script}"]
         return subprocess.run(command, cwd=self.folder, env=environment, check=False, text=True, timeout=60, **options)
 
     def start(self, script):
@@ -78,7 +78,8 @@ class Machine:
         end = time.monotonic() + 40
         while [address.split(":")[0] for address in self.healthy(service)] != hosts:
             if time.monotonic() > end:
-                logs = "".join(log.read_text() for log in Path().glob("*/log"))
+                lines = [line for log in Path().glob("*/log") for line in log.read_text().splitlines()]
+                logs = "\n".join(line for line in lines if '"GET /' not in line)
                 sys.exit(f"FAILED: {self.name} has {service} at {self.healthy(service)}, not at {hosts}\n{logs}")
             time.sleep(0.1)
 
