@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::process::Stdio;
 
 use serde_json::Value;
+use support::port::reserve;
 use support::process::{ANY_PORT, Process, output, tidings};
 use support::request::request;
 use support::{certificates, cluster};
@@ -45,6 +46,21 @@ fn the_file_is_read_after_global_flags() {
         let status = |token| request(&http, "GET", "/v2/members", token, &Value::Null).expect("a response").0;
         assert_eq!((status(""), status(TOKEN)), (401, 200), "{line:?}");
     }
+}
+
+#[test]
+fn run_beside_the_agent_of_a_file_joins_it_and_requires_its_tokens() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (agent, gossip) = Process::node("agent", &[]);
+    let tokens = write(&dir, "tokens", &format!("{TOKEN} write\n"));
+    let settings = format!("cluster = {:?}\nname = \"agent\"\nbind = {gossip:?}\nhttp_tokens = {tokens:?}", cluster());
+    let (file, http) = (write(&dir, "agent.toml", &settings), reserve());
+    let http_address = http.addr.to_string();
+    let options = ["run", "web:80", "--no-check", "--config", &file, "--http", &http_address];
+    // The command ends with its input, so it does not outlive the test.
+    let _run = Process::start(tidings(&options).args(["--", "cat"]).stdin(Stdio::piped()));
+    agent.until("service_up", |line| line["record"]["service"] == "web");
+    assert_eq!(request(&http_address, "GET", "/v2/members", "", &Value::Null).expect("a response").0, 401);
 }
 
 #[test]

@@ -117,6 +117,8 @@ def in_production():
 
 def with_another_address(one, three):
     host("ip -n three address del 10.0.0.3/24 dev eth0 && ip -n three address add 10.0.0.33/24 dev eth0")
+    # A check that still tried the old address would have failed by then.
+    time.sleep(8)
     for service in ["shop", "payments"]:
         one.wait_for(service, ["10.0.0.1", "10.0.0.2", "10.0.0.33"])
     print(f"the instances of {three.name} have followed its new address")

@@ -94,6 +94,10 @@ pub struct Check {
     /// Whether this is the lease of its instance: see [`Lease`](crate::services::Lease).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_lease: bool,
+    /// For a TCP check, the port that it tries at the present address of the member, in place of its own address.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub port_at_member: Option<u16>,
 }
 
 impl Check {
@@ -114,6 +118,7 @@ impl Check {
             hold_down,
             deregister_critical_after: None,
             is_lease: false,
+            port_at_member: None,
         }
     }
 

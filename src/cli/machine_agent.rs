@@ -32,6 +32,9 @@ const SHARED: [&str; 17] = [
     "bind",
 ];
 
+/// What protects the agent's HTTP server. It also protects the one that `--http` opens beside it.
+const HTTP_SECURITY: [&str; 4] = ["http_tokens", "http_cert", "http_key", "xds_client_ca"];
+
 /// An address of every Linux machine. Only a socket that is bound to all addresses occupies its ports.
 const SECOND_LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
 
@@ -46,7 +49,7 @@ pub(super) fn unnamed_file(run: &ArgMatches, settings: &[Arg]) -> Option<ConfigF
     let file = ConfigFile::read(&path, settings).ok()?;
     let bind = bind_of(&file).filter(|bind| !bind.ip().is_loopback())?;
     let ip = if bind.ip().is_unspecified() { SECOND_LOOPBACK } else { bind.ip() };
-    is_in_use(UdpSocket::bind((ip, bind.port()))).then(|| beside(file, bind))
+    is_in_use(UdpSocket::bind((ip, bind.port()))).then(|| beside(run, file, bind))
 }
 
 /// The file that the user has named. If an agent runs with it, and `run` has a service of its own, only the shared
@@ -55,7 +58,7 @@ pub(super) fn named_file(run: &ArgMatches, file: ConfigFile) -> ConfigFile {
     let has_own_service = is_given(run, "service_port") || is_given(run, "service");
     match bind_of(&file) {
         Some(bind) if has_own_service && is_in_use(UdpSocket::bind(bind)) && !is_given(run, "bind") => {
-            beside(file, bind)
+            beside(run, file, bind)
         }
         _ => file,
     }
@@ -70,8 +73,9 @@ fn bind_of(file: &ConfigFile) -> Option<SocketAddr> {
 }
 
 /// The settings of a second member beside the agent that is bound to `agent`: it joins from a free port.
-fn beside(mut file: ConfigFile, agent: SocketAddr) -> ConfigFile {
-    file.values.retain(|id, _| SHARED.contains(&id.as_str()));
+fn beside(run: &ArgMatches, mut file: ConfigFile, agent: SocketAddr) -> ConfigFile {
+    let is_kept = |id: &str| SHARED.contains(&id) || (HTTP_SECURITY.contains(&id) && is_given(run, "http"));
+    file.values.retain(|id, _| is_kept(id));
     let line = file.values.get("bind").map_or(1, |(_, line)| *line);
     file.values.insert("bind".to_owned(), (vec![SocketAddr::new(agent.ip(), 0).to_string()], line));
     let seed = match agent.ip() {

@@ -180,7 +180,10 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
 /// started to listen.
 fn add_tcp_check(offer: &mut ServiceDefinition, member: IpAddr) {
     if offer.checks.is_empty() && offer.instance.address.port != 0 {
-        offer.checks.push(Check::tcp(offer.instance.address.published_at(member).to_string()).every(LISTENS_EVERY));
+        let address = &offer.instance.address;
+        let mut check = Check::tcp(address.published_at(member).to_string()).every(LISTENS_EVERY);
+        check.port_at_member = address.host.is_wildcard().then_some(address.port);
+        offer.checks.push(check);
     }
 }
 

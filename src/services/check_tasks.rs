@@ -2,6 +2,7 @@
 //! ended. A task holds only a weak reference to [`LocalServices`](super::LocalServices), and ends with it.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -101,12 +102,16 @@ impl CheckReporter {
 
 /// Runs a check forever. The interval counts from start to start, so that a failure is known within interval and
 /// timeout.
-async fn run_repeatedly(reporter: CheckReporter, check: Arc<Check>, panics: Panics) {
+async fn run_repeatedly(reporter: CheckReporter, mut check: Arc<Check>, panics: Panics) {
     let (first, phase) = spread(&reporter.id, reporter.serial, check.interval);
     let mut next = Instant::now() + first;
     let mut wait = phase;
     loop {
         tokio::time::sleep_until(next).await;
+        if let Some((port, shared)) = check.port_at_member.zip(reporter.shared.upgrade()) {
+            let address = SocketAddr::new(shared.registry.peer().addr.ip().to_canonical(), port);
+            Arc::make_mut(&mut check).kind = CheckKind::Tcp { addr: address.to_string() };
+        }
         // The panic is contained: a service whose answer makes its check panic must not end the member.
         let ran = panics.clone().contained("runs a check", checks::run(&check)).await;
         let is_heard = match ran.unwrap_or_else(|| Err(NotRun("its run panicked, which is a bug".to_owned()))) {

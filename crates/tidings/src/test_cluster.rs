@@ -242,7 +242,7 @@ impl TestMember {
 }
 
 /// Why a test cluster did not start or settle.
-#[derive(Debug, thiserror::Error)]
+#[derive(thiserror::Error)]
 #[non_exhaustive]
 pub enum TestClusterError {
     /// A name was given twice.
@@ -268,6 +268,8 @@ pub enum TestClusterError {
         what: String,
     },
 }
+
+tidings_core::debug_as_message!(TestClusterError);
 
 #[cfg(test)]
 mod tests {

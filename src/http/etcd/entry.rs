@@ -1,5 +1,7 @@
 //! Turns a key and its value into a service instance, and back.
 
+use std::borrow::Cow;
+
 use serde_json::Value;
 
 use crate::http::body::JsonBody;
@@ -29,6 +31,26 @@ impl<'a> EtcdEntry<'a> {
         let (lease, ttl_s) = (u64::from_str_radix(lease, 16).ok()?.cast_signed(), ttl_s.parse().ok()?);
         let key = Some(instance.id.as_str()).filter(|key| service_of(key) == Some(&instance.service))?;
         Some(Self { key, value: instance.meta.get(VALUE)?, lease, ttl_s })
+    }
+
+    /// The value as clients read it. If its address is a wildcard, that is replaced by the host of `published`, the
+    /// instance of this entry in the view.
+    pub fn value_for_readers(&self, published: &Instance) -> Cow<'a, str> {
+        let may_have_wildcard = self.value.contains("0.0.0.0") || self.value.contains("::");
+        if !may_have_wildcard || !self.to_instance().is_ok_and(|written| written.address.host.is_wildcard()) {
+            return Cow::Borrowed(self.value);
+        }
+        let (host, address) = (&published.address.host, published.address.to_string());
+        let before_port = address.rsplit_once(':').map_or("", |(host, _)| host);
+        // A wildcard stands at the start of the value, of a string, or of the host in a URL.
+        let mut value = format!("\"{}", self.value);
+        for (start, wildcard) in [("\"", "0.0.0.0"), ("\"", "[::]"), ("//", "0.0.0.0"), ("//", "[::]")] {
+            value = value.replace(&format!("{start}{wildcard}:"), &format!("{start}{before_port}:"));
+        }
+        for wildcard in ["\"0.0.0.0\"", "\"::\""] {
+            value = value.replace(wildcard, &format!("\"{host}\""));
+        }
+        Cow::Owned(value.split_off(1))
     }
 
     /// The instance that this entry describes. Its id is the key.
@@ -64,7 +86,7 @@ fn service_of(key: &str) -> Option<&str> {
 /// Reads `HOST:PORT`, as go-zero writes it, or a URL with a port.
 fn from_address(service: &str, text: &str) -> Option<Instance> {
     let (scheme, rest) = text.trim().split_once("://").unwrap_or(("", text.trim()));
-    let address = Endpoint::parse_with_wildcard(rest.split(['/', '?']).next()?).ok()?;
+    let address: Endpoint = rest.split(['/', '?']).next()?.parse().ok()?;
     let instance = Instance::new(service, address).ok()?;
     Some(if scheme.is_empty() { instance } else { instance.with_protocol(scheme) })
 }
@@ -110,6 +132,26 @@ mod tests {
 
     fn entry<'a>(key: &'a str, value: &'a str) -> EtcdEntry<'a> {
         EtcdEntry { key, value, lease: -7, ttl_s: 10 }
+    }
+
+    #[test]
+    fn readers_get_the_address_of_the_member_in_place_of_a_wildcard() {
+        for (written, read) in [
+            ("0.0.0.0:80", "10.0.0.7:80"),
+            (
+                r#"{"endpoints":["http://[::]:80","grpc://0.0.0.0:90"]}"#,
+                r#"{"endpoints":["http://10.0.0.7:80","grpc://10.0.0.7:90"]}"#,
+            ),
+            (
+                r#"{"address":"::","port":80,"net":"10.0.0.0:1"}"#,
+                r#"{"address":"10.0.0.7","port":80,"net":"10.0.0.0:1"}"#,
+            ),
+            (r#"{"Addr":"10.0.0.0:80","bind":"0.0.0.0:80"}"#, r#"{"Addr":"10.0.0.0:80","bind":"0.0.0.0:80"}"#),
+        ] {
+            let entry = entry("/web/1", written);
+            let published = entry.to_instance().expect("it has an address").published_at([10, 0, 0, 7].into());
+            assert_eq!(entry.value_for_readers(&published), read);
+        }
     }
 
     #[test]

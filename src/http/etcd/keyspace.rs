@@ -154,7 +154,11 @@ impl Keyspace {
 
     /// Stores a key, or its deletion if `source` is `None`. That takes a revision only if clients see a difference.
     fn set(&mut self, key: &[u8], source: Option<&ServiceInstance>) {
-        let content = source.and_then(|one| EtcdEntry::of(&one.instance)).map(|new| (new.value.as_bytes(), new.lease));
+        let read = |one: &ServiceInstance| {
+            EtcdEntry::of(&one.instance).map(|entry| (entry.value_for_readers(&one.instance).into_owned(), entry.lease))
+        };
+        let entry = source.and_then(read);
+        let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
         if let Some(stored) = self.keys.get_mut(key)
             && stored.source.is_some().then_some((&stored.kv.value[..], stored.kv.lease)) == content
         {

@@ -132,7 +132,7 @@ impl<'de> Deserialize<'de> for MemberTags {
 }
 
 /// Why tags of a member are invalid. Texts in the error are cut to 64 characters.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum TagError {
     /// A part of the text form has no `=`.
@@ -173,6 +173,8 @@ pub enum TagError {
         limit: usize,
     },
 }
+
+crate::debug_as_message!(TagError);
 
 #[cfg(test)]
 mod tests {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Registry;
+use super::environment::choose_bind;
 use crate::net::NODE_LOG;
 use crate::net::advertise::Advertise;
 use crate::net::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
@@ -64,6 +65,8 @@ pub struct Builder {
     keys: Vec<ClusterKey>,
     is_insecure: bool,
     pub(super) has_watchdog: bool,
+    /// Whether the start chooses the address to bind.
+    pub(super) chooses_bind: bool,
 }
 
 impl Builder {
@@ -92,12 +95,13 @@ impl Builder {
             keys: Vec::new(),
             is_insecure: false,
             has_watchdog: false,
+            chooses_bind: false,
         }
     }
 
     /// The address of the member's one UDP port; default `127.0.0.1:0`. With port 0 the system chooses a free port.
     pub fn bind(mut self, addr: SocketAddr) -> Self {
-        self.plan.bind = addr;
+        (self.plan.bind, self.chooses_bind) = (addr, false);
         self
     }
 
@@ -235,6 +239,10 @@ impl Builder {
         let default_seed = self.default_seed.filter(|_| self.join.is_empty());
         let join = default_seed.map_or(self.join, |(seed, _)| vec![seed.to_string()]);
         let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
+        if self.chooses_bind {
+            let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
+            self.plan.bind = choose_bind(&self.plan.advertise, &join, may_reach_out)?;
+        }
         self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
         warn_if_insecure(&self.plan);
         self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
@@ -316,7 +324,7 @@ pub enum StartError {
              allow it with `insecure`"
     )]
     NotLoopback {
-        /// What the address is for: `bind` or `advertise`.
+        /// What the address is for: `bind`, `advertise` or `join`.
         what: &'static str,
         /// The address that other machines can reach.
         addr: SocketAddr,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::{
     ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext, Profile,
-    RECORDING_BYTES_MAX, RecordPlan, Target, Tuning,
+    RECORDING_BYTES_MAX, RecordPlan, StartError, Target, Tuning,
 };
 use crate::net::NODE_LOG;
 use crate::net::key_file::read_key_file;
@@ -101,9 +101,8 @@ impl Variables<'_> {
             let bytes_max = self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number")?.unwrap_or(RECORDING_BYTES_MAX);
             builder = builder.record(RecordPlan { path, bytes_max });
         }
-        let (keys, is_insecure) = (self.keys()?, self.switch("TIDINGS_INSECURE")?);
-        builder = self.with_addresses(builder, !keys.is_empty() || is_insecure)?;
-        self.with_security(builder.insecure(is_insecure), keys)
+        builder = self.with_addresses(builder)?.insecure(self.switch("TIDINGS_INSECURE")?);
+        self.with_security(builder, self.keys()?)
     }
 
     fn tuning(&self) -> Result<Tuning, EnvError> {
@@ -116,18 +115,12 @@ impl Variables<'_> {
         profile.settings(within, &explicit.values).map_err(|error| refused(variable, error))
     }
 
-    /// `may_reach_out` if the member may use other addresses than loopback.
-    fn with_addresses(&self, builder: Builder, may_reach_out: bool) -> Result<Builder, EnvError> {
+    fn with_addresses(&self, mut builder: Builder) -> Result<Builder, EnvError> {
         let advertise: Advertise = self.read("TIDINGS_ADVERTISE", str::parse)?.unwrap_or_default();
         let bind: Option<SocketAddr> = self.parsed("TIDINGS_BIND", "an address with a port, such as 0.0.0.0:7900")?;
         let seeds = self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default();
-        let is_remote = |seed: &&String| seed.parse().is_ok_and(|at: SocketAddr| !at.ip().to_canonical().is_loopback());
-        if let Some(remote) = seeds.iter().find(is_remote).filter(|_| !may_reach_out) {
-            let problem = format!("{remote} is not on loopback, which needs the cluster key; set TIDINGS_KEY_FILE");
-            return Err(refused("TIDINGS_JOIN", problem));
-        }
-        let address = bind.unwrap_or_else(|| default_bind(&advertise, may_reach_out));
-        let builder = builder.bind(address).advertise_as(advertise);
+        builder.chooses_bind = true;
+        let builder = bind.into_iter().fold(builder, Builder::bind).advertise_as(advertise);
         Ok(match (self.join_policy()?, seeds.is_empty() && bind.is_none()) {
             (policy, false) => builder.join(seeds).join_policy(policy.unwrap_or_default()),
             (Some(policy), true) => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT).join_policy(policy),
@@ -202,6 +195,22 @@ impl Variables<'_> {
     }
 }
 
+/// The address for a member without `TIDINGS_BIND`. It is chosen at the start, because the program may add a key.
+///
+/// # Errors
+/// A seed is on another machine, and the member may not reach out. It would wait for the join in vain.
+pub(super) fn choose_bind(
+    advertise: &Advertise,
+    seeds: &[String],
+    may_reach_out: bool,
+) -> Result<SocketAddr, StartError> {
+    let mut seeds = seeds.iter().filter_map(|seed| seed.parse::<SocketAddr>().ok());
+    match seeds.find(|seed| !may_reach_out && !seed.ip().to_canonical().is_loopback()) {
+        Some(addr) => Err(StartError::NotLoopback { what: "join", addr }),
+        None => Ok(default_bind(advertise, may_reach_out)),
+    }
+}
+
 /// A free port: on all addresses if the member may use them and the machine has one to advertise, else on loopback.
 fn default_bind(advertise: &Advertise, may_reach_out: bool) -> SocketAddr {
     let all = [Ipv4Addr::UNSPECIFIED.into(), std::net::Ipv6Addr::UNSPECIFIED.into()].map(|ip| SocketAddr::new(ip, 0));
@@ -232,7 +241,6 @@ mod tests {
 
     use super::*;
     use crate::Registry;
-    use crate::registry::StartError;
     use crate::registry::fixture::{cluster, member, silent, soon};
 
     fn builder(variables: &[(&str, &str)]) -> Result<Builder, EnvError> {
@@ -317,7 +325,6 @@ mod tests {
         let cases = [
             ("BIND", "7900", "TIDINGS_BIND: must be an address with a port"),
             ("JOIN", "127.0.0.1:1,nowhere", "TIDINGS_JOIN: \"nowhere\" is not HOST:PORT"),
-            ("JOIN", "192.0.2.1:7900", "set TIDINGS_KEY_FILE"),
             ("KEY_FILE", "/no/such/key", "TIDINGS_KEY_FILE: \"/no/such/key\": "),
             ("KEY", "tdk1_s3cret", "TIDINGS_KEY: "),
             ("PROFILE", "fast", "lan"),
@@ -332,6 +339,13 @@ mod tests {
             let error = format!("{:?}", builder(&[(name, value)]).expect_err(name));
             assert!(error.contains(expected) && !error.contains("s3cret"), "{error}");
         }
+    }
+
+    #[tokio::test]
+    async fn a_seed_on_another_machine_is_refused_at_once_without_a_key() {
+        let start = builder(&[("JOIN", "192.0.2.1:7900")]).expect("it is right").start();
+        let error = soon(start).await.expect_err("it has no key").to_string();
+        assert!(error.starts_with("cannot join 192.0.2.1:7900") && error.contains("set a key"), "{error}");
     }
 
     #[test]

@@ -131,7 +131,7 @@ impl Builder {
 }
 
 /// Why a check was not set.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum HealthCheckError {
     /// The interval or the timeout is below [`HealthCheck::SPAN_MIN`].
@@ -146,6 +146,8 @@ pub enum HealthCheckError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(HealthCheckError);
 
 #[cfg(test)]
 mod tests {

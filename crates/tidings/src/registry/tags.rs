@@ -76,7 +76,7 @@ impl Registry {
 }
 
 /// Why the tags of a member did not change.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ChangeTagsError {
     /// A tag breaks a rule, or all tags together would be too long.
@@ -89,6 +89,8 @@ pub enum ChangeTagsError {
     #[error(transparent)]
     Stopped(StopReason),
 }
+
+tidings_core::debug_as_message!(ChangeTagsError);
 
 /// A change of the tags. The driver applies it, so that concurrent changes do not undo each other.
 #[derive(Debug)]

@@ -120,7 +120,7 @@ impl SuccessRate {
 }
 
 /// A setting of [`Ejection`] is invalid.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum EjectionError {
     /// A percentage is above 100.
     #[error("{what} must be 0 to 100 percent, not {percent}")]
@@ -140,6 +140,8 @@ pub enum EjectionError {
     #[error("deviations must be a finite number of at least 0")]
     Deviations,
 }
+
+tidings_core::debug_as_message!(EjectionError);
 
 impl Ejection {
     /// Settings that never eject an instance.

@@ -1,29 +1,46 @@
 //! Finds another instance for an open call whose member has become unreachable.
 
 use std::future::pending;
+use std::time::Duration;
 
+use tokio::runtime::Handle;
 use tokio::sync::Notify;
+use tokio::time::timeout;
 
 use super::{Call, Candidate, InstancePicker, InstanceRef, Pick};
 use tidings_core::membership::MemberState;
 use tidings_core::view::{Service, SlotListener};
 
+/// How often a call whose member is unreachable looks for another instance, besides at each change of the service. The
+/// end of an ejection is no such change.
+const LOOK_AGAIN_AFTER: Duration = Duration::from_millis(500);
+
 /// Waits until the member of `called` is unreachable and a healthy instance can take the call, and picks that instance.
-/// This needs no timer: it looks again when the service changes.
+/// While the member is reachable, this needs no timer: it looks again when the service changes.
 pub(super) async fn replacement(called: &Candidate, picker: &impl InstancePicker, call: &Call) -> Pick {
     let instance = InstanceRef::of(called.offered());
-    while let Some(slot) = called.ejector.view().slot(&called.offered().instance.service) {
-        let Some(OpenCalls(changes)) = slot.listener() else { break };
+    let mut is_lost = false;
+    loop {
+        let slot = called.ejector.view().slot(&called.offered().instance.service);
         // This comes before the snapshot is read, so that no change is missed.
-        let changed = changes.notified();
-        if is_unreachable(&slot.load(), &instance)
-            && let Some(pick) = pick_healthy(picker, call.clone())
-        {
+        let changed = slot.as_ref().and_then(|slot| slot.listener()).map(|OpenCalls(changes)| changes.notified());
+        // An instance that is no longer listed stays as it was seen last.
+        is_lost = slot.as_ref().and_then(|slot| is_unreachable(&slot.load(), &instance)).unwrap_or(is_lost);
+        if is_lost && let Some(pick) = pick_healthy(picker, call.clone()) {
             return pick;
         }
-        changed.await;
+        let changed = async {
+            match changed {
+                Some(changed) => changed.await,
+                None => pending().await,
+            }
+        };
+        if is_lost && Handle::try_current().is_ok() {
+            let _ = timeout(LOOK_AGAIN_AFTER, changed).await;
+        } else {
+            changed.await;
+        }
     }
-    pending().await
 }
 
 /// Wakes the open calls to a service when it changes.
@@ -37,10 +54,10 @@ impl SlotListener for OpenCalls {
 }
 
 /// A suspicion is not enough, because most are cleared. A member that withdraws an instance or leaves may still answer
-/// its open calls.
-fn is_unreachable(service: &Service, instance: &InstanceRef) -> bool {
-    let is_lost = |state| matches!(state, MemberState::Unreachable | MemberState::Down);
-    service.all().iter().any(|offered| is_lost(offered.member.state) && InstanceRef::of(offered) == *instance)
+/// its open calls. `None` if the instance is not listed.
+fn is_unreachable(service: &Service, instance: &InstanceRef) -> Option<bool> {
+    let listed = service.all().iter().find(|offered| InstanceRef::of(offered) == *instance)?;
+    Some(matches!(listed.member.state, MemberState::Unreachable | MemberState::Down))
 }
 
 /// Passes over the last known good instances, whose members do not answer either.
@@ -120,6 +137,20 @@ mod tests {
         assert_eq!(client.picker().candidates().unwrap()[0].pending(), 1, "the first try is still open");
         fleet.up(3, instance("new"));
         assert_eq!(poll(call), Poll::Ready(3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_call_still_moves_after_its_unreachable_instance_is_no_longer_listed() {
+        let mut fleet = Fleet::of_weights(&[1]);
+        let client = client(&fleet);
+        let mut call = pin!(ask(&client, Call::new().idempotent(), 1));
+        assert!(poll(call.as_mut()).is_pending());
+        fleet.member(0, MemberState::Unreachable);
+        assert!(poll(call.as_mut()).is_pending());
+        fleet.withdraw(0);
+        assert!(poll(call.as_mut()).is_pending());
+        fleet.up(1, instance("new"));
+        assert_eq!(crate::registry::fixture::soon(call).await, 1);
     }
 
     #[test]

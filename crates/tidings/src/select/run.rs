@@ -58,7 +58,7 @@ impl<E: Error + 'static> Failure<E> {
 }
 
 /// Why a call failed.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum CallError<E> {
     /// There was no instance to call.
     #[error(transparent)]
@@ -76,6 +76,16 @@ pub enum CallError<E> {
         /// The error of the last failed try; `None` if that try timed out.
         last: Option<E>,
     },
+}
+
+/// Prints the message, and the error of the last try, so that it reads well when `main` returns it.
+impl<E: std::fmt::Debug> std::fmt::Debug for CallError<E> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Rejected(error) | Self::Failed { last: Some(error), .. } => write!(f, "{self}: {error:?}"),
+            Self::NoInstance(_) | Self::Failed { last: None, .. } => write!(f, "{self}"),
+        }
+    }
 }
 
 /// Why no further instance was tried.

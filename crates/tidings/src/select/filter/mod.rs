@@ -142,7 +142,7 @@ pub trait Schema {
 }
 
 /// Why a filter could not be parsed. Columns count characters from 1.
-#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FilterError {
     /// The filter is too long.
     #[error("a filter of {bytes} bytes, the limit is {limit}")]
@@ -222,6 +222,8 @@ pub enum FilterError {
         reason: String,
     },
 }
+
+tidings_core::debug_as_message!(FilterError);
 
 fn or_end(found: &str) -> String {
     if found.is_empty() { "the end".to_owned() } else { format!("{found:?}") }
