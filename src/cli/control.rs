@@ -442,10 +442,9 @@ mod tests {
     fn an_unknown_command_is_told_what_is_allowed() {
         let refusal = |line: &str| ControlCommand::parse(line).expect_err(line).to_string();
         assert!(refusal("regsiter name=web").contains("did you mean register?"));
-        assert!(
-            refusal("jump")
-                .ends_with("withdraw, report, checks, maintenance, drain, leave, view, stats, explain, forget, keys")
-        );
+        assert!(refusal("jump").ends_with(
+            "withdraw, report, checks, maintenance, drain, leave, view, stats, explain, forget, keys, tags"
+        ));
         assert!(refusal("leave now").contains("leave takes no argument"));
         assert!(refusal("withdraw").contains("withdraw takes an INSTANCE"));
         assert!(refusal("register").contains("register takes a SPEC"));

@@ -15,7 +15,7 @@ use super::check::{self, CheckSpecError};
 pub(super) const HELP: &str = "\
 A service instance, as comma-separated key=value pairs. name and addr are required:
   name=web             the name of the service
-  addr=HOST:PORT       the address; :PORT or 0.0.0.0:PORT is at the member
+  addr=HOST:PORT       the address; :PORT is at the member
   id=ID                unique here; default: name@member:port
   tag=T                repeatable
   weight=N             0 to 65535; default: 1
@@ -417,8 +417,8 @@ mod tests {
     #[test]
     fn the_short_forms_have_a_name_and_an_address() {
         let short = parse_service_port("web:8080").expect("it is right").instance;
-        assert_eq!(short, parse_instance("name=web,addr=127.0.0.1:8080").unwrap());
-        assert_eq!(parse_service_address("web", "127.0.0.1:8080").expect("it is right").instance, short);
+        assert_eq!(short, parse_instance("name=web,addr=0.0.0.0:8080").unwrap());
+        assert_eq!(parse_service_address("web", ":8080").expect("it is right").instance, short);
         for wrong in ["web", "python3", ":80", "web:", "web:0", "web:http", "web:10.0.0.7:80", "a/b:80", "web:65536"] {
             assert!(parse_service_port(wrong).is_err(), "{wrong}");
         }

@@ -33,6 +33,14 @@ impl<K: Ord + Copy> NameCounters<K> {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Makes room for these kinds of events of a name, so that counting them allocates nothing.
+    pub fn prepare(&self, name: &str, kinds: impl IntoIterator<Item = K>) {
+        let mut counts = self.counts();
+        if !counts.contains_key(name) && counts.len() < COUNTED_NAMES_MAX {
+            counts.insert(Arc::from(name), kinds.into_iter().map(|kind| (kind, 0)).collect());
+        }
+    }
+
     /// Counts one event.
     pub fn count(&self, name: &str, kind: K) {
         let mut counts = self.counts();

@@ -578,6 +578,8 @@ impl Ejector {
 
     /// Sets the candidates whose ejections are counted and whose success rates are compared.
     pub(super) fn replace_candidates(&self, candidates: &[Arc<Candidate>]) {
+        let causes = [Cause::Failures, Cause::Refused, Cause::SuccessRate];
+        self.view.call_counters().ejections.prepare(&self.service, causes.map(Cause::label));
         let mut watched = self.watched();
         *watched = candidates.iter().map(|candidate| Arc::clone(&candidate.call_stats)).collect();
         self.count(&watched);
