@@ -119,7 +119,7 @@ fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey>, C
             KeyFileError::Io(_) => (Exit::Failed, ""),
             _ => (Exit::Usage, ""),
         };
-        CliFailure::new(exit, format!("key file {path:?}: {error}{advice}"))
+        CliFailure::new(exit, format!("key file {}: {error}{advice}", key_file::shown_path(path)))
     })
 }
 

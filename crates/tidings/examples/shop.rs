@@ -10,6 +10,7 @@ use tokio::net::TcpListener;
 
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
+    tracing_subscriber::fmt::init();
     let registry = tidings::Builder::from_env()?.start().await?;
     let payments = HttpClient::new(registry.service("payments"));
     let pay = async move |order: Request| {

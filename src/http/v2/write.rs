@@ -220,7 +220,10 @@ fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, Erro
         return Err(ErrorResponse::bad_request(format!("{} checks, the limit is {CHECKS_MAX}", checks.len())));
     }
     if let Some(Value::Object(address)) = instance.get_mut("address") {
-        address.entry("host").or_insert_with(|| json!(tidings::Host::WILDCARD));
+        let host = address.entry("host").or_insert_with(|| json!(""));
+        if *host == "" {
+            *host = json!(tidings::Host::WILDCARD);
+        }
     }
     let mut instance: Instance = read(Value::Object(instance))?;
     if let Some(id) = id {

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use zeroize::Zeroizing;
 
-use super::keys::{ClusterKey, KeyError};
+use super::keys::{ClusterKey, KEY_PREFIX, KeyError};
 
 /// Largest size of a key file in bytes. A file with eight keys and comments is far smaller.
 const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -40,7 +40,7 @@ pub fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey
     let file = File::open(path)?;
     // The mode is read from the open file, not from the path, because another file could replace it after this check.
     let metadata = file.metadata()?;
-    if let (false, Some(mode)) = (allow_readable, mode_if_exposed(&metadata)) {
+    if let (false, Some(mode)) = (allow_readable || metadata.is_dir(), mode_if_exposed(&metadata)) {
         return Err(KeyFileError::Exposed(mode));
     }
     if metadata.len() > KEY_FILE_BYTES_MAX {
@@ -56,6 +56,14 @@ pub fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey
         }
     }
     if keys.is_empty() { Err(KeyFileError::Empty) } else { Ok(keys) }
+}
+
+/// The path of a key file for a message. A key that was given in place of the path is not repeated.
+pub fn shown_path(path: &Path) -> String {
+    match path.to_string_lossy().contains(KEY_PREFIX) && !path.exists() {
+        true => "(a key was given in place of the path of its file)".to_owned(),
+        false => format!("{path:?}"),
+    }
 }
 
 /// The mode of a file with secrets, if users other than its owner can read or write it. A file of another user may be

@@ -365,8 +365,10 @@ tidings_core::debug_as_message!(StartError);
 
 fn refusal_text(refusal: &Option<Warning>) -> String {
     match refusal {
-        None => "no answer".into(),
-        Some(warning @ Warning::OtherCluster { .. }) => format!("{warning}; use the same cluster name for all members"),
+        None => "no answer; check that a member runs there, and that no firewall drops UDP".into(),
+        Some(warning @ Warning::OtherCluster { .. }) => {
+            format!("{warning}; give all members the same cluster name (TIDINGS_CLUSTER) and key")
+        }
         Some(warning) => warning.to_string(),
     }
 }

@@ -12,7 +12,7 @@ use super::{
     RECORDING_BYTES_MAX, RecordPlan, StartError, Target, Tuning,
 };
 use crate::net::NODE_LOG;
-use crate::net::key_file::read_key_file;
+use crate::net::key_file::{read_key_file, shown_path};
 use crate::net::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
 use crate::net::random::salt;
 use tidings_core::duration::parse_span;
@@ -144,7 +144,7 @@ impl Variables<'_> {
         let mut keys = Vec::new();
         if let Some(path) = self.path("TIDINGS_KEY_FILE") {
             let read = read_key_file(&path, self.switch("TIDINGS_ALLOW_READABLE_KEY_FILE")?);
-            keys = read.map_err(|error| refused("TIDINGS_KEY_FILE", format!("{path:?}: {error}")))?;
+            keys = read.map_err(|error| refused("TIDINGS_KEY_FILE", format!("{}: {error}", shown_path(&path))))?;
         }
         keys.extend(self.read("TIDINGS_KEY", |text| text.trim().parse::<ClusterKey>())?);
         Ok(keys)
@@ -326,6 +326,8 @@ mod tests {
             ("BIND", "7900", "TIDINGS_BIND: must be an address with a port"),
             ("JOIN", "127.0.0.1:1,nowhere", "TIDINGS_JOIN: \"nowhere\" is not HOST:PORT"),
             ("KEY_FILE", "/no/such/key", "TIDINGS_KEY_FILE: \"/no/such/key\": "),
+            ("KEY_FILE", "tdk1_s3cret", "in place of the path"),
+            ("KEY_FILE", "/", "directory"),
             ("KEY", "tdk1_s3cret", "TIDINGS_KEY: "),
             ("PROFILE", "fast", "lan"),
             ("TAGS", "role", "TIDINGS_TAGS: "),
