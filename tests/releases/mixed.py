@@ -74,8 +74,7 @@ class Cluster:
         for member in tagged:
             member.must("PUT", "/v2/tags", {"tags": wanted[member.name]})
         until("today's members see all tags", lambda: all(tags(member) == wanted for member in tagged))
-        for member in self.members:
-            until(f"all have the records of {member.name}", lambda m=member: m.get("/v2/agreement")["share"] == 1)
+        until("all have the same records", lambda: all(m.get("/v2/agreement")["share"] == 1 for m in self.members))
         until("all views are equal", lambda: len({m.get("/v2/view")["fingerprint"] for m in self.members}) == 1)
         if [generations(member) for member in self.members] != before:
             sys.exit("FAILED: a change of tags began a new generation")
