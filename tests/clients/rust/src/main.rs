@@ -66,6 +66,8 @@ async fn until(reader: &Consul, wanted: usize) -> u64 {
 
 #[tokio::main]
 async fn main() {
+    // rs-consul builds a TLS client, but chooses no cryptography for it.
+    rustls::crypto::ring::default_provider().install_default().expect("none is installed");
     let ports: Vec<String> = std::env::args().skip(1).collect();
     let (agent, reader) = (consul(&ports[0]), consul(&ports[1]));
     agent.register_entity(&registration("passing")).await.expect("register_entity");
