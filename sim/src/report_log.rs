@@ -109,9 +109,10 @@ pub struct ReportLog {
     open: BTreeMap<StartKey, usize>,
     notices: Vec<UnreachableReport>,
     downs: UnreachableReportCounts,
-    /// Which observer counts which member as unreachable or down. A member that is first unreachable and then down
-    /// counts once.
-    counted_unreachable: BTreeSet<(HostIndex, StartKey)>,
+    /// For each member, the running observers that count it as unreachable or down. A member that is first unreachable
+    /// and then down counts once.
+    counted_unreachable: BTreeMap<StartKey, BTreeSet<HostIndex>>,
+    ejections: u64,
     reachability_log: ReachabilityLog,
     changes: BTreeMap<(NodeId, Key), Vec<FollowedChange>>,
     arrivals: Vec<Duration>,
@@ -151,6 +152,13 @@ impl ReportLog {
     /// Numbers of reports that a member is unreachable or down.
     pub const fn downs(&self) -> UnreachableReportCounts {
         self.downs
+    }
+
+    /// How often a member was taken out needlessly: it was reported as unreachable or down, although it ran and was not
+    /// cut off. An ejection counts once, however many members report it, and lasts until all count the member as
+    /// reachable again.
+    pub const fn ejections(&self) -> u64 {
+        self.ejections
     }
 
     /// How often a node reported to its program that a member appeared.
@@ -202,13 +210,16 @@ impl ReportLog {
     }
 
     pub(crate) fn started(&mut self, _now: Time, host: HostIndex, id: NodeId, epoch: Epoch) {
-        self.counted_unreachable.retain(|(observer, _)| *observer != host);
         self.hosts.insert((id, epoch), host);
         self.running.insert(host, (id, epoch));
     }
 
     pub(crate) fn stopped(&mut self, now: Time, host: HostIndex, has_left: bool) {
         let Some(start) = self.running.remove(&host) else { return };
+        self.counted_unreachable.retain(|_, observers| {
+            observers.remove(&host);
+            !observers.is_empty()
+        });
         for loss in self.losses.iter_mut().filter(|loss| loss.last.is_none()) {
             loss.observe(now, host, false);
         }
@@ -219,7 +230,12 @@ impl ReportLog {
         }
         let waiting: BTreeSet<HostIndex> = self.running.keys().copied().collect();
         self.open.insert(start, self.losses.len());
-        self.losses.push(ProcessCrash { host, at: now, first: None, last: None, waiting });
+        let mut crash = ProcessCrash { host, at: now, first: None, last: None, waiting };
+        // Members that count it as unreachable already have nothing more to report.
+        for &observer in self.counted_unreachable.get(&start).into_iter().flatten() {
+            crash.observe(now, observer, true);
+        }
+        self.losses.push(crash);
     }
 
     /// Records what a node reported about a member or an instance.
@@ -265,7 +281,9 @@ impl ReportLog {
         subject_is_healthy: bool,
     ) {
         let Some(&subject) = self.hosts.get(&about) else { return };
-        if !self.counted_unreachable.insert((observer, about)) {
+        let observers = self.counted_unreachable.entry(about).or_default();
+        let is_first = observers.is_empty();
+        if !observers.insert(observer) {
             return;
         }
         self.reachability_log.log_change(now, observer, (about, subject), true);
@@ -278,6 +296,7 @@ impl ReportLog {
         } else {
             ReportAccuracy::False
         };
+        self.ejections += u64::from(is_first && matches!(verdict, ReportAccuracy::Anomalous | ReportAccuracy::False));
         match verdict {
             ReportAccuracy::True => self.downs.right += 1,
             ReportAccuracy::Partitioned => self.downs.across += 1,
@@ -318,7 +337,7 @@ impl ReportLog {
     /// Records that a node reported `about` as reachable again.
     fn log_reachable(&mut self, now: Time, observer: HostIndex, about: StartKey) {
         if let Some(&subject) = self.hosts.get(&about)
-            && self.counted_unreachable.remove(&(observer, about))
+            && self.counted_unreachable.get_mut(&about).is_some_and(|observers| observers.remove(&observer))
         {
             self.reachability_log.log_change(now, observer, (about, subject), false);
         }
@@ -423,6 +442,29 @@ mod tests {
             watch.downs(),
             UnreachableReportCounts { right: 0, across: 1, anomalous: 1, wrong: 2, wrong_at_healthy: 1 }
         );
+    }
+
+    #[test]
+    fn an_ejection_counts_once_until_all_members_reach_the_member_again() {
+        let (mut log, paused) = (three(), (NodeId(2), 1));
+        log.log_unreachable(at(1), 0, paused, true, true, false);
+        log.log_unreachable(at(1), 1, paused, true, true, false);
+        log.log_reachable(at(2), 0, paused);
+        log.log_unreachable(at(3), 0, paused, true, true, false);
+        assert_eq!(log.ejections(), 1);
+        log.log_reachable(at(4), 0, paused);
+        log.stopped(at(4), 1, true);
+        log.log_unreachable(at(5), 0, paused, true, true, false);
+        assert_eq!(log.ejections(), 2);
+    }
+
+    #[test]
+    fn a_member_behind_a_cut_is_no_ejection_and_its_crash_is_known_at_once() {
+        let (mut log, cut_off) = (three(), (NodeId(2), 1));
+        log.log_unreachable(at(1), 0, cut_off, false, true, true);
+        log.stopped(at(10), 2, false);
+        log.log_unreachable(at(11), 1, cut_off, true, true, true);
+        assert_eq!((log.ejections(), log.losses()[0].last_after()), (0, Some(Duration::from_secs(1))));
     }
 
     #[test]

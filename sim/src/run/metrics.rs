@@ -61,6 +61,7 @@ impl RunMetrics {
             ("downs_right", downs.right),
             ("downs_across", downs.across),
             ("downs_anomalous", downs.anomalous),
+            ("ejections", log.ejections()),
             ("false_downs", downs.wrong),
             ("false_downs_at_healthy", downs.wrong_at_healthy),
             ("gone_told_up", log.stopped_reported_up()),

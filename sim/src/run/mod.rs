@@ -313,6 +313,10 @@ impl<'a> Runner<'a> {
     fn record_metrics(&mut self) {
         let (world, metrics) = (&self.cluster.world, &mut self.metrics);
         metrics.record_reports(world);
+        if !self.scenario.lasts.is_zero() {
+            let hours = self.scenario.lasts.0.as_secs_f64() / 3_600.0;
+            metrics.record("ejections_per_hour", world.report_log().ejections() as f64 / hours);
+        }
         metrics.record_members(world);
         metrics.record_reachability(world, &self.cluster.cuts.deaf(world), self.cluster.end);
         metrics.record_views(world, self.scenario.workload.readers, "_after");
