@@ -100,7 +100,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "sim/src/main.rs",
     // Old settings, flags and commands.
     "crates/tidings/src/registry/environment.rs",
-    "sim/src/scenario.rs",
+    "sim/src/scenario/settings.rs",
     "sim/src/sweep.rs",
     "src/cli/config.rs",
     "src/cli/control.rs",

@@ -2,10 +2,10 @@
 //! medians of both, and their ratios.
 
 use std::fmt;
-use std::fs;
 use std::path::PathBuf;
 
 use crate::report::{ExperimentResults, MeasurementSummary};
+use crate::text_file;
 
 #[doc(hidden)]
 pub use crate::compat::paths::compare::*;
@@ -31,7 +31,7 @@ const PAIRS: &[(&str, &str, &str)] = &[
 pub fn read_results(paths: &[PathBuf]) -> Result<Vec<ExperimentResults>, String> {
     let read = |path: &PathBuf| -> Result<Vec<ExperimentResults>, String> {
         let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
-        let text = fs::read_to_string(path).map_err(|error| wrong(&error))?;
+        let text = text_file::read(path)?;
         serde_json::from_str(&text).map_err(|error| wrong(&error))
     };
     Ok(paths.iter().map(read).collect::<Result<Vec<_>, _>>()?.concat())

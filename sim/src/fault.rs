@@ -13,7 +13,7 @@ pub use crate::compat::paths::fault::*;
 /// How long a member that drains waits until the other members have confirmed that they know of the drain.
 const DRAIN_WITHIN: Duration = Duration::from_secs(5);
 
-/// Why a fault could not be injected, or that it had no effect. Both mean that the scenario is wrong.
+/// Why a fault could not be injected, or that it had no effect.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FaultError {
     /// The fault needs a running process that is neither frozen, blocked nor leaving, and the host has none.

@@ -1,5 +1,8 @@
 //! What each metric of a run means, in words and units.
 
+use crate::library::most_similar;
+use crate::units::{Share, Span};
+
 /// A metric in words.
 #[derive(Clone, Debug)]
 pub struct MetricMeaning {
@@ -21,6 +24,54 @@ const STATISTICS: [(&str, &str); 7] = [
     ("_min", "minimum"),
     ("_mean", "mean"),
 ];
+
+/// The endings of the metrics of each measurement. Any other measurement has one metric, of its own name.
+const ENDINGS: [(&[&str], &str); 10] = [
+    (
+        &["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms"],
+        "arrival canary_off canary_told canary_took detect_first detect_last drain held_cleared_after \
+         held_marked_after",
+    ),
+    (&["_ms"], "heal joined settled"),
+    (&["_max_ms"], "cut_avoided_after two_minds"),
+    (&["_max"], "ghosts state_changes_per_min"),
+    (&["_min"], "faulty_marked_share"),
+    (&["_min", "_max"], "read_healthy read_healthy_after read_stale read_stale_after"),
+    (&["_p95"], "told_in_moments"),
+    (&["_p50", "_p99"], "canary_told_to_took"),
+    (&["_mean"], "bytes_in_worst_s packets_in_worst_s streams_per_min"),
+    (&["_mean", "_p99", "_max"], "bytes_per_s packets_per_s"),
+];
+
+/// The names of all metrics that a run can record.
+pub fn metrics() -> impl Iterator<Item = String> {
+    GLOSSARY.lines().filter_map(|line| line.split(" | ").next()).flat_map(|stem| {
+        let listed = ENDINGS.iter().find(|(_, stems)| stems.split(' ').any(|listed| listed == stem));
+        listed.map_or(&[""][..], |(endings, _)| endings).iter().map(move |ending| format!("{stem}{ending}"))
+    })
+}
+
+/// Checks that a run can record a metric of this name. The error suggests a similar one.
+pub(crate) fn check_name(metric: &str) -> Result<(), String> {
+    let known: Vec<String> = metrics().collect();
+    match most_similar(metric, known.iter().map(String::as_str)) {
+        Some(meant) if meant == metric => Ok(()),
+        Some(meant) => Err(format!("no figure {metric:?}; did you mean {meant}?")),
+        None => Err(format!("no figure {metric:?}; `tidings-sim run` prints the figures, such as heal_ms")),
+    }
+}
+
+/// The value of a text such as `2s` or `5%` in the unit of the metric.
+pub(crate) fn value_of(metric: &str, text: &str) -> Result<f64, String> {
+    let nanos = || text.parse::<Span>().map(|span| span.0.as_nanos() as f64);
+    let value = match metric {
+        _ if metric.ends_with("_ms") => nanos().map(|nanos| nanos / 1e6),
+        _ if metric.ends_with("_s") => nanos().map(|nanos| nanos / 1e9),
+        _ if metric.contains("_share") => text.parse::<Share>().map(|share| share.0),
+        _ => return Err(format!("{metric} takes a number without quotes or a unit, not {text:?}")),
+    };
+    value.map_err(|error| error.to_string())
+}
 
 /// The meaning of a metric such as `detect_last_p50_ms`. `None` if `glossary.txt` has no line for the metric.
 pub fn meaning(metric: &str) -> Option<MetricMeaning> {

@@ -7,14 +7,19 @@ use std::str::FromStr;
 
 use rand::Rng;
 use rand::seq::{IndexedRandom, SliceRandom};
-use serde::{Deserialize, Serialize};
+use serde::de::{self, SeqAccess, Visitor};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::process::Process;
+use crate::scenario::settings::unquoted;
 use crate::units::Share;
 use crate::world::{HostIndex, World};
 
 #[doc(hidden)]
 pub use crate::compat::paths::hosts::*;
+
+/// Maximum number of words in a term, so that a chain of `not` cannot exhaust the stack.
+const TERM_WORDS_MAX: usize = 16;
 
 /// A choice of hosts, as written in a scenario file. Terms are separated by commas, and each adds hosts.
 ///
@@ -29,8 +34,8 @@ pub use crate::compat::paths::hosts::*;
 /// | `slow` | the hosts of the group with this name |
 /// | `not slow` | all hosts except those of the term after `not` |
 /// | `observers of slow` | the hosts whose members probe a host of the term after `of` |
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+#[serde(into = "String")]
 pub struct HostSelector {
     text: String,
     terms: Vec<HostTerm>,
@@ -79,7 +84,63 @@ pub enum HostSelectorError {
     },
 }
 
+/// The hosts, zones and groups that a scenario can name, as far as that is known before it runs.
+pub(crate) struct KnownHosts {
+    pub(crate) count: usize,
+    zones: Vec<String>,
+    /// The largest size of each group.
+    pub(crate) groups: BTreeMap<String, usize>,
+}
+
+impl KnownHosts {
+    pub(crate) const fn new(count: usize, zones: Vec<String>) -> Self {
+        Self { count, zones, groups: BTreeMap::new() }
+    }
+
+    fn size_max(&self, term: &HostTerm) -> Result<usize, String> {
+        let count = self.count;
+        match term {
+            HostTerm::All | HostTerm::Down => Ok(count),
+            HostTerm::Range(_, last) if *last >= count => {
+                Err(HostSelectorError::NoSuchHost { host: *last, count }.to_string())
+            }
+            HostTerm::Range(first, last) => Ok(last - first + 1),
+            HostTerm::Zone(zone) if !self.used_zones().any(|known| known == zone) => {
+                Err(format!("no zone {zone:?}; the zones with hosts are {:?}", self.used_zones().collect::<Vec<_>>()))
+            }
+            HostTerm::Zone(_) | HostTerm::AnyZone => Ok(count.div_ceil(self.zones.len().max(1))),
+            HostTerm::Any(wanted) if !(1..=count).contains(wanted) => {
+                Err(format!("any must choose 1 to {count} hosts, not {wanted}"))
+            }
+            HostTerm::Any(wanted) => Ok(*wanted),
+            HostTerm::AnyShare(share) => Ok((count as f64 * share).ceil() as usize),
+            HostTerm::Group(name) => self.groups.get(name).copied().ok_or_else(|| self.no_group(name)),
+            HostTerm::Not(inner) | HostTerm::ObserversOf(inner) => self.size_max(inner).map(|_| count),
+        }
+    }
+
+    fn used_zones(&self) -> impl Iterator<Item = &String> {
+        self.zones.iter().take(self.count)
+    }
+
+    fn no_group(&self, name: &String) -> String {
+        if self.zones.contains(name) {
+            return format!("no group {name:?}; for the zone, write \"zone {name}\"");
+        }
+        format!("no group {name:?}; the groups here are {:?}", self.groups.keys().collect::<Vec<_>>())
+    }
+}
+
 impl HostSelector {
+    /// The largest number of hosts that can be chosen.
+    ///
+    /// # Errors
+    /// If a host, group or zone does not exist.
+    pub(crate) fn size_max(&self, known: &KnownHosts) -> Result<usize, String> {
+        let sum: usize = self.terms.iter().map(|term| known.size_max(term)).sum::<Result<_, _>>()?;
+        Ok(sum.min(known.count))
+    }
+
     /// A choice of exactly these hosts.
     pub fn of(hosts: &[HostIndex]) -> Self {
         let text = hosts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
@@ -168,6 +229,9 @@ impl FromStr for HostTerm {
     fn from_str(text: &str) -> Result<Self, HostSelectorError> {
         let unreadable = || HostSelectorError::Unreadable(text.to_owned());
         let word = text.trim();
+        if word.split_whitespace().nth(TERM_WORDS_MAX).is_some() {
+            return Err(unreadable());
+        }
         if let Some(rest) = word.strip_prefix("not ") {
             return Ok(Self::Not(Box::new(rest.parse()?)));
         }
@@ -210,6 +274,38 @@ impl TryFrom<String> for HostSelector {
     fn try_from(text: String) -> Result<Self, HostSelectorError> {
         let terms = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
         Ok(Self { text, terms })
+    }
+}
+
+impl<'de> Deserialize<'de> for HostSelector {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(SelectorVisitor)
+    }
+}
+
+/// Reads a choice of hosts from text, or from a list of its terms.
+struct SelectorVisitor;
+
+impl<'de> Visitor<'de> for SelectorVisitor {
+    type Value = HostSelector;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(r#"hosts such as "7", "0-9", "zone a" or "any 5""#)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<HostSelector, E> {
+        text.to_owned().try_into().map_err(E::custom)
+    }
+
+    fn visit_i64<E: de::Error>(self, number: i64) -> Result<HostSelector, E> {
+        Err(E::custom(format!(
+            r#"a bare number is ambiguous: write "{number}" for host {number}, or "any {number}" for so many hosts"#
+        )))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<HostSelector, A::Error> {
+        let terms = Vec::<toml::Value>::deserialize(de::value::SeqAccessDeserializer::new(list))?;
+        self.visit_str(&terms.iter().map(unquoted).collect::<Vec<_>>().join(", "))
     }
 }
 

@@ -16,6 +16,7 @@
 //! | [`missing_members`] | how long healthy members are missing from views |
 //! | [`check`] | invariants, and conditions for convergence after all faults have ended |
 //! | [`event_view`] | the view that a node's events add up to, for comparison with the node |
+//! | [`text_file`] | reading the files that a user names |
 //! | [`hosts`] | choices of hosts in scenario files |
 //! | [`scenario`] | the format of scenario files |
 //! | [`timeline`] | the steps of a scenario: what happens, and when |
@@ -60,6 +61,7 @@ pub mod report_log;
 pub mod run;
 pub mod scenario;
 pub mod sweep;
+pub mod text_file;
 pub mod timeline;
 pub mod trace;
 pub mod tune;

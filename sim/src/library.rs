@@ -1,11 +1,10 @@
 //! The scenarios that come with the simulator, by name. Each file in `scenarios/` begins with a description.
 
-use std::fs;
-use std::io::ErrorKind;
+use std::path::Path;
 use std::time::Duration;
 
-use crate::compat;
-use crate::scenario::{ModeName, Scenario, ScenarioError, about, first_sentence};
+use crate::scenario::{Expect, ModeName, Scenario, ScenarioError, about, first_sentence};
+use crate::{compat, text_file};
 
 /// Maximum number of members of a short scenario, which takes about a second to run. The next two constants limit its
 /// duration, and the instances that a member registers at a time.
@@ -120,12 +119,28 @@ pub fn text(name: &str) -> Option<&'static str> {
 /// # Errors
 /// If there is neither a scenario nor a readable file with this name.
 pub fn read(name: &str) -> Result<String, String> {
-    text(name).map_or_else(|| fs::read_to_string(name), |text| Ok(text.to_owned())).map_err(|error| {
-        match suggestion(name).filter(|_| error.kind() == ErrorKind::NotFound) {
-            Some(meant) => format!("there is no scenario or file {name}; did you mean {meant}?"),
-            None => format!("{name} is neither in the library (tidings-sim list) nor a readable file: {error}"),
-        }
+    if let Some(text) = text(name) {
+        return Ok(text.to_owned());
+    }
+    if Path::new(name).try_exists().unwrap_or(true) {
+        return text_file::read(name);
+    }
+    Err(match most_similar(name, LIBRARY.iter().map(|(other, _)| *other)) {
+        Some(meant) => format!("there is no scenario or file {name}; did you mean {meant}?"),
+        None => format!("there is no scenario or file {name}; `tidings-sim list` shows the library"),
     })
+}
+
+/// Whether `text` is a scenario of the library, unchanged.
+pub fn contains(text: &str) -> bool {
+    LIBRARY.iter().any(|(_, own)| *own == text)
+}
+
+/// The scenario as a test of tidings: it also fails if one of its faults has no effect, because that fault tests
+/// nothing. In a user's scenario a harmless fault is a result.
+pub fn as_test(mut scenario: Scenario) -> Scenario {
+    scenario.expect.push(Expect { figure: "faults_without_effect".to_owned(), at_most: Some(0.0), at_least: None });
+    scenario
 }
 
 /// Parses a scenario of the library.
@@ -203,8 +218,9 @@ fn wrap(text: &str, columns: usize) -> Vec<String> {
 /// Minimum Jaro similarity of a suggestion. clap takes 0.7, but among so many names that matches almost any word.
 const SIMILARITY_MIN: f64 = 0.8;
 
-fn suggestion(name: &str) -> Option<&'static str> {
-    let scored = LIBRARY.iter().map(|(other, _)| (strsim::jaro(name, other), *other));
+/// The name among `known` that a misspelt `name` probably means.
+pub(crate) fn most_similar<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let scored = known.map(|other| (strsim::jaro(name, other), other));
     let (similarity, best) = scored.max_by(|one, other| one.0.total_cmp(&other.0))?;
     (similarity >= SIMILARITY_MIN).then_some(best)
 }
@@ -212,7 +228,7 @@ fn suggestion(name: &str) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
-    use std::path::Path;
+    use std::fs;
 
     use super::*;
 

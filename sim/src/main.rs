@@ -10,6 +10,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Instant;
 
+use clap::builder::RangedU64ValueParser;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use tidings_core::node::Tuning;
 use tidings_core::settings::profile::Profile;
@@ -24,10 +25,11 @@ use tidings_sim::playground::server::PlayServer;
 use tidings_sim::replay::{self, Until};
 use tidings_sim::report::{Summary, run_seed, run_seeds};
 use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
-use tidings_sim::sweep::{self, Axis};
+use tidings_sim::scenario::Scenario;
+use tidings_sim::scenario::limits::SCENARIO_HOSTS_MAX;
+use tidings_sim::sweep::{self, Axis, RUNS_MAX};
 use tidings_sim::tune::{self, MemberSettings, NetworkSource, TuneRequest};
 use tidings_sim::units::{Rate, Share, Span};
-use tidings_sim::world::HOSTS_MAX;
 use tidings_sim::{HostSoftware, compat, library, oracle};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
@@ -55,7 +57,9 @@ enum SimCommand {
         /// The scenario to show in full
         name: Option<String>,
     },
-    /// Run a scenario with every combination of the given settings
+    /// Run a scenario with every combination of the given settings.
+    ///
+    /// Exit code 0: all runs passed. 1: at least one failed.
     Sweep(SweepArgs),
     /// Check whether your settings meet your requirements, or find settings that do.
     ///
@@ -94,13 +98,13 @@ struct RunArgs {
     seed: u64,
     /// Number of seeds to run, from `--seed` on, on all cores. With several seeds, only failures and mean values are
     /// printed.
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 1, value_parser = runs_from(1))]
     seeds: u64,
     /// Number of members, in place of the number in the scenario
     #[arg(long)]
     nodes: Option<usize>,
-    /// Change a setting of the protocol (`probe_interval=500ms`, the heartbeat interval) or a field of the scenario
-    /// (`topology.link.loss=5%`). May be given several times.
+    /// Change a setting of the protocol (`probe_interval=500ms`, the heartbeat interval; `profile=wan`;
+    /// `detect_within=2s`) or a field of the scenario (`topology.link.loss=5%`). May be given several times.
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<Axis>,
     /// Write one line of text per event to this file
@@ -109,6 +113,14 @@ struct RunArgs {
     /// Write the result to this file as JSON, for `tidings-sim report`
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
+}
+
+impl RunArgs {
+    /// What `--nodes` and `--set` change in the scenario.
+    fn changes(&self) -> Vec<(String, String)> {
+        let nodes = self.nodes.map(|nodes| ("topology.nodes".to_owned(), nodes.to_string()));
+        nodes.into_iter().chain(self.set.iter().map(|axis| (axis.name.clone(), axis.values.join(",")))).collect()
+    }
 }
 
 #[derive(Args)]
@@ -120,7 +132,7 @@ struct SweepArgs {
     #[arg(long, required = true, value_name = "SETTING=VALUE,..")]
     grid: Vec<Axis>,
     /// Number of seeds for each combination of values
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 20, value_parser = runs_from(1))]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
@@ -140,7 +152,7 @@ enum SweepFormat {
 #[derive(Args)]
 struct FuzzArgs {
     /// Number of seeds, each of which gives one scenario
-    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 200, value_parser = runs_from(1))]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
@@ -165,7 +177,7 @@ struct LifeguardArgs {
     #[arg(long, value_enum, default_value_t = AnomalyArg::Freeze)]
     anomaly: AnomalyArg,
     /// Number of runs for each of the 432 clusters
-    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=RUNS_MAX / 432))]
     repetitions: u64,
 }
 
@@ -253,13 +265,13 @@ struct ReplayArgs {
 #[derive(Args)]
 struct OracleArgs {
     /// Number of crashes from which the time to the first detection is measured
-    #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u64).range(2..))]
+    #[arg(long, default_value_t = 1_000, value_parser = runs_from(2))]
     crashes: u64,
     /// Number of probes for each combination of packet loss and number of indirect probes
     #[arg(long, default_value_t = 200_000, value_parser = clap::value_parser!(u64).range(1_000..))]
     probes: u64,
     /// Number of runs for each of the 54 clusters of Lifeguard's Threshold experiment
-    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=RUNS_MAX / 54))]
     repetitions: u64,
 }
 
@@ -268,7 +280,7 @@ struct ExperimentArgs {
     /// Name of the experiment. `all` runs all experiments.
     name: String,
     /// Number of seeds
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 20, value_parser = runs_from(1))]
     seeds: u64,
     /// The first seed
     #[arg(long, default_value_t = 1)]
@@ -300,9 +312,14 @@ struct CompareArgs {
     simulated: Vec<PathBuf>,
 }
 
+/// Parses a number of runs, such as `--seeds`.
+fn runs_from(least: u64) -> RangedU64ValueParser {
+    RangedU64ValueParser::new().range(least..=RUNS_MAX)
+}
+
 /// Parses the number of nodes of an experiment. It is at least 10, because up to five nodes leave in an experiment.
 fn nodes(text: &str) -> Result<usize, String> {
-    let range = 10..=HOSTS_MAX - 1;
+    let range = 10..=SCENARIO_HOSTS_MAX;
     text.parse()
         .ok()
         .filter(|nodes| range.contains(nodes))
@@ -375,6 +392,7 @@ fn run_command(args: &RunArgs) -> Result<bool, CommandFailure> {
         return run_one(&args.scenario, &text, args);
     }
     warn_of_settings("", &args.set);
+    library::LIBRARY.iter().try_for_each(|(name, text)| scenario_at(name, text, &args.changes()).map(drop))?;
     let mut all_hold = true;
     for (name, text) in library::LIBRARY {
         all_hold &= run_one(name, text, args)?;
@@ -382,11 +400,15 @@ fn run_command(args: &RunArgs) -> Result<bool, CommandFailure> {
     Ok(all_hold)
 }
 
+/// The scenario `text` with the settings of `point`. An unchanged scenario of the library is a test of tidings.
+fn scenario_at(name: &str, text: &str, point: &[(String, String)]) -> Result<Scenario, CommandFailure> {
+    let scenario = sweep::at_point(text, name, point).map_err(|error| CommandFailure::Wrong(error.to_string()))?;
+    Ok(if point.is_empty() && library::contains(text) { library::as_test(scenario) } else { scenario })
+}
+
 fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailure> {
-    let mut point: Vec<(String, String)> = Vec::new();
-    point.extend(args.nodes.map(|nodes| ("topology.nodes".to_owned(), nodes.to_string())));
-    point.extend(args.set.iter().map(|axis| (axis.name.clone(), axis.values.join(","))));
-    let scenario = sweep::at_point(text, name, &point).map_err(|error| CommandFailure::Wrong(error.to_string()))?;
+    let point = args.changes();
+    let scenario = scenario_at(name, text, &point)?;
     if args.seeds > 1 {
         let shows = io::stderr().is_terminal();
         let summary = RunSummary::of_seeds(name, &scenario, args.seed, args.seeds, shows);
@@ -424,11 +446,13 @@ fn sweep_command(args: &SweepArgs) -> Result<bool, CommandFailure> {
         SweepFormat::Csv => sweep::csv(&rows, &mut out).map_err(io::Error::from)?,
         SweepFormat::Json => writeln!(out, "{}", serde_json::to_string_pretty(&rows).map_err(io::Error::from)?)?,
     }
+    let mut all_hold = true;
     for row in rows.iter().filter(|row| !row.failures.is_empty()) {
         let (seed, why) = &row.failures[0];
-        eprintln!("{:?}: {} seeds failed, the first {seed}: {why}", row.point, row.failures.len());
+        eprintln!("{}: {} seeds failed, the first {seed}: {why}", sweep::in_words(&row.point), row.failures.len());
+        all_hold &= scenario_at(&args.scenario, &text, &row.point)?.known_to_fail.is_some();
     }
-    Ok(true)
+    Ok(all_hold)
 }
 
 fn fuzz_command(args: &FuzzArgs) -> Result<bool, CommandFailure> {

@@ -8,13 +8,17 @@ use serde::Serialize;
 use tidings_core::{compat, settings};
 
 use crate::run::{RunOptions, RunOutcome, run};
-use crate::scenario::{Scenario, ScenarioError};
+use crate::scenario::settings::DERIVING;
+use crate::scenario::{Scenario, ScenarioError, document};
 
 #[doc(hidden)]
 pub use crate::compat::paths::sweep::*;
 
 /// Maximum number of combinations in one sweep. More would run for days.
 pub const POINTS_MAX: usize = 10_000;
+
+/// Maximum number of runs of one command: its seeds, times its combinations. Their results stay in memory.
+pub const RUNS_MAX: u64 = 200_000;
 
 /// Fields at the top level of a scenario file. Any other name without a dot is a setting of the protocol.
 const TOP_LEVEL: &[&str] = &["mode", "lasts", "known_to_fail"];
@@ -26,6 +30,7 @@ pub const SHOWN: &[&str] = &[
     "detect_last_p50_ms",
     "detect_last_p99_ms",
     "false_downs_per_node_hour",
+    "ejections_per_hour",
     "arrival_p50_ms",
     "arrival_p99_ms",
     "sends_per_change",
@@ -99,25 +104,20 @@ fn points(axes: &[Axis]) -> Vec<Vec<(String, String)>> {
 /// # Errors
 /// If a setting does not exist or has an invalid value, or if the scenario itself is invalid.
 pub fn at_point(text: &str, origin: &str, point: &[(String, String)]) -> Result<Scenario, ScenarioError> {
-    // The unchanged scenario is parsed first, so that its own errors name the right lines.
-    let scenario = Scenario::parse(text, origin)?;
-    if point.is_empty() {
-        return Ok(scenario);
-    }
-    let mut table: toml::Table = text.parse().map_err(|error: toml::de::Error| ScenarioError {
-        origin: origin.to_owned(),
-        line: 0,
-        what: error.message().to_owned(),
-    })?;
-    // The file's settings are written back as they were understood, so that the point replaces them by name.
-    table.insert("tuning".to_owned(), toml::Value::try_from(&scenario.tuning).expect("settings have a form in TOML"));
-    for (name, value) in point {
-        let set = path(name).and_then(|path| set(&mut table, &path, value));
-        set.map_err(|what| ScenarioError { origin: origin.to_owned(), line: 0, what })?;
-    }
-    let settings: Vec<String> = point.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    let origin = format!("{origin} with {}", settings.join(", "));
-    Scenario::parse(&toml::to_string(&table).expect("a table has a form in TOML"), &origin)
+    let wrong = |what| ScenarioError { origin: origin.to_owned(), line: 0, what };
+    let changes = point.iter().map(|(name, value)| Ok((path(name).map_err(wrong)?, value.as_str())));
+    let changes: Vec<(String, &str)> = changes.collect::<Result<_, _>>()?;
+    document::read(text, origin, &changes).map_err(|mut error| {
+        if !point.is_empty() {
+            error.what = format!("{} (with {})", error.what, in_words(point));
+        }
+        error
+    })
+}
+
+/// A combination of settings as the command line gives it, such as `probe_interval=1s, topology.nodes=20`.
+pub fn in_words(point: &[(String, String)]) -> String {
+    point.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
 }
 
 /// The path of a setting in a scenario file, such as `tuning.probe_interval`.
@@ -125,7 +125,7 @@ fn path(name: &str) -> Result<String, String> {
     if name.contains('.') || TOP_LEVEL.contains(&name) {
         return Ok(name.to_owned());
     }
-    if compat::settings::is_old(name) {
+    if DERIVING.contains(&name) || compat::settings::is_old(name) {
         return Ok(format!("tuning.{name}"));
     }
     let knob = settings::setting(name).map_err(|error| match settings::suggestion(name) {
@@ -135,24 +135,27 @@ fn path(name: &str) -> Result<String, String> {
     Ok(format!("tuning.{}", knob.name))
 }
 
-fn set(table: &mut toml::Table, path: &str, value: &str) -> Result<(), String> {
-    let Some((first, rest)) = path.split_once('.') else {
-        let read = (value.parse().map(toml::Value::Integer).ok())
-            .or_else(|| value.parse().map(toml::Value::Float).ok())
-            .or_else(|| value.parse().map(toml::Value::Boolean).ok());
-        table.insert(path.to_owned(), read.unwrap_or_else(|| toml::Value::String(value.to_owned())));
-        return Ok(());
-    };
-    let inner = table.entry(first).or_insert_with(|| toml::Value::Table(toml::Table::new()));
-    let inner = inner.as_table_mut().ok_or_else(|| format!("{first} is not a table"))?;
-    set(inner, rest, value)
+/// Checks the size of a sweep before its combinations are built.
+fn check_size(axes: &[Axis], seeds: u64) -> Result<(), String> {
+    let mut names = BTreeSet::new();
+    if let Some(twice) = axes.iter().find(|axis| !names.insert(axis.name.trim_start_matches("tuning."))) {
+        return Err(format!("{} is in the grid twice: give all its values at once", twice.name));
+    }
+    let points: f64 = axes.iter().map(|axis| axis.values.len() as f64).product();
+    if points > POINTS_MAX as f64 {
+        return Err(format!("the grid has {points} combinations, the limit is {POINTS_MAX}"));
+    }
+    if points * seeds as f64 > RUNS_MAX as f64 {
+        return Err(format!("{points} combinations with {seeds} seeds each exceed the limit of {RUNS_MAX} runs"));
+    }
+    Ok(())
 }
 
 /// Runs every combination of settings with `seeds` seeds, beginning with `from`, on all cores. `shows` enables a
 /// progress bar on standard error.
 ///
 /// # Errors
-/// If a combination is not a valid scenario, or if there are too many combinations.
+/// If a combination is not a valid scenario, or if there are too many combinations or runs.
 pub fn sweep(
     text: &str,
     origin: &str,
@@ -161,11 +164,8 @@ pub fn sweep(
     seeds: u64,
     shows: bool,
 ) -> Result<Vec<SweepResult>, ScenarioError> {
+    check_size(axes, seeds).map_err(|what| ScenarioError { origin: origin.to_owned(), line: 0, what })?;
     let points = points(axes);
-    if points.len() > POINTS_MAX {
-        let what = format!("{} combinations, the limit is {POINTS_MAX}", points.len());
-        return Err(ScenarioError { origin: origin.to_owned(), line: 0, what });
-    }
     let scenarios =
         points.iter().map(|point| at_point(text, origin, point)).collect::<Result<Vec<Scenario>, ScenarioError>>()?;
     let jobs: Vec<(usize, u64)> =

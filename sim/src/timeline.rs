@@ -40,13 +40,14 @@ macro_rules! steps {
 
         impl Step {
             /// The names of the actions in this step. A valid step has exactly one.
-            fn acts(&self) -> Vec<&'static str> {
+            pub(crate) fn acts(&self) -> Vec<&'static str> {
                 let mut acts = Vec::new();
                 $(if self.$name.is_some() { acts.push(stringify!($name)); })+
                 acts
             }
 
-            const ACTS: &'static [&'static str] = &[$(stringify!($name)),+];
+            /// The names of all actions.
+            pub const ACTS: &'static [&'static str] = &[$(stringify!($name)),+];
         }
     };
 }
@@ -132,9 +133,6 @@ impl Step {
         if self.times.is_some() && self.every.is_none() {
             return Err("times needs every".to_owned());
         }
-        if self.every.is_some_and(|every| every.0.is_zero()) {
-            return Err("every must be above 0s".to_owned());
-        }
         // If a member receives a canary (a test rumor), the simulator counts it as the latest one that was sent. So the
         // next canary must wait until members no longer repeat the one before.
         if self.canary.is_some() && self.every.is_some_and(|every| every.0 < CANARIES_APART) {
@@ -176,10 +174,29 @@ impl Step {
         if self.busy.is_some_and(|share| share.0 > BUSY_MAX) {
             return Err(format!("busy must be at most {}", Share(BUSY_MAX)));
         }
-        if self.clock_rate.as_ref().is_some_and(|clock| clock.rate <= 0.0) {
-            return Err("clock_rate: rate must be above 0".to_owned());
-        }
         Ok(())
+    }
+
+    /// How often the step happens in a timeline of this duration.
+    pub(crate) fn times_within(&self, lasts: Span) -> f64 {
+        let Some(every) = self.every else { return 1.0 };
+        let fitting = lasts.0.saturating_sub(self.at.0).as_nanos() / every.0.as_nanos().max(1) + 1;
+        self.times.map_or(fitting, |times| fitting.min(times.into())) as f64
+    }
+
+    /// All choices of hosts in the step.
+    pub(crate) fn selectors(&self) -> Vec<HostSelector> {
+        let of_install = self.install.as_ref().map(|install| install.hosts.clone());
+        let of_register = self.register.as_ref().map(|register| register.hosts.clone());
+        let of_take = self.take_address.as_ref().map(|take| HostSelector::of(&[take.host, take.of]));
+        let others = [self.lie.clone(), self.withdraw.clone(), self.canary.clone(), of_install, of_register, of_take];
+        let mut selectors: Vec<HostSelector> = others.into_iter().flatten().collect();
+        let note = |hosts: &HostSelector| {
+            selectors.push(hosts.clone());
+            Ok(Vec::new())
+        };
+        self.fault(note).expect("`note` does not fail");
+        selectors
     }
 
     /// The fault that this step injects. `choose` chooses its hosts. `None` if the step is no fault.
@@ -237,7 +254,7 @@ impl Step {
 
 /// The direction in which no traffic gets from one set of hosts to another.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { from = "0", to = "1-4" }"#)]
 pub struct CutDirection {
     /// The senders.
     pub from: HostSelector,
@@ -247,7 +264,7 @@ pub struct CutDirection {
 
 /// A longer route between two sets of hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { between = "0", and = "1-4", by = "100ms" }"#)]
 pub struct Reroute {
     /// The hosts on one side.
     pub between: HostSelector,
@@ -259,7 +276,7 @@ pub struct Reroute {
 
 /// Packet loss at some hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "any 1", share = "50%" }"#)]
 pub struct LossAt {
     /// The affected hosts.
     pub hosts: HostSelector,
@@ -269,7 +286,7 @@ pub struct LossAt {
 
 /// Additional delay at some hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "any 1", by = "100ms" }"#)]
 pub struct Slow {
     /// The affected hosts.
     pub hosts: HostSelector,
@@ -279,7 +296,7 @@ pub struct Slow {
 
 /// Monotonic clocks that run at a wrong rate.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "any 1", rate = 1.1 }"#)]
 pub struct ClockRate {
     /// The affected hosts.
     pub hosts: HostSelector,
@@ -289,7 +306,7 @@ pub struct ClockRate {
 
 /// A change of the time on some hosts' wall clocks.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "any 1", by_secs = -60 }"#)]
 pub struct ClockStep {
     /// The affected hosts.
     pub hosts: HostSelector,
@@ -299,7 +316,7 @@ pub struct ClockStep {
 
 /// Another software version for some hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "all", wire = 2 }"#)]
 pub struct Install {
     /// The hosts on which the software is installed.
     pub hosts: HostSelector,
@@ -310,7 +327,7 @@ pub struct Install {
 
 /// Random crashes at a given rate.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { per_min = "10%", down_for = "10s" }"#)]
 pub struct Churn {
     /// The share of all hosts that crashes in a minute.
     pub per_min: Share,
@@ -320,7 +337,7 @@ pub struct Churn {
 
 /// Two hosts that swap their addresses.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { host = 1, of = 2 }"#)]
 pub struct TakeAddress {
     /// The host that takes the address. It must be stopped.
     pub host: usize,
@@ -330,7 +347,7 @@ pub struct TakeAddress {
 
 /// New instances for the programs on some hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a table such as { hosts = "all", count = 2 }"#)]
 pub struct Register {
     /// The hosts whose programs register the instances.
     pub hosts: HostSelector,

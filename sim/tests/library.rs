@@ -9,7 +9,7 @@ const SEED: u64 = 1;
 #[track_caller]
 fn must_hold(name: &str) {
     println!("tidings-sim run {name} --seed {SEED}");
-    let scenario = library::scenario(name).expect("the library is well formed");
+    let scenario = library::as_test(library::scenario(name).expect("the library is well formed"));
     let outcome = run(&scenario, SEED, RunOptions::default());
     let is_known = scenario.known_to_fail.is_some();
     assert!(outcome.is_pass() || is_known, "{:#?}\n{:#?}", outcome.failures, outcome.figures);

@@ -15,7 +15,6 @@ fn every_command_of_getting_started_succeeds() {
     for line in lines {
         let mut command = Command::new(env!("CARGO_BIN_EXE_tidings-sim"));
         let output = command.args(line.split_whitespace()).current_dir(dir).output().expect("it can be run");
-        // `sweep` reports a failed combination on standard error, but does not fail.
         let told = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success() && told.is_empty(), "tidings-sim {line}: {told}");
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tidings_sim::glossary::{meaning, with_unit};
+use tidings_sim::glossary::{meaning, metrics, with_unit};
 use tidings_sim::html::{RunResult, page};
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::{Scenario, about};
@@ -39,6 +39,8 @@ fn every_metric_has_an_explanation_and_every_explanation_a_metric() {
     let outcome = run(&Scenario::parse(EVERYTHING, "test").expect("it is valid"), 1, RunOptions::default());
     let explain = |name: &String| meaning(name).unwrap_or_else(|| panic!("glossary.txt lacks {name}")).explanation;
     let used: BTreeSet<&str> = outcome.figures.keys().map(explain).collect();
+    let never: Vec<String> = metrics().filter(|name| !outcome.figures.contains_key(name)).collect();
+    assert!(never.is_empty(), "a scenario may expect figures that no run has: {never:?}");
     for line in include_str!("../src/glossary.txt").lines() {
         assert!(used.iter().any(|text| line.ends_with(text)), "never measured: {line} {:?}", outcome.failures);
     }

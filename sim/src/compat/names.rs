@@ -2,6 +2,7 @@
 
 use tidings_core::compat::settings;
 
+use crate::scenario::settings::DERIVING;
 use crate::sweep::Axis;
 
 /// Each old name of an experiment, and its name today.
@@ -29,10 +30,11 @@ fn current<'a>(renamed: &[(&str, &'a str)], name: &'a str) -> &'a str {
 pub fn setting_warnings(text: &str, axes: &[Axis]) -> Vec<String> {
     let file: toml::Table = text.parse().unwrap_or_default();
     let of_file = file.get("tuning").and_then(toml::Value::as_table).into_iter().flatten();
-    let of_file = of_file.map(|(name, value)| match value.as_str() {
-        Some(text) => format!("{name}={text}"),
-        None => format!("{name}={value}"),
-    });
+    let of_file =
+        of_file.filter(|(name, _)| !DERIVING.contains(&name.as_str())).map(|(name, value)| match value.as_str() {
+            Some(text) => format!("{name}={text}"),
+            None => format!("{name}={value}"),
+        });
     let of_axes = axes.iter().flat_map(|Axis { name, values }| {
         let name = name.strip_prefix("tuning.").unwrap_or(name);
         values.iter().map(move |value| format!("{name}={value}"))

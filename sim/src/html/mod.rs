@@ -5,7 +5,6 @@ mod runs;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::fs;
 use std::path::Path;
 
 use serde::Deserialize;
@@ -14,6 +13,7 @@ use crate::compat;
 use crate::glossary::{meaning, with_unit};
 use crate::run::RunFrames;
 use crate::sweep::SHOWN;
+use crate::text_file::{self, RESULT_MIB_MAX};
 use crate::tune::{TuneFile, TuneRow};
 use runs::RunComparison;
 
@@ -38,8 +38,8 @@ impl ResultFile {
     /// If the file cannot be read, or has no results.
     pub fn read(path: &Path) -> Result<(String, Self), String> {
         let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
-        let text = fs::read(path).map_err(|error| wrong(&error))?;
-        let result = serde_json::from_slice(&text).map(compat::results::upgrade);
+        let text = text_file::read_at_most(path, RESULT_MIB_MAX)?;
+        let result = serde_json::from_str(&text).map(compat::results::upgrade);
         let result = result.and_then(serde_json::from_value).map_err(|error| wrong(&error))?;
         Ok((path.with_extension("").display().to_string(), result))
     }

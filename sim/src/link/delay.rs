@@ -72,6 +72,17 @@ impl Delay {
         }
     }
 
+    /// The longest of the times that define the distribution.
+    pub(crate) fn longest_named(&self) -> Span {
+        match self {
+            Self::Constant(span) => *span,
+            Self::Uniform(one, other)
+            | Self::Normal { mean: one, deviation: other }
+            | Self::Lognormal { min: one, median: other, .. } => *one.max(other),
+            Self::Measured(values) => values.iter().copied().max().unwrap_or_default(),
+        }
+    }
+
     pub(super) fn sampler(&self) -> Result<Sampler, String> {
         let seconds = |span: &Span| span.0.as_secs_f64();
         Ok(match self {

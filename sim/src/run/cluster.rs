@@ -12,6 +12,7 @@ use super::cuts::{OneWayCut, OneWayCuts};
 use super::programs::{ProgramAction, ScenarioPrograms};
 use crate::fault::{ActiveFault, RestartWith, WorldFault, pairs};
 use crate::hosts::HostSelector;
+use crate::link::{Delay, LinkConfig};
 use crate::queue::Queue;
 use crate::scenario::Scenario;
 use crate::timeline::Step;
@@ -25,7 +26,7 @@ const LIE_EVERY: Duration = Duration::from_millis(200);
 pub(super) enum PlannedAction {
     /// A step of the timeline: its index, and how many times it has run, this time included.
     Step(usize, u32),
-    /// Ends the fault with this index in `ScenarioCluster::faults`.
+    /// Ends the fault with this serial number in `ScenarioCluster::faults`.
     End(usize),
     /// Starts the processes on these hosts again.
     Restart(Vec<HostIndex>, RestartWith),
@@ -49,7 +50,10 @@ pub(super) struct ScenarioCluster<'a> {
     pub(super) agenda: Queue<PlannedAction>,
     /// The end of the timeline.
     pub(super) end: Time,
-    faults: Vec<Option<ActiveFault>>,
+    /// The faults that last, by their serial number.
+    faults: BTreeMap<usize, ActiveFault>,
+    faults_begun: usize,
+    ended_without_effect: usize,
     pub(super) cuts: OneWayCuts,
     pub(super) programs: ScenarioPrograms<'a>,
 }
@@ -72,7 +76,9 @@ impl<'a> ScenarioCluster<'a> {
             groups: BTreeMap::new(),
             agenda: Queue::new(),
             end: Time::ZERO,
-            faults: Vec::new(),
+            faults: BTreeMap::new(),
+            faults_begun: 0,
+            ended_without_effect: 0,
             cuts: OneWayCuts::default(),
             programs: ScenarioPrograms::new(&scenario.workload),
         }
@@ -125,12 +131,29 @@ impl<'a> ScenarioCluster<'a> {
     pub(super) fn choose_groups(&mut self) -> Result<(), String> {
         for class in &self.scenario.topology.pairs {
             let (from, to) = (self.choose(&class.from)?, self.choose(&class.to)?);
-            let pairs = from.iter().flat_map(|&one| to.iter().map(move |&other| (one, other)));
-            self.world.set_pairs(class.link.clone(), pairs)?;
+            self.set_pairs(&class.link, &from, &to)?;
         }
         for (name, hosts) in &self.scenario.groups {
             let hosts = self.choose(hosts)?;
             self.groups.insert(name.clone(), hosts);
+        }
+        Ok(())
+    }
+
+    /// Gives these links properties of their own. Unless that includes a delay, they keep the delays of their zones.
+    fn set_pairs(&mut self, link: &LinkConfig, from: &[HostIndex], to: &[HostIndex]) -> Result<(), String> {
+        let network = self.scenario.network();
+        if network.rtt.is_empty() || link.delay != network.base.delay {
+            return self.world.set_pairs(link.clone(), pairs(from, to));
+        }
+        let in_zone = |hosts: &[HostIndex], zone| -> Vec<HostIndex> {
+            hosts.iter().copied().filter(|host| host % network.zones.len() == zone).collect()
+        };
+        for (sending, row) in network.rtt.iter().enumerate() {
+            for (receiving, rtt) in row.iter().enumerate() {
+                let link = LinkConfig { delay: Delay::of_round_trip(rtt.0, network.jitter.0), ..link.clone() };
+                self.world.set_pairs(link, pairs(&in_zone(from, sending), &in_zone(to, receiving)))?;
+            }
         }
         Ok(())
     }
@@ -173,29 +196,27 @@ impl<'a> ScenarioCluster<'a> {
                 let with = step.with.unwrap_or_default();
                 self.agenda.push(ends, PlannedAction::Restart(hosts.clone(), with));
             }
-            (_, Some(ends)) => {
-                self.agenda.push(ends, PlannedAction::End(self.faults.len()));
-                self.faults.push(Some(lasting));
+            _ => {
+                self.faults_begun += 1;
+                self.faults.insert(self.faults_begun, lasting);
+                if let Some(ends) = ends {
+                    self.agenda.push(ends, PlannedAction::End(self.faults_begun));
+                }
             }
-            _ => self.faults.push(Some(lasting)),
         }
         Ok(())
     }
 
-    fn end_fault(&mut self, index: usize) -> Result<(), String> {
-        let Some(lasting) = self.faults[index].take() else { return Ok(()) };
+    fn end_fault(&mut self, serial: usize) {
+        let Some(lasting) = self.faults.remove(&serial) else { return };
         lasting.end(&mut self.world);
-        if self.scenario.drawn {
-            return Ok(());
-        }
-        lasting.had_effect(&self.world).map_err(|error| error.to_string())
+        self.ended_without_effect += usize::from(lasting.had_effect(&self.world).is_err());
     }
 
-    /// Describes the faults that still last and have had no effect yet. Empty for a random scenario, in which a fault
-    /// without effect is no error.
-    pub(super) fn faults_without_effect(&self) -> Vec<String> {
-        let lasting = self.faults.iter().flatten().filter(|_| !self.scenario.drawn);
-        lasting.filter_map(|lasting| Some(lasting.had_effect(&self.world).err()?.to_string())).collect()
+    /// Number of faults that have had no effect so far, such as a pause that met no packet and no timer.
+    pub(super) fn faults_without_effect(&self) -> usize {
+        let lasting = self.faults.values().filter(|lasting| lasting.had_effect(&self.world).is_err());
+        self.ended_without_effect + lasting.count()
     }
 
     /// Runs a step of the timeline that is no fault.
@@ -262,7 +283,10 @@ impl<'a> ScenarioCluster<'a> {
     pub(super) fn run_action(&mut self, action: PlannedAction) -> Result<(), String> {
         match action {
             PlannedAction::Step(..) | PlannedAction::Sample => Ok(()),
-            PlannedAction::End(index) => self.end_fault(index),
+            PlannedAction::End(serial) => {
+                self.end_fault(serial);
+                Ok(())
+            }
             PlannedAction::Restart(hosts, with) => self.restart(&hosts, with),
             PlannedAction::Churn(down_for) => self.churn(down_for),
             PlannedAction::Lie(host, until) => {

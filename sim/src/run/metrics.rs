@@ -21,7 +21,7 @@ pub(super) struct RunMetrics {
 impl RunMetrics {
     pub(super) fn record(&mut self, name: impl Into<String>, value: f64) {
         let name = name.into();
-        debug_assert!(glossary::meaning(&name).is_some(), "the metric {name} needs a line in glossary.txt");
+        debug_assert!(glossary::metrics().any(|known| known == name), "the glossary lacks the metric {name}");
         self.figures.insert(name, value);
     }
 

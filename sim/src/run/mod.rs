@@ -294,7 +294,7 @@ impl<'a> Runner<'a> {
     fn settle_and_measure(&mut self) -> Result<(), String> {
         let planned = std::iter::from_fn(|| self.cluster.agenda.pop()).map(|(_, act)| act);
         let restarts: Vec<PlannedAction> = planned.filter(|act| matches!(act, PlannedAction::Restart(..))).collect();
-        self.failures.extend(self.cluster.faults_without_effect());
+        self.metrics.record("faults_without_effect", self.cluster.faults_without_effect() as f64);
         self.cluster.world.end_faults();
         // Crashed hosts whose restart was planned for later start now.
         for act in restarts {

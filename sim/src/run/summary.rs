@@ -69,6 +69,10 @@ impl fmt::Display for RunSummary<'_> {
                 writeln!(f, "  FAILED seed {}: {failure}", outcome.seed)?;
             }
         }
+        let harmless: f64 = self.outcomes.iter().filter_map(|run| run.figures.get("faults_without_effect")).sum();
+        if harmless > 0.0 {
+            writeln!(f, "  note: {harmless} of the faults had no effect: they met no packet, timer or start")?;
+        }
         let (name, failed, all) = (self.name, self.failed(), self.outcomes.len());
         match (&self.scenario.known_to_fail, failed) {
             (None, 0) => writeln!(f, "pass {name}: {all} of {all} seeds held"),

@@ -1,49 +1,17 @@
 //! Scenario files: their format, and the checks that a file is valid. Errors name the line.
 //!
-//! A scenario is a TOML file. Its first comment says what a reader should see in the results. Unknown keys are errors.
-//! Time spans are text with a unit (`"200ms"`), shares are numbers from 0 to 1 or text in percent, and hosts are chosen
-//! as [`HostSelector`] describes. [`timeline::Step`] has everything that can happen in the timeline.
-//!
-//! ```toml
-//! mode = "tidings"              # or "foca": foca 2.0.0 alone, with [foca] settings
-//! lasts = "60s"                 # duration of the timeline; all faults end with it
-//! known_to_fail = "why"         # the scenario still runs, and is expected to fail
-//!
-//! [topology]
-//! nodes = 50
-//! seeds = 1                     # all members join through the first this many hosts
-//! network = "lan"               # loopback, lan, region3, wan5, mobile
-//! start_within = "500ms"        # hosts start at random times within this span
-//! join_within = "60s"           # the timeline begins once all views are equal; "0s": at once
-//! rests = "0s"                  # pause between the join and the timeline, in which the gossip of the join ends
-//!
-//! [groups]                      # named groups of hosts, each chosen once
-//! slow = "any 4"
-//!
-//! [workload]
-//! instances = 1                 # number of instances that each program registers at its start
-//! changes_per_s = 2.0           # changes of instances in the whole cluster, during the timeline
-//!
-//! [[timeline]]                  # a step of the timeline: one fault or other action
-//! at = "10s"
-//! lasts = "20s"
-//! split = ["half"]
-//!
-//! [settle]
-//! within = "10s"                # after the end of the faults: all conditions of `check::CONVERGENCE_CHECKS` hold
-//!
-//! [[expect]]
-//! figure = "detect_last_max_ms"
-//! at_most = 30000.0
-//! ```
+//! A scenario is a TOML file. `docs/scenarios.md` describes every key, with its limit and an example of each fault.
+//! [`timeline::Step`] has everything that can happen in the timeline.
+
+mod checks;
+pub(crate) mod document;
+pub mod limits;
+pub(crate) mod settings;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tidings_core::compat;
-use tidings_core::node::Tuning;
-use tidings_core::settings::{self, SETTINGS, Setting, SettingValue};
 use toml::Spanned;
 
 use crate::foca_node::FocaSettings;
@@ -51,7 +19,9 @@ use crate::hosts::HostSelector;
 use crate::link::{LinkConfig, Network, Preset};
 use crate::timeline;
 use crate::units::{Share, Size, Span};
-use crate::world::{HOSTS_MAX, HostSoftware};
+use crate::world::HostSoftware;
+
+pub use settings::TuningSpec;
 
 #[doc(hidden)]
 pub use crate::compat::paths::scenario::*;
@@ -68,8 +38,7 @@ pub struct Scenario {
     /// Why the scenario is expected to fail. `None` if it should pass.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub known_to_fail: Option<String>,
-    /// Whether the scenario was generated at random. Then it is no error if a fault has no effect or is no longer
-    /// possible.
+    /// Whether the scenario was generated at random. Then it is no error if a step is no longer possible.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub drawn: bool,
     /// The hosts, and the network between them.
@@ -139,8 +108,8 @@ pub struct Topology {
     /// Whether all members know each other from the start. Works with plain foca only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub preloaded: bool,
-    /// Properties of all links, in place of those of the preset. The preset's round-trip times between zones still
-    /// apply.
+    /// Properties of all links, in place of those of the preset. [`Scenario::parse`] takes those that a file does not
+    /// name from the preset. The preset's round-trip times between zones still apply.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub link: Option<LinkConfig>,
     /// Zone names, in place of the preset's. Hosts are assigned to the zones in turn.
@@ -167,65 +136,6 @@ pub struct PairClass {
     pub to: HostSelector,
     /// Properties of these links.
     pub link: LinkConfig,
-}
-
-/// The settings of tidings that differ from the defaults. Their names are those of [`settings::SETTINGS`].
-#[derive(Clone, Default, Debug)]
-pub struct TuningSpec(Vec<(&'static Setting, SettingValue)>);
-
-impl TuningSpec {
-    /// The full settings: the defaults with these changes.
-    pub fn tuning(&self) -> Tuning {
-        let mut tuning = Tuning::default();
-        for (knob, value) in &self.0 {
-            knob.set(&mut tuning, *value).expect("they were read by `settings::parse`, which checks the range");
-        }
-        tuning
-    }
-
-    /// Only those settings of `tuning` that differ from the defaults.
-    pub fn of(tuning: &Tuning) -> Self {
-        let shipped = Tuning::default();
-        let of = |knob: &'static Setting| (knob, knob.value(tuning));
-        Self(SETTINGS.iter().map(of).filter(|(knob, value)| *value != knob.value(&shipped)).collect())
-    }
-}
-
-impl<'de> Deserialize<'de> for TuningSpec {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let table = BTreeMap::<String, TomlSettingValue>::deserialize(deserializer)?;
-        let text = |(name, written): (String, TomlSettingValue)| {
-            let text = match written {
-                TomlSettingValue::Text(text) => text,
-                TomlSettingValue::Whole(number) => number.to_string(),
-                TomlSettingValue::Number(number) => number.to_string(),
-            };
-            format!("{name}={text}")
-        };
-        let texts: Vec<String> = table.into_iter().map(text).collect();
-        Ok(Self(compat::settings::parse(&texts).map_err(serde::de::Error::custom)?.values))
-    }
-}
-
-impl Serialize for TuningSpec {
-    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0.iter().map(|(knob, value)| {
-            let written = match value {
-                SettingValue::Span(_) => TomlSettingValue::Text(value.to_string()),
-                SettingValue::Count(count) => TomlSettingValue::Whole(*count as u64),
-            };
-            (knob.name, written)
-        }))
-    }
-}
-
-/// The value of a setting, in any form that a scenario file may use.
-#[derive(Serialize, Deserialize)]
-#[serde(untagged)]
-enum TomlSettingValue {
-    Text(String),
-    Whole(u64),
-    Number(f64),
 }
 
 /// What the programs do during the timeline.
@@ -321,7 +231,10 @@ pub struct ScenarioError {
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.origin, self.line, self.what)
+        match self.line {
+            0 => write!(f, "{}: {}", self.origin, self.what),
+            line => write!(f, "{}:{line}: {}", self.origin, self.what),
+        }
     }
 }
 
@@ -333,25 +246,7 @@ impl Scenario {
     /// # Errors
     /// The error describes the first mistake, and names its line.
     pub fn parse(text: &str, origin: &str) -> Result<Self, ScenarioError> {
-        let at = |offset: usize, what: String| ScenarioError {
-            origin: origin.to_owned(),
-            line: text[..offset.min(text.len())].matches('\n').count() + 1,
-            what,
-        };
-        let scenario: Self = toml::from_str(text).map_err(|error: toml::de::Error| {
-            at(error.span().map_or(0, |span| span.start), error.message().to_owned())
-        })?;
-        scenario.check_topology().map_err(|what| at(text.find("[topology]").unwrap_or(0), what))?;
-        for step in &scenario.timeline {
-            step.get_ref().check(&scenario).map_err(|what| at(step.span().start, what))?;
-        }
-        for expect in &scenario.expect {
-            if expect.at_most.is_none() && expect.at_least.is_none() {
-                let offset = text.find(&expect.figure).unwrap_or(0);
-                return Err(at(offset, format!("{} has no limit: add at_most or at_least", expect.figure)));
-            }
-        }
-        Ok(scenario)
+        document::read(text, origin, &[])
     }
 
     /// The scenario as the text of a TOML file.
@@ -390,24 +285,6 @@ impl Scenario {
             ModeName::Foca => HostSoftware::Foca(self.foca.clone(), self.topology.nodes),
         }
     }
-
-    fn check_topology(&self) -> Result<(), String> {
-        let topology = &self.topology;
-        if topology.nodes == 0 || topology.nodes > HOSTS_MAX {
-            return Err(format!("nodes must be 1 to {HOSTS_MAX}, not {}", topology.nodes));
-        }
-        if topology.seeds == 0 || topology.seeds > topology.nodes {
-            return Err(format!(
-                "seeds must be 1 to {1}, the number of nodes, not {0}",
-                topology.seeds, topology.nodes
-            ));
-        }
-        if topology.preloaded && self.mode == ModeName::Tidings {
-            return Err("preloaded needs mode = \"foca\": members of tidings must join".to_owned());
-        }
-        crate::link::NetworkLinks::new(&self.network()).map_err(|what| format!("network: {what}"))?;
-        settings::check(&self.tuning.tuning()).map_err(|error| format!("tuning: {error}"))
-    }
 }
 
 /// The first comment of a scenario file, joined into one line.
@@ -436,17 +313,17 @@ mod tests {
     fn a_mistake_is_reported_with_its_line() {
         for (tail, expected) in [
             ("colour = 3\n", "x.toml:5: unknown field `colour`"),
-            ("seeds = 9\n", "x.toml:3: seeds must be 1 to 5"),
+            ("seeds = 9\n", "x.toml:5: seeds must be 1 to 5"),
             ("network = \"moon\"\n", "x.toml:5: unknown variant `moon`"),
             ("\n[[timeline]]\nat = \"1s\"\n", "x.toml:6: a step must have exactly"),
             ("\n[[timeline]]\nat = \"1s\"\ncrash = \"any 1\"\nloss = 0.1\n", "x.toml:6: a step must have exactly"),
             ("\n[[timeline]]\nat = \"11s\"\nloss = 0.1\n", "x.toml:6: at = 11s is after"),
             ("\n[[timeline]]\nat = \"1s\"\nloss = 1.5\n", "x.toml:8: \"1.5\" is not within 0 to 1"),
             ("\n[[timeline]]\nat = \"1s\"\ncrash = \"5-2\"\n", "x.toml:8: \"5-2\" does not say which hosts"),
-            ("\n[[expect]]\nfigure = \"x_ms\"\n", "x.toml:7: x_ms has no limit"),
+            ("\n[[expect]]\nfigure = \"heal_ms\"\n", "x.toml:7: heal_ms has no limit"),
             ("\n[[timeline]]\nat = \"1s\"\nevery = \"5s\"\ncanary = \"all\"\n", "x.toml:6: canary: every must be"),
-            ("[tuning]\ncolour = 1\n", "x.toml:5: no setting \"colour\""),
-            ("[tuning]\nprobe_interval = \"9ms\"\n", "x.toml:5: probe_interval must be 10ms"),
+            ("[tuning]\ncolour = 1\n", "x.toml:6: no setting \"colour\""),
+            ("[tuning]\nprobe_interval = \"9ms\"\n", "x.toml:6: probe_interval must be 10ms"),
             ("[workload]\nchange_per_s = 1\n", "x.toml:6: unknown field `change_per_s`"),
         ] {
             let error = error(tail);

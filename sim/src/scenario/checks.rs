@@ -1,0 +1,241 @@
+//! Checks a scenario before it runs: its values are within their limits, and the hosts that it names exist.
+
+use std::fmt::Display;
+
+use tidings_core::records::table::{RECORDS_MAX, RECORDS_PER_OWNER_MAX};
+
+use super::limits::{
+    ALL_METADATA_BYTES_MAX, CLOCK_STEP_SECS_MAX, EFFECTS_MAX, EVERY_MIN, FACTOR_MAX, INSTANCE_COPIES_MAX, LASTS_MAX,
+    METADATA_BYTES_MAX, PACKET_DELAY_MAX, SCENARIO_HOSTS_MAX, WORKLOAD_ACTIONS_MAX,
+};
+use super::{Expect, ModeName, Scenario};
+use crate::hosts::{HostSelector, KnownHosts};
+use crate::link::{LinkConfig, Network, NetworkLinks};
+use crate::timeline::Step;
+use crate::units::{Size, Span};
+
+const AT_ONCE: Span = Span::from_secs(0);
+
+/// What is wrong, and the path of the value, such as `timeline.2.every`.
+pub(super) struct ScenarioMistake {
+    pub(super) path: String,
+    pub(super) what: String,
+}
+
+type Checked<T = ()> = Result<T, ScenarioMistake>;
+
+/// Returns the first mistake of the scenario.
+pub(super) fn check(scenario: &Scenario) -> Checked {
+    check_waits(scenario)?;
+    check_topology(scenario)?;
+    check_foca(scenario)?;
+    let known = check_groups(scenario)?;
+    let mut load = ScenarioLoad { hosts: known.count as f64, ..ScenarioLoad::default() };
+    check_workload(scenario, &mut load)?;
+    for (path, step) in steps(scenario) {
+        check_step(scenario, &path, step)?;
+        load.add_step(scenario, &known, &path, step)?;
+    }
+    scenario.expect.iter().enumerate().try_for_each(|(index, expect)| check_expect(&format!("expect.{index}"), expect))
+}
+
+fn steps(scenario: &Scenario) -> impl Iterator<Item = (String, &Step)> {
+    scenario.timeline.iter().enumerate().map(|(index, step)| (format!("timeline.{index}"), step.get_ref()))
+}
+
+fn check_waits(Scenario { lasts, topology, settle, .. }: &Scenario) -> Checked {
+    let waits = [
+        ("lasts", *lasts),
+        ("topology.start_within", topology.start_within),
+        ("topology.join_within", topology.join_within),
+        ("topology.rests", topology.rests),
+        ("settle.within", settle.within),
+        ("settle.stays", settle.stays),
+    ];
+    waits.into_iter().try_for_each(|(path, wait)| within(path, wait, AT_ONCE, LASTS_MAX))
+}
+
+fn check_topology(scenario: &Scenario) -> Checked {
+    let topology = &scenario.topology;
+    within("topology.nodes", topology.nodes, 1, SCENARIO_HOSTS_MAX)?;
+    within("topology.seeds", topology.seeds, 1, topology.nodes)?;
+    within("topology.forget_faster", topology.forget_faster, 0, FACTOR_MAX)?;
+    if topology.preloaded && scenario.mode == ModeName::Tidings {
+        return Err(mistake("topology.preloaded", "preloaded needs mode = \"foca\": members of tidings must join"));
+    }
+    let network = scenario.network();
+    check_link("topology.link", &network.base)?;
+    for (index, pair) in topology.pairs.iter().enumerate() {
+        check_link(&format!("topology.pairs.{index}.link"), &pair.link)?;
+    }
+    network.rtt.iter().flatten().try_for_each(|rtt| within("topology.rtt", *rtt, AT_ONCE, PACKET_DELAY_MAX))?;
+    NetworkLinks::new(&network).map(drop).map_err(|what| mistake("topology.rtt", what))
+}
+
+fn check_link(path: &str, link: &LinkConfig) -> Checked {
+    within(&format!("{path}.delay"), link.delay.longest_named(), AT_ONCE, PACKET_DELAY_MAX)?;
+    within(&format!("{path}.reorder_by"), link.reorder_by, AT_ONCE, PACKET_DELAY_MAX)?;
+    NetworkLinks::new(&Network::flat(link.clone())).map(drop).map_err(|what| mistake(&format!("{path}.delay"), what))
+}
+
+fn check_foca(Scenario { foca, .. }: &Scenario) -> Checked {
+    within_if_set("foca.suspicion", foca.suspicion, 0.0, f64::from(FACTOR_MAX))?;
+    within_if_set("foca.indirect_probes", foca.indirect_probes, 0, FACTOR_MAX as usize)?;
+    within_if_set("foca.probe_period", foca.probe_period, EVERY_MIN, PACKET_DELAY_MAX)?;
+    within_if_set("foca.probe_rtt", foca.probe_rtt, EVERY_MIN, PACKET_DELAY_MAX)
+}
+
+/// Checks the hosts of pairs and groups, and returns what the steps may name.
+fn check_groups(scenario: &Scenario) -> Checked<KnownHosts> {
+    let mut known = KnownHosts::new(scenario.topology.nodes, scenario.network().zones);
+    for (index, pair) in scenario.topology.pairs.iter().enumerate() {
+        for (key, hosts) in [("from", &pair.from), ("to", &pair.to)] {
+            size_of(scenario, &known, &format!("topology.pairs.{index}.{key}"), hosts)?;
+        }
+    }
+    for (name, hosts) in &scenario.groups {
+        let size = size_of(scenario, &known, &format!("groups.{name}"), hosts).map_err(|error| {
+            let order = "a group can name only groups that come before it in the alphabet";
+            if error.what.starts_with("no group") {
+                mistake(&error.path, format!("{}; {order}", error.what))
+            } else {
+                error
+            }
+        })?;
+        known.groups.insert(name.clone(), size);
+    }
+    for (path, step) in steps(scenario) {
+        let hosts = known.count as f64 + step.join.unwrap_or(0) as f64 * step.times_within(scenario.lasts);
+        at_most(&format!("{path}.join"), "hosts", hosts, SCENARIO_HOSTS_MAX)?;
+        known.count = hosts as usize;
+    }
+    Ok(known)
+}
+
+/// The largest number of hosts that `hosts` can choose.
+fn size_of(scenario: &Scenario, known: &KnownHosts, path: &str, hosts: &HostSelector) -> Checked<usize> {
+    match hosts.size_max(known) {
+        // The reduction of a random scenario removes hosts. A run skips the steps that name them.
+        Err(_) if scenario.drawn => Ok(0),
+        size => size.map_err(|what| mistake(path, what)),
+    }
+}
+
+fn check_workload(scenario: &Scenario, load: &mut ScenarioLoad) -> Checked {
+    let (workload, secs) = (&scenario.workload, scenario.lasts.0.as_secs_f64());
+    if workload.readers > scenario.topology.nodes {
+        let (nodes, readers) = (scenario.topology.nodes, workload.readers);
+        let what = format!("workload.readers must be at most {nodes}, the number of nodes, not {readers}");
+        return Err(mistake("workload.readers", what));
+    }
+    within("workload.instances", workload.instances, 0, RECORDS_PER_OWNER_MAX - 1)?;
+    within("workload.record_bytes", workload.record_bytes, Size(0), METADATA_BYTES_MAX)?;
+    let mut actions = 0.0;
+    for (path, per_s) in [
+        ("workload.changes_per_s", workload.changes_per_s),
+        ("workload.registrations_per_s", workload.registrations_per_s),
+        ("workload.withdrawals_per_s", workload.withdrawals_per_s),
+        ("workload.lookups_per_s", workload.lookups_per_s),
+    ] {
+        within(path, per_s, 0.0, WORKLOAD_ACTIONS_MAX as f64)?;
+        actions += per_s * secs;
+        at_most(path, "actions of the workload", actions, WORKLOAD_ACTIONS_MAX)?;
+    }
+    load.add_instances("workload.instances", load.hosts * workload.instances as f64, workload.record_bytes)?;
+    load.add_instances("workload.registrations_per_s", workload.registrations_per_s * secs, workload.record_bytes)
+}
+
+fn check_step(scenario: &Scenario, path: &str, step: &Step) -> Checked {
+    let at = |key: &str| format!("{path}.{key}");
+    within_if_set(&at("every"), step.every, EVERY_MIN, LASTS_MAX)?;
+    within_if_set(&at("times"), step.times, 1, u32::MAX)?;
+    step.check(scenario).map_err(|what| mistake(path, what))?;
+    within_if_set(&at("settle_within"), step.settle_within, AT_ONCE, LASTS_MAX)?;
+    within_if_set(&at("slow.by"), step.slow.as_ref().map(|slow| slow.by), AT_ONCE, PACKET_DELAY_MAX)?;
+    within_if_set(&at("reroute.by"), step.reroute.as_ref().map(|way| way.by), AT_ONCE, PACKET_DELAY_MAX)?;
+    let (rate, factor) = (step.clock_rate.as_ref().map(|clock| clock.rate), f64::from(FACTOR_MAX));
+    within_if_set(&at("clock_rate.rate"), rate, 1.0 / factor, factor)?;
+    let by_secs = step.clock_step.as_ref().map(|clock| clock.by_secs);
+    within_if_set(&at("clock_step.by_secs"), by_secs, -CLOCK_STEP_SECS_MAX, CLOCK_STEP_SECS_MAX)?;
+    let register = step.register.as_ref();
+    within_if_set(&at("register.count"), register.map(|register| register.count), 0, RECORDS_PER_OWNER_MAX - 1)?;
+    within_if_set(&at("register.bytes"), register.map(|register| register.bytes), Size(0), METADATA_BYTES_MAX)
+}
+
+fn check_expect(path: &str, Expect { figure, at_most, at_least }: &Expect) -> Checked {
+    match (*at_least, *at_most) {
+        (None, None) => {
+            Err(mistake(&format!("{path}.figure"), format!("{figure} has no limit: add at_most or at_least")))
+        }
+        (Some(least), Some(most)) if least > most => {
+            Err(mistake(path, format!("{figure} cannot be at least {least} and at most {most}")))
+        }
+        (least, most) if least.into_iter().chain(most).any(f64::is_nan) => {
+            Err(mistake(path, format!("the limit of {figure} must be a number, not nan")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Upper bounds of what a run keeps in memory. They are floats, so that no product overflows.
+#[derive(Default)]
+struct ScenarioLoad {
+    hosts: f64,
+    effects: f64,
+    instances: f64,
+    metadata_bytes: f64,
+}
+
+impl ScenarioLoad {
+    fn add_step(&mut self, scenario: &Scenario, known: &KnownHosts, path: &str, step: &Step) -> Checked {
+        let (path, times) = (format!("{path}.{}", step.acts()[0]), step.times_within(scenario.lasts));
+        let sizes = step.selectors().into_iter().map(|hosts| Ok(size_of(scenario, known, &path, &hosts)? as f64));
+        let sizes: Vec<f64> = sizes.collect::<Checked<_>>()?;
+        let affected: f64 = if let Some(churn) = &step.churn {
+            churn.per_min.0 * self.hosts * step.lasts.unwrap_or(scenario.lasts).0.as_secs_f64() / 60.0
+        } else if step.cut.is_some() || step.reroute.is_some() {
+            sizes.iter().product()
+        } else {
+            sizes.iter().sum()
+        };
+        self.effects += affected.max(1.0) * times;
+        at_most(&path, "effects of steps on a host or a link", self.effects, EFFECTS_MAX)?;
+        let Some(register) = &step.register else { return Ok(()) };
+        self.add_instances(&path, affected * times * register.count as f64, register.bytes)
+    }
+
+    fn add_instances(&mut self, path: &str, count: f64, each: Size) -> Checked {
+        self.instances += count;
+        self.metadata_bytes += count * each.0 as f64;
+        at_most(path, "instances", self.instances, RECORDS_MAX)?;
+        at_most(path, "copies of instances, one on each host", self.instances * self.hosts, INSTANCE_COPIES_MAX)?;
+        at_most(path, "bytes of metadata", self.metadata_bytes, ALL_METADATA_BYTES_MAX.0)
+    }
+}
+
+/// Checks a sum to which the value at `path` has added.
+fn at_most(path: &str, things: &str, sum: f64, most: usize) -> Checked {
+    if sum <= most as f64 {
+        return Ok(());
+    }
+    Err(mistake(path, format!("with {} there are {sum:.0} {things}; the limit is {most}", name(path))))
+}
+
+fn within<T: PartialOrd + Display>(path: &str, value: T, least: T, most: T) -> Checked {
+    if value >= least && value <= most {
+        return Ok(());
+    }
+    Err(mistake(path, format!("{} must be {least} to {most}, not {value}", name(path))))
+}
+
+fn within_if_set<T: PartialOrd + Display>(path: &str, value: Option<T>, least: T, most: T) -> Checked {
+    value.map_or(Ok(()), |value| within(path, value, least, most))
+}
+
+fn name(path: &str) -> &str {
+    path.rsplit('.').next().unwrap_or(path)
+}
+
+fn mistake(path: &str, what: impl Into<String>) -> ScenarioMistake {
+    ScenarioMistake { path: path.to_owned(), what: what.into() }
+}

@@ -1,0 +1,163 @@
+//! What the program does with a user's scenario: its figures, its messages and its exit codes.
+
+use std::fs;
+use std::process::Command;
+
+use tidings_sim::library;
+use tidings_sim::run::{RunOptions, run};
+use tidings_sim::scenario::Scenario;
+
+/// Three lines, so that what follows begins in line 4.
+const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 4\n";
+
+/// A pause so short that it meets no packet and no timer.
+const HARMLESS: &str = "[[timeline]]\nat = \"1s\"\nlasts = \"1us\"\nfreeze = \"any 1\"\n";
+
+/// The exit code of a command, and all that it printed.
+#[derive(Debug)]
+struct Ended {
+    code: Option<i32>,
+    text: String,
+}
+
+impl Ended {
+    #[track_caller]
+    fn figure(&self, name: &str) -> f64 {
+        let value = self.text.lines().find_map(|line| line.trim().strip_prefix(name)?.trim().parse().ok());
+        value.unwrap_or_else(|| panic!("no {name}: {self:?}"))
+    }
+
+    #[track_caller]
+    fn must_be(&self, code: i32, words: &str) {
+        assert!(self.code == Some(code) && self.text.contains(words), "not {code} and {words:?}: {self:?}");
+    }
+}
+
+/// Runs the program in a directory in which `s.toml` has this text.
+fn sim(scenario: &str, line: &str) -> Ended {
+    let dir = tempfile::tempdir().expect("there is a directory for temporary files");
+    fs::write(dir.path().join("s.toml"), scenario).expect("it can be written");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_tidings-sim"));
+    let output = command.args(line.split_whitespace()).current_dir(&dir).output().expect("it can be run");
+    Ended { code: output.status.code(), text: String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into() }
+}
+
+#[test]
+fn a_harmless_pause_is_a_result() {
+    let text = format!("{HEAD}{HARMLESS}");
+    sim(&text, "run s.toml").must_be(0, "note: 1 of the faults had no effect");
+    sim(&text, "sweep s.toml --grid probe_interval=450ms,1s --seeds 1").must_be(0, "450ms");
+}
+
+#[test]
+fn a_fault_without_effect_fails_a_test_of_the_library() {
+    let scenario = Scenario::parse(&format!("{HEAD}{HARMLESS}"), "x").expect("it is valid");
+    let failures = run(&library::as_test(scenario), 1, RunOptions::default()).failures;
+    assert_eq!(failures, ["faults_without_effect must be at most 0, not 1.00"]);
+}
+
+#[test]
+fn a_sweep_shows_the_ejections_of_paused_members() {
+    let text = format!("{HEAD}[[timeline]]\nat = \"0s\"\nlasts = \"2s\"\nfreeze = \"3\"\n");
+    let ended = sim(&text, "sweep s.toml --grid probe_timeout=100ms,5s --seeds 1");
+    ended.must_be(0, "ejections_per_hour");
+    let column = ended.text.split_whitespace().position(|head| head == "ejections_per_hour").expect("it is there");
+    let cell = |row: &str| row.split_whitespace().filter(|word| !word.starts_with('±')).nth(column)?.parse().ok();
+    let rates: Vec<f64> = ended.text.lines().skip(1).filter_map(cell).collect();
+    assert!(matches!(rates[..], [short, 0.0] if short > 0.0), "{ended:?}");
+}
+
+#[test]
+fn a_sweep_fails_if_a_run_fails() {
+    let text = format!("{HEAD}[[expect]]\nfigure = \"bytes_per_s_mean\"\nat_most = 1\n");
+    let line = "sweep s.toml --grid probe_interval=450ms,1s --seeds 1";
+    sim(&text, line).must_be(1, "probe_interval=1s: 1 seeds failed");
+    sim(&format!("known_to_fail = \"it sends more\"\n{text}"), line).must_be(0, "1 seeds failed");
+}
+
+#[test]
+fn the_answer_of_tune_is_an_input_of_run_and_sweep() {
+    let detection = |set| sim("", &format!("run single-crash --nodes 5 {set}")).figure("detect_last_max_ms");
+    assert!(detection("--set detect_within=800ms") <= 800.0);
+    assert!(detection("--set profile=wan --set detect_within=20s") > 2_000.0);
+    sim(HEAD, "sweep s.toml --grid profile=lan,local --grid detect_within=800ms --seeds 1").must_be(0, "local");
+    sim(HEAD, "run s.toml --set detect_within=1ms").must_be(2, "detect_within must be");
+}
+
+#[test]
+fn loss_leaves_the_mobile_network_slow() {
+    let mobile = "run s.toml --set workload.changes_per_s=5 --set topology.network=mobile";
+    assert!(sim(HEAD, &format!("{mobile} --set topology.link.loss=0.1%")).figure("arrival_p50_ms") > 50.0);
+}
+
+#[test]
+fn a_pair_with_its_own_loss_keeps_the_delay_of_its_zones() {
+    let pairs = "network = \"wan5\"\npairs = [{ from = \"all\", to = \"all\", link = { loss = 0 } }]\n";
+    let ended = sim(&format!("{HEAD}{pairs}"), "run s.toml --set workload.changes_per_s=5");
+    assert!(ended.figure("arrival_p50_ms") > 50.0, "{ended:?}");
+}
+
+#[test]
+fn a_wrong_file_ends_with_2_and_names_its_line() {
+    for (tail, words) in [
+        ("[workload]\nreaders = 5", "5: workload.readers must be at most 4, the number of nodes"),
+        ("[workload]\nrecord_bytes = \"9999MiB\"", "5: record_bytes must be 0B to 65280B, not 9999MiB"),
+        ("[workload]\nchanges_per_s = 1e12", "5: changes_per_s must be 0 to 2000000"),
+        ("[workload]\nchanges_per_s = 1e6", "5: with changes_per_s there are 3000000 actions"),
+        ("[workload]\nchanges_per_s = -1.0", "5: changes_per_s must be 0 to"),
+        ("[workload]\nchanges_per_s = nan", "5: changes_per_s must be 0 to"),
+        ("[workload]\ninstances = 19000\nrecord_bytes = \"60KiB\"", "5: with instances there are 4669440000 bytes"),
+        ("[workload]\ninstances = \"2\"", "5: invalid type: string \"2\", expected a whole number"),
+        ("[[timeline]]\njoin = 1000000", "5: with join there are 1000004 hosts; the limit is 5000"),
+        ("[[timeline]]\njoin = 2\nevery = \"1ms\"", "5: with join there are 6006 hosts"),
+        ("[[timeline]]\nfreeze = \"1\"\nevery = \"1ns\"", "6: every must be 1ms to 720h, not 1ns"),
+        ("[[timeline]]\ncrash = 3", "5: a bare number is ambiguous: write \"3\" for host 3, or \"any 3\""),
+        ("[[timeline]]\ncrash = \"4\"", "5: host 4 does not exist: there are 4"),
+        ("[[timeline]]\ncrash = \"any 5\"", "5: any must choose 1 to 4 hosts"),
+        ("[[timeline]]\ncrash = \"slow\"", "5: no group \"slow\""),
+        ("[[timeline]]\ntake_address = { host = 1, of = 9 }", "5: host 9 does not exist"),
+        ("[[timeline]]\nslow = \"1\"", "5: invalid type: string \"1\", expected a table such as { hosts ="),
+        ("[timeline]\ncrash = \"1\"", "4: invalid type: map, expected a list in [ ], or tables with two brackets"),
+        (
+            "zones = [\"a\", \"b\"]\n[[timeline]]\nsplit = \"zone c\"",
+            "6: no zone \"c\"; the zones with hosts are [\"a\"",
+        ),
+        ("zones = [\"a\", \"b\"]\n[[timeline]]\nsplit = \"b\"", "6: no group \"b\"; for the zone, write \"zone b\""),
+        ("[groups]\na = \"not b\"\nb = \"1\"", "5: no group \"b\"; the groups here are []; a group can name only"),
+        ("[[expect]]\nfigure = \"fals_downs\"\nat_most = 0", "5: no figure \"fals_downs\"; did you mean false_downs?"),
+        ("[[expect]]\nfigure = \"heal\"\nat_most = 0", "5: no figure \"heal\"; did you mean heal_ms?"),
+        ("[[expect]]\nfigure = \"losses\"\nat_most = \"2s\"", "6: at_most: losses takes a number"),
+        ("[tuning]\nprobe_attempts = 2\nprofile = \"moon\"", "6: profile must be lan, wan or local"),
+        ("[foca]\nsuspicion = -1", "5: suspicion must be 0 to 1000"),
+    ] {
+        sim(&format!("{HEAD}{tail}"), "run s.toml").must_be(2, &format!("s.toml:{words}"));
+    }
+    sim(&HEAD.replace("3s", "9999d"), "run s.toml").must_be(2, "s.toml:1: lasts must be 0s to 720h");
+}
+
+#[test]
+fn a_wrong_change_ends_with_2_and_is_named() {
+    sim("", "run halves-serve --nodes 20")
+        .must_be(2, "at most 20, the number of nodes, not 40 (with topology.nodes=20)");
+    sim(HEAD, "run s.toml --nodes 60000").must_be(2, "s.toml: nodes must be 1 to 5000, not 60000");
+    sim(HEAD, "run s.toml --set topology.link.los=1%").must_be(2, "s.toml: unknown field `los`");
+}
+
+#[test]
+fn too_many_runs_are_refused() {
+    for command in ["run s.toml", "sweep s.toml --grid lasts=1s", "fuzz", "experiment join"] {
+        sim(HEAD, &format!("{command} --seeds 10000000000")).must_be(2, "200000");
+    }
+    sim(HEAD, "sweep s.toml --grid lasts=1s,2s --seeds 200000").must_be(2, "the limit of 200000 runs");
+    let grid: Vec<String> = (0..12).map(|axis| format!("--grid groups.g{axis}=1,2,3,4,5,6,7,8,9,10")).collect();
+    sim(HEAD, &format!("sweep s.toml {}", grid.join(" "))).must_be(2, "1000000000000 combinations, the limit is");
+}
+
+#[cfg(unix)]
+#[test]
+fn an_endless_file_is_refused() {
+    for command in ["run", "list", "sweep --grid lasts=1s", "report", "compare --simulated s.toml --real"] {
+        sim("", &format!("{command} /dev/zero")).must_be(2, "/dev/zero: the file is larger than the limit");
+    }
+    sim("", "replay /dev/zero").must_be(2, "/dev/zero");
+}
