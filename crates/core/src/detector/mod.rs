@@ -88,7 +88,7 @@ use crate::wire::Probe;
 
 /// A wake-up that is late by this much or more counts as a stall: this process did not run for a while. This is three
 /// times the delay seen on a busy machine with a hundred members.
-const STALL_MIN: Duration = Duration::from_millis(60);
+pub const STALL_MIN: Duration = Duration::from_millis(60);
 
 /// While the local health score is poor, a member is suspected only after this much silence, because most late answers
 /// are then caused by a lack of processor time.
@@ -179,6 +179,11 @@ impl Detector {
     /// The share of this member's recent probes that was answered, from 0 to 1.
     pub(crate) const fn answer_ratio(&self) -> f64 {
         self.prober.answer_ratio.ratio()
+    }
+
+    /// A number for a probe that the detector does not wait for. It ignores the answer.
+    pub(crate) const fn next_probe_number(&mut self) -> u32 {
+        self.prober.next_number()
     }
 
     /// The round-trip times that were measured.

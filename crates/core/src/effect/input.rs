@@ -82,4 +82,9 @@ pub enum Input<'a> {
     /// The program replaces the tags of this member. This may come before the first `Wake`: the member then never
     /// appears without its tags.
     SetTags(MemberTags),
+    /// Probe these members in turn for this time, to measure round trips and loss. The result is in
+    /// [`Node::measured`](crate::node::Node::measured), until the next such input replaces it. Members beyond
+    /// [`MEASURED_MEMBERS_MAX`](crate::node::MEASURED_MEMBERS_MAX) and time beyond
+    /// [`MEASURE_FOR_MAX`](crate::node::MEASURE_FOR_MAX) are left out.
+    Measure(Vec<NodeId>, Duration),
 }

@@ -14,6 +14,7 @@
 //!   theirs
 //! - `reports`: what the program is told about members and instances
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
+//! - `measurement`: round trips and loss, measured on request
 
 mod canary;
 mod clock;
@@ -30,6 +31,7 @@ mod joining;
 #[cfg(test)]
 mod limit_tests;
 mod limits;
+mod measurement;
 mod members;
 mod open_requests;
 mod own_records;
@@ -81,6 +83,8 @@ pub use identity::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_
 use joining::{Joining, KnownMembers};
 use limits::InputLimits;
 pub use limits::{CHANGES_AT_ONCE, CHANGES_PER_SECOND, HELLOS_PER_SECOND, REFUSALS_PER_SECOND};
+use measurement::Measurement;
+pub use measurement::{MEASURE_FOR_MAX, MEASURE_PROBES_PER_SECOND, MEASURED_MEMBERS_MAX, ProbeSeries};
 use open_requests::OpenRequests;
 use own_records::OwnRecords;
 pub use own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND};
@@ -151,6 +155,7 @@ pub struct Node {
     partition: SuspectedPartition,
     forgetting: Forgetting,
     history: History,
+    measurement: Option<Measurement>,
 
     // Records, and how they spread.
     table: RecordTable,
@@ -196,6 +201,7 @@ impl Node {
             partition: SuspectedPartition::default(),
             forgetting: Forgetting::default(),
             history: History::default(),
+            measurement: None,
             table: RecordTable::new(),
             orphans: OrphanRecords::default(),
             gossip: Gossip::new(now),
@@ -256,6 +262,7 @@ impl Node {
             Input::Leave => self.leave(now, out),
             Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out),
             Input::SetTags(tags) => self.set_tags(now, tags, out),
+            Input::Measure(members, lasts) => self.begin_measurement(now, &members, lasts),
         };
         self.finish_input(now, out);
         self.count_sent(out);
@@ -301,6 +308,7 @@ impl Node {
             self.gossip.next_flush(),
             self.notices.next_wake(),
             self.next_pull(),
+            self.measurement.as_ref().and_then(Measurement::next_wake),
         ]
         .into_iter()
         .flatten()
@@ -468,6 +476,7 @@ impl Node {
             self.run_anti_entropy_step(now, step, out);
         }
         self.repeat_notices(now, out);
+        self.send_timed_probe(now, out);
         if self.clock.take_housekeeping(now) {
             self.run_housekeeping(now, out);
         }

@@ -169,6 +169,9 @@ impl Node {
     }
 
     pub(super) fn on_probe(&mut self, now: Time, from: Peer, probe: Probe, out: &mut Outbox) {
+        if let (Probe::Pong { number, .. }, Some(measurement)) = (probe, &mut self.measurement) {
+            measurement.note_answer(now, &from, number);
+        }
         self.detector.receive(now, from, probe, &self.roster);
         if let Probe::Ping { suspicion: Some(suspicion), .. } | Probe::Pong { suspicion: Some(suspicion), .. } = probe
             && suspicion.is_about(&self.peer())

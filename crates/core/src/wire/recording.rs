@@ -106,6 +106,8 @@ pub(crate) enum RecordedInput {
     /// The key of the record, and the time limit in nanoseconds.
     Confirm(Key, u64),
     SetTags(MemberTags),
+    /// The members, and the time in nanoseconds.
+    Measure(Vec<NodeId>, u64),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -144,6 +146,7 @@ impl RecordedInput {
             Input::Drain(within) => Self::Drain(nanos(*within)),
             Input::Confirm(key, within) => Self::Confirm(key.clone(), nanos(*within)),
             Input::SetTags(tags) => Self::SetTags(tags.clone()),
+            Input::Measure(members, lasts) => Self::Measure(members.clone(), nanos(*lasts)),
         })
     }
 
@@ -174,6 +177,7 @@ impl RecordedInput {
             Self::Drain(nanos) => Input::Drain(Duration::from_nanos(*nanos)),
             Self::Confirm(key, nanos) => Input::Confirm(key.clone(), Duration::from_nanos(*nanos)),
             Self::SetTags(tags) => Input::SetTags(tags.clone()),
+            Self::Measure(members, nanos) => Input::Measure(members.clone(), Duration::from_nanos(*nanos)),
         })
     }
 }
@@ -326,6 +330,7 @@ mod tests {
             (RecordedInput::StartAlone, &[]),
             (RecordedInput::Confirm("k".into(), 7), &[b"\x01k\x07"]),
             (RecordedInput::SetTags("k=v".parse().expect("valid tags")), &[b"\x01\x01k\x01v"]),
+            (RecordedInput::Measure(vec![NodeId(7)], 8), &[b"\x01\x07\x08"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();
