@@ -184,6 +184,14 @@ fn services() -> Value {
 }
 
 #[test]
+fn an_agent_that_cannot_measure_is_named_with_what_to_do() {
+    let stderr = Agent::new(&[]).fails(1, &["scenario"]);
+    assert!(stderr.contains("is too old to measure its cluster; upgrade it"), "{stderr}");
+    let stderr = Agent::new(&[("POST /v2/measure", 200, json!({ "members": 1 }))]).fails(1, &["scenario"]);
+    assert!(stderr.contains("is no measurement: missing field"), "{stderr}");
+}
+
+#[test]
 fn members_are_a_table_for_people_and_json_or_yaml_for_programs() {
     let all = [member("a", "reachable"), member("b", "down"), member("c", "reachable")];
     let agent = Agent::new(&[("GET /v2/members", 200, members(&all))]);

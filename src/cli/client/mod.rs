@@ -7,6 +7,7 @@ mod http;
 mod keys;
 mod read;
 mod registration_body;
+mod scenario;
 mod show;
 mod tags;
 #[cfg(unix)]
@@ -51,6 +52,7 @@ pub(super) enum ClientCommand {
     Template(template::TemplateArgs),
     Rtt(read::RttArgs),
     Stats(read::StatsArgs),
+    Scenario(scenario::ScenarioArgs),
     Diff(diff::DiffArgs),
     Debug(doctor::DebugArgs),
 }
@@ -71,6 +73,7 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         ClientCommand::Events(args) => read::events(args, output).await,
         ClientCommand::Rtt(args) => read::rtt(args, output).await,
         ClientCommand::Stats(args) => read::stats(args, output).await,
+        ClientCommand::Scenario(args) => scenario::run(args, output).await,
         ClientCommand::Register(args) => write::register(*args, output).await,
         ClientCommand::Deregister(args) => write::deregister(args, output).await,
         ClientCommand::Maint(args) => write::maint(args, output).await,

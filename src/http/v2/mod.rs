@@ -4,6 +4,7 @@ mod events;
 mod explain;
 mod history;
 mod json;
+mod measure;
 mod past_events;
 mod query;
 mod read;
@@ -113,6 +114,7 @@ impl FromRef<V2Api> for Arc<HttpState> {
 
 impl V2Api {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
+        http.registry.time_stalls_closely();
         let reader = http.reader.clone();
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&reader, subject));
         let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none());
@@ -151,6 +153,7 @@ pub(super) fn router(api: V2Api) -> Router<Arc<HttpState>> {
         .route("/v2/history", get(history::history))
         .route("/v2/members/{member}/forget", post(write::forget))
         .route("/v2/rtt", get(read::rtt))
+        .route("/v2/measure", post(measure::measure))
         .route("/v2/services", get(read::services))
         .route("/v2/services/{service}", get(read::service))
         .route("/v2/instances", get(read::instances))

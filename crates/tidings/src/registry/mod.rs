@@ -10,6 +10,7 @@ mod explain;
 pub(crate) mod fixture;
 mod handle;
 mod health;
+mod measure;
 mod metrics;
 mod registration;
 mod serve;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::check_runner::{CheckRunner, CheckVerdict};
+use super::measurer::MeasureRequest;
 use super::watchdog::RuntimeProgress;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
@@ -68,6 +69,10 @@ pub(crate) enum DriverCommand {
     Story(Arc<Member>, StorySubject, oneshot::Sender<Result<Story, MissingStory>>),
     /// Report the round-trip times to the members that were probed.
     Rtts(oneshot::Sender<BTreeMap<NodeId, Rtt>>),
+    /// Measure round trips and loss.
+    Measure(MeasureRequest),
+    /// After the first stall, wake up often, to learn the lengths of further ones.
+    TimeStallsClosely,
     /// Forget a member that is unreachable.
     Forget(NodeId, oneshot::Sender<Result<(), InputError>>),
     /// Send a reply after this time. Handles use it because the program's own runtime may have no timers.

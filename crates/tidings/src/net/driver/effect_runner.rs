@@ -381,6 +381,10 @@ impl EffectRunner {
         tracing::trace!(target: NODE_LOG, unsaid, "input refused: {error}");
     }
 
+    pub(super) const fn node(&self) -> &Node {
+        &self.node
+    }
+
     pub(super) fn next_wake(&self) -> Option<Time> {
         self.node.next_wake()
     }

@@ -11,8 +11,10 @@ mod event_publisher;
 mod handle;
 mod instance_owners;
 mod key_exchange;
+mod measurer;
 mod saved_members;
 mod shared_state;
+mod stall_log;
 mod watchdog;
 
 use std::collections::BTreeSet;
@@ -33,7 +35,12 @@ use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
 use self::instance_owners::{InstanceOwners, Withdrawal};
+pub(crate) use self::measurer::MeasureRequest;
+use self::measurer::Measurer;
+pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
 pub(crate) use self::shared_state::SharedDriverState;
+use self::stall_log::StallLog;
+pub use self::stall_log::{StallClass, StallSummary};
 #[cfg(test)]
 pub(crate) use self::watchdog::RuntimeProgress;
 pub use self::watchdog::STALLED_META;
@@ -176,6 +183,8 @@ struct Driver {
     doubts: mpsc::Receiver<NodeId>,
     commands: mpsc::UnboundedReceiver<DriverCommand>,
     owners: InstanceOwners,
+    measurer: Measurer,
+    stalls: StallLog,
     data_dir: Option<DataDirWriter>,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
@@ -303,6 +312,8 @@ impl Driver {
         Ok(Self {
             effects,
             owners: InstanceOwners::new(Arc::clone(&shared), plan.watched),
+            measurer: Measurer::default(),
+            stalls: StallLog::new(clock.now()),
             shared,
             socket,
             inbound,
@@ -342,7 +353,10 @@ impl Driver {
         // `EffectRunner` logs them.
         let _ = self.effects.handle_input(Input::Wake);
         loop {
-            let turn = self.wait().await;
+            self.stalls.note_work(self.shared.clock.now());
+            let due = self.next_due();
+            let turn = self.wait(due).await;
+            self.stalls.note_wake_up(self.shared.clock.now(), due);
             self.effects.stats.turns += 1;
             let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers());
             if let Some(reason) = stop.or_else(|| self.effects.take_stop()) {
@@ -352,8 +366,8 @@ impl Driver {
         }
     }
 
-    async fn wait(&mut self) -> DriverEvent {
-        let due = self.next_due().map(|due| self.shared.clock.instant(due));
+    async fn wait(&mut self, due: Option<Time>) -> DriverEvent {
+        let due = due.map(|due| self.shared.clock.instant(due));
         let sleep = async {
             match due {
                 Some(due) => tokio::time::sleep_until(due).await,
@@ -381,7 +395,12 @@ impl Driver {
     }
 
     fn next_due(&self) -> Option<Time> {
-        [self.effects.next_wake(), self.leaves_at, self.owners.retries_at()].into_iter().flatten().min()
+        let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
+        [self.effects.next_wake(), self.leaves_at, self.owners.retries_at()]
+            .into_iter()
+            .chain(measuring)
+            .flatten()
+            .min()
     }
 
     fn drain(&mut self) -> Option<StopReason> {
@@ -435,6 +454,7 @@ impl Driver {
             let _ = self.effects.handle_input(Input::Wake);
         }
         self.owners.catch_up(now, &mut self.effects);
+        self.measurer.end_if_due(now, &self.stalls, &mut self.effects);
         if self.neighbours_at.is_some_and(|at| at <= now) {
             self.neighbours_at = Some(now + NEIGHBOURS_EVERY);
             let neighbours = self.effects.neighbours();
@@ -531,6 +551,8 @@ impl Driver {
             DriverCommand::Rtts(done) => {
                 let _ = done.send(self.effects.rtts());
             }
+            DriverCommand::Measure(request) => self.measurer.begin(self.shared.clock.now(), request, &mut self.effects),
+            DriverCommand::TimeStallsClosely => self.stalls.allow_close_timing(),
             DriverCommand::Forget(id, done) => self.effects.forget(id, done),
             DriverCommand::After(span, done) => drop(tokio::spawn(reply_after(span, done))),
         }

@@ -1,0 +1,140 @@
+//! Counts the stalls of a member's thread by their lengths.
+//!
+//! A stall shows only when a timer fires late, and it began at an unknown moment of the sleep before that timer. So the
+//! lateness alone is too short, on average by half of the sleep.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tidings_core::detector::STALL_MIN;
+use tidings_core::time::Time;
+
+/// The longest sleep of a member that times its stalls closely. With the usual sleeps, a stall of 400 ms would seem to
+/// last anything from 200 to 600 ms.
+const CLOSE_SLEEP: Duration = Duration::from_millis(50);
+
+/// Stalls whose lengths differ by less than a factor of two.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub struct StallClass {
+    /// The number of stalls.
+    pub count: u64,
+    /// The sum of their estimated lengths.
+    pub total: Duration,
+}
+
+/// The stalls of a member since its start.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct StallSummary {
+    /// The time since the start.
+    pub observed: Duration,
+    /// The mean length of the sleep in which a random moment lies. A stall that is shorter than this and
+    /// [`STALL_MIN`] together may go unnoticed.
+    pub sleep: Duration,
+    /// The stalls, shortest first.
+    pub classes: Vec<StallClass>,
+}
+
+/// Is told whenever the thread runs, and finds the stalls between these times.
+#[derive(Debug)]
+pub(super) struct StallLog {
+    began: Time,
+    ran_at: Time,
+    /// The sum of the squares of all sleeps, in square seconds.
+    sleep_squares: f64,
+    /// By the binary logarithm of the length, so there are few.
+    classes: BTreeMap<u32, StallClass>,
+    may_time_closely: bool,
+}
+
+impl StallLog {
+    pub(super) const fn new(now: Time) -> Self {
+        Self { began: now, ran_at: now, sleep_squares: 0.0, classes: BTreeMap::new(), may_time_closely: false }
+    }
+
+    /// Allows short sleeps. They begin with the first stall, so a member that never stalls pays nothing for them.
+    pub(super) const fn allow_close_timing(&mut self) {
+        self.may_time_closely = true;
+    }
+
+    /// When the thread should wake up, only to see whether it is late.
+    pub(super) fn next_wake(&self) -> Option<Time> {
+        (self.may_time_closely && !self.classes.is_empty()).then(|| self.ran_at + CLOSE_SLEEP)
+    }
+
+    /// Notes that the thread has worked since it woke up. It answered no probe meanwhile.
+    pub(super) fn note_work(&mut self, now: Time) {
+        self.note_wake_up(now, Some(self.ran_at));
+    }
+
+    /// Notes that the thread woke up from a sleep that should have ended at `due`, at the latest.
+    pub(super) fn note_wake_up(&mut self, now: Time, due: Option<Time>) {
+        let ran_at = std::mem::replace(&mut self.ran_at, now);
+        let ended = due.unwrap_or(now).min(now).max(ran_at);
+        let (sleep, late) = (ended.since(ran_at), now.since(ended));
+        self.sleep_squares += sleep.as_secs_f64().powi(2);
+        if late >= STALL_MIN {
+            let length = late + sleep / 2;
+            let class = self.classes.entry((length.as_nanos() / STALL_MIN.as_nanos()).ilog2()).or_default();
+            class.count += 1;
+            class.total += length;
+        }
+    }
+
+    pub(super) fn summary(&self) -> StallSummary {
+        let observed = self.ran_at.since(self.began);
+        let sleep = Duration::try_from_secs_f64(self.sleep_squares / observed.as_secs_f64()).unwrap_or_default();
+        StallSummary { observed, sleep, classes: self.classes.values().copied().collect() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
+    #[test]
+    fn stalls_that_begin_at_any_moment_of_a_sleep_have_their_true_length_on_average() {
+        let (mut log, mut now) = (StallLog::new(Time::ZERO), Time::ZERO);
+        for begins_after in (5..100).step_by(10) {
+            let due = now + ms(100);
+            now = now + ms(begins_after + 400);
+            log.note_wake_up(now, Some(due));
+        }
+        assert_eq!(log.summary().classes, [StallClass { count: 10, total: ms(4_000) }]);
+    }
+
+    #[test]
+    fn sleeps_are_short_only_if_that_is_allowed_and_there_was_a_stall() {
+        for is_allowed in [false, true] {
+            let mut log = StallLog::new(Time::ZERO);
+            if is_allowed {
+                log.allow_close_timing();
+            }
+            assert_eq!(log.next_wake(), None);
+            log.note_work(Time::ZERO + ms(100));
+            assert_eq!(log.next_wake(), is_allowed.then_some(Time::ZERO + ms(150)));
+        }
+    }
+
+    #[test]
+    fn long_work_is_a_stall_and_a_long_sleep_is_none() {
+        let at = |millis| Time::ZERO + ms(millis);
+        let mut log = StallLog::new(at(0));
+        assert_eq!(log.summary().sleep, Duration::ZERO);
+        log.note_wake_up(at(1_000), Some(at(999)));
+        log.note_wake_up(at(2_000), Some(at(5_000)));
+        log.note_wake_up(at(3_000), None);
+        assert_eq!((log.summary().classes.len(), log.summary().sleep.as_millis()), (0, 999));
+        log.note_work(at(3_100));
+        // This timer was due during the stall, which must not count twice.
+        log.note_wake_up(at(3_101), Some(at(3_010)));
+        log.note_work(at(4_101));
+        let once = |millis| StallClass { count: 1, total: ms(millis) };
+        assert_eq!(log.summary().classes, [once(100), once(1_000)]);
+    }
+}
