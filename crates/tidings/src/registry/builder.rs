@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::Registry;
 use super::environment::choose_bind;
+use super::protocol::ProtocolChoice;
 use crate::net::NODE_LOG;
 use crate::net::advertise::Advertise;
 use crate::net::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
@@ -18,7 +19,7 @@ use crate::net::target::{Target, TargetError};
 use tidings_core::effect::Warning;
 use tidings_core::node::Tuning;
 use tidings_core::records::{InstanceError, check_name};
-use tidings_core::settings::{self, SettingError};
+use tidings_core::settings::SettingError;
 use tidings_core::view::StopReason;
 
 /// The most join targets that a member may be given.
@@ -58,6 +59,7 @@ impl Default for JoinPolicy {
 #[must_use = "nothing happens until it is started"]
 pub struct Builder {
     pub(super) plan: DriverConfig,
+    pub(super) protocol: ProtocolChoice,
     join: Vec<String>,
     policy: Option<JoinPolicy>,
     /// A member to look for if there is no join target, and for how long.
@@ -89,6 +91,7 @@ impl Builder {
         };
         Self {
             plan,
+            protocol: ProtocolChoice::default(),
             join: Vec::new(),
             policy: None,
             default_seed: None,
@@ -147,13 +150,6 @@ impl Builder {
     /// The location of the member, such as an availability zone.
     pub fn zone(mut self, zone: &str) -> Self {
         self.plan.zone = Arc::from(zone);
-        self
-    }
-
-    /// Replaces the default settings of the protocol. All members of a cluster should have the same settings: a member
-    /// with shorter timeouts than the others declares them dead too early.
-    pub fn tuning(mut self, tuning: Tuning) -> Self {
-        self.plan.tuning = tuning;
         self
     }
 
@@ -243,6 +239,7 @@ impl Builder {
             let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
             self.plan.bind = choose_bind(&self.plan.advertise, &join, may_reach_out)?;
         }
+        self.plan.tuning = self.protocol.resolve()?;
         self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
         warn_if_insecure(&self.plan);
         self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
@@ -282,7 +279,6 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
     if !plan.zone.is_empty() {
         check_name("zone", &plan.zone)?;
     }
-    settings::check(&plan.tuning)?;
     // Without a key, every process that can reach the port can join. So only loopback addresses are allowed, unless the
     // operator has set `insecure`.
     let is_open = plan.trust.ring.is_some() || is_insecure;

@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{
-    ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext, Profile,
-    RECORDING_BYTES_MAX, RecordPlan, StartError, Target, Tuning,
+    ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext,
+    RECORDING_BYTES_MAX, RecordPlan, StartError, Target,
 };
 use crate::net::NODE_LOG;
 use crate::net::key_file::{read_key_file, shown_path};
@@ -27,7 +28,8 @@ const NAME_PART_CHARS_MAX: usize = 48;
 impl Builder {
     /// Prepares a member with the settings in the environment, so that one program runs on a laptop and in production.
     /// The variables are those of `tidings node`. An empty variable is not set. Later calls of the builder replace
-    /// what a variable says, but [`join`](Self::join) and [`key`](Self::key) add to it.
+    /// what a variable says, but [`join`](Self::join) and [`key`](Self::key) add to it. As for the agent, the single
+    /// settings of `TIDINGS_TUNING` win over [`profile`](Self::profile) and [`detect_within`](Self::detect_within).
     ///
     /// | variable | default |
     /// |---|---|
@@ -81,7 +83,8 @@ impl Variables<'_> {
         }
         let cluster = self.name("TIDINGS_CLUSTER", "cluster name")?.unwrap_or_else(|| DEFAULT_CLUSTER.to_owned());
         let name = self.name("TIDINGS_NAME", "member name")?.unwrap_or_else(unique_name);
-        let mut builder = Builder::new(&cluster, &name).tuning(self.tuning()?).watchdog(true);
+        let mut builder = Builder::new(&cluster, &name).watchdog(true);
+        builder.protocol = self.protocol()?;
         if let Some(zone) = self.name("TIDINGS_ZONE", "zone")? {
             builder = builder.zone(&zone);
         }
@@ -105,14 +108,17 @@ impl Variables<'_> {
         self.with_security(builder, self.keys()?)
     }
 
-    fn tuning(&self) -> Result<Tuning, EnvError> {
-        let profile: Profile = self.read("TIDINGS_PROFILE", str::parse)?.unwrap_or_default();
-        let within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
+    fn protocol(&self) -> Result<ProtocolChoice, EnvError> {
+        let profile = self.read("TIDINGS_PROFILE", str::parse)?;
+        let detect_within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
         let parse = |text: &str| tidings_core::compat::settings::parse(&text.split(',').collect::<Vec<_>>());
         let explicit = self.read("TIDINGS_TUNING", parse)?.unwrap_or_default();
         explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
         let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };
-        profile.settings(within, &explicit.values).map_err(|error| refused(variable, error))
+        let single = explicit.values.iter().map(|(setting, value)| (setting.name, *value)).collect();
+        let choice = ProtocolChoice::from_environment(ProtocolLayer { profile, detect_within, single });
+        choice.resolve().map_err(|error| refused(variable, error))?;
+        Ok(choice)
     }
 
     fn with_addresses(&self, mut builder: Builder) -> Result<Builder, EnvError> {
@@ -240,8 +246,8 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::Registry;
     use crate::registry::fixture::{cluster, member, silent, soon};
+    use crate::{Profile, Registry};
 
     fn builder(variables: &[(&str, &str)]) -> Result<Builder, EnvError> {
         let value =
@@ -314,10 +320,30 @@ mod tests {
             "TIDINGS_TUNING" => Some("probe_interval=700ms,witnesses=4".into()),
             _ => None,
         };
-        let (found, wan) =
-            (Variables(&value).tuning().expect("they are right").detector, Profile::Wan.tuning().detector);
+        let (found, wan) = (
+            Variables(&value).protocol().expect("they are right").resolve().expect("they fit").detector,
+            Profile::Wan.tuning().detector,
+        );
         assert_eq!((found.probe_interval.as_millis(), found.indirect_probes), (700, 4));
         assert_eq!(found.evict_after, wan.evict_after);
+    }
+
+    #[test]
+    fn a_call_replaces_only_the_protocol_setting_that_it_names() {
+        let variables =
+            [("PROFILE", "wan"), ("DETECT_WITHIN", "9s"), ("TUNING", "probe_interval=700ms,indirect_probes=4")];
+        let from_env = builder(&variables).expect("they are right");
+        let resolved = |builder: Builder| builder.protocol.resolve().map(|tuning| tuning.detector);
+        let found = resolved(from_env.clone().profile(Profile::Local).indirect_probes(5)).expect("they fit");
+        assert_eq!(
+            (found.probe_interval.as_millis(), found.indirect_probes, found.evict_after.as_secs()),
+            (700, 5, 15)
+        );
+        let conflict = resolved(from_env.clone().probe_interval(Duration::from_secs(20))).expect_err("it is too slow");
+        assert!(conflict.to_string().contains("detect_within is 9s"), "{conflict}");
+        let mut whole = Profile::Lan.tuning();
+        whole.detector.probe_interval = Duration::from_secs(20);
+        assert_eq!(resolved(from_env.tuning(whole.clone())), Ok(whole.detector));
     }
 
     #[test]

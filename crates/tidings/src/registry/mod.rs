@@ -12,6 +12,7 @@ mod handle;
 mod health;
 mod measure;
 mod metrics;
+mod protocol;
 mod registration;
 mod serve;
 mod tags;
