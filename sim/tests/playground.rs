@@ -5,8 +5,8 @@ use std::time::Duration;
 use oxhttp::model::{Body, Request};
 use serde_json::{Value, json};
 use tidings_sim::playground::PlayCommand::{self, *};
-use tidings_sim::playground::Playground;
 use tidings_sim::playground::server::PlayServer;
+use tidings_sim::playground::{PlaySettings, Playground};
 
 /// The snapshot of eight members after these commands, each followed by ten seconds.
 fn after(commands: &[PlayCommand]) -> Value {
@@ -16,6 +16,21 @@ fn after(commands: &[PlayCommand]) -> Value {
         playground.advance(Duration::from_secs(10));
     }
     json!(playground.snapshot())
+}
+
+/// The settings for a heartbeat interval, a timeout, the length of a pause and the time between pauses.
+fn settings([interval, timeout, pause, pause_every]: [&str; 4]) -> Value {
+    json!({"probe_interval": interval, "probe_timeout": timeout, "pause": pause, "pause_every": pause_every})
+}
+
+/// Runs these settings for a minute, then pulls a cable, and returns the figures of all settings so far.
+fn try_out(playground: &mut Playground, typed: [&str; 4]) -> Value {
+    let settings: PlaySettings = serde_json::from_value(settings(typed)).expect("it has all fields");
+    playground.try_settings(&settings).expect("they are valid");
+    playground.advance(Duration::from_secs(60));
+    playground.apply(PullCable(1)).expect("it exists");
+    playground.advance(Duration::from_secs(15));
+    json!(playground.snapshot())["trials"].take()
 }
 
 fn post(host: &str, origin: &str, body: &str) -> (u16, String) {
@@ -65,6 +80,76 @@ fn the_same_commands_give_the_same_snapshot() {
 #[test]
 fn time_passes_at_the_chosen_speed() {
     assert_eq!(after(&[Speed(0), Speed(10), Speed(100)])["now_ms"], 11_000);
+}
+
+#[test]
+fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
+    let mut playground = Playground::new(12).expect("twelve are allowed");
+    try_out(&mut playground, ["450ms", "80ms", "400ms", "30s"]);
+    let trials = try_out(&mut playground, ["450ms", "600ms", "400ms", "30s"]);
+    let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
+    assert!((24..=36).contains(&figure(0, "pauses")), "twelve members pause 2.5 times each: {trials}");
+    assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");
+    assert!(figure(0, "detected_ms") > figure(1, "detected_ms"), "{trials}");
+    assert_eq!(trials[2]["settings"], json!(PlaySettings::default()));
+}
+
+#[test]
+fn the_detection_time_is_measured_while_pauses_keep_the_views_wrong() {
+    let mut playground = Playground::new(24).expect("24 are allowed");
+    let trials = try_out(&mut playground, ["450ms", "80ms", "2s", "10s"]);
+    assert_eq!(json!(playground.snapshot())["history"][0]["known_after_ms"], Value::Null);
+    assert!(trials[0]["detected_ms"].is_u64(), "{trials}");
+}
+
+#[test]
+fn a_longer_interval_detects_later_with_fewer_packets() {
+    let mut playground = Playground::new(8).expect("eight are allowed");
+    try_out(&mut playground, ["100ms", "80ms", "0s", "30s"]);
+    let trials = try_out(&mut playground, ["10s", "80ms", "0s", "30s"]);
+    let ratio = |name: &str| trials[0][name].as_f64().expect(name) / trials[1][name].as_f64().expect(name);
+    assert!(ratio("detected_ms") > 2.0 && ratio("estimated_packets_per_s") < 0.1, "{trials}");
+    assert_eq!(
+        (&trials[0]["pauses"], &trials[0]["ejections"]),
+        (&json!(0), &json!(0)),
+        "a pulled cable is no ejection"
+    );
+}
+
+#[test]
+fn every_command_works_during_pauses_at_the_limits_of_the_settings() {
+    let mut playground = Playground::new(4).expect("four are allowed");
+    for typed in [["10ms", "1ms", "999ms", "1s"], ["60s", "10s", "10s", "11s"], ["450ms", "80ms", "1us", "1h"]] {
+        try_out(&mut playground, typed);
+        for command in [Kill(0), Restart(0), KillRack(2), CutRack(3), Repair, Reset(5)] {
+            playground.apply(command).expect("the command is valid");
+            playground.advance(Duration::from_millis(1_700));
+        }
+        assert_eq!(json!(playground.snapshot())["trials"][0]["settings"]["pause"], typed[2], "a reset keeps them");
+    }
+}
+
+#[test]
+fn wrong_settings_are_refused_with_the_reason_and_change_nothing() {
+    let server = PlayServer::default();
+    let ask = |request: Result<Request<Body>, _>| {
+        let response = server.respond(&mut request.expect("it is valid"));
+        (response.status().as_u16(), response.into_body().to_string().expect("it is text"))
+    };
+    for (typed, reason) in [
+        (["1ms", "80ms", "0s", "30s"], "probe_interval must be 10ms to 60s, not 1ms"),
+        (["1s", "600", "0s", "30s"], "probe_timeout must be a number with us, ms, s or m, such as 500ms"),
+        (["1s", "80ms", "11s", "30s"], "the length of a pause must be 0s to 10s, with a unit, not \"11s\""),
+        (["1s", "80ms", "-1s", "30s"], "the length of a pause must be"),
+        (["1s", "80ms", "1s", ""], "the time between pauses must be 1s to 1h"),
+        (["1s", "80ms", "2s", "2s"], "a pause of 2s must be shorter than the time between pauses"),
+    ] {
+        let answer = ask(Request::post("http://localhost/settings").body(Body::from(settings(typed).to_string())));
+        assert!(answer.0 == 400 && answer.1.starts_with(reason), "{typed:?}: {answer:?}");
+    }
+    let (_, snapshot) = ask(Request::get("http://localhost/snapshot").body(Body::empty()));
+    let trials = serde_json::from_str::<Value>(&snapshot).expect("it is JSON")["trials"].take();
+    assert_eq!((&trials[0]["settings"], &trials[1]), (&json!(PlaySettings::default()), &Value::Null));
 }
 
 #[test]

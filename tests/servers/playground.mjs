@@ -43,6 +43,35 @@ async function breakAndRepair(page) {
   await press(page, 'Repair everything', 'repaired');
 }
 
+async function otherSettings(page) {
+  const cell = (row, column) => page.locator(`#trials tr:nth-child(${row}) td:nth-child(${column})`);
+  const enter = async (label, text) => {
+    await page.getByLabel(label).fill(text);
+    await page.keyboard.press('Enter');
+  };
+  const measure = async () => {
+    await page.getByRole('button', { name: 'Pull a cable' }).press('Enter');
+    await cell(1, 4).filter({ hasText: /^\d/ }).waitFor();
+  };
+  await page.getByLabel('Time between pauses').fill('10s');
+  await enter('Length of a pause', '400ms');
+  await cell(1, 3).filter({ hasText: /^[1-9]/ }).waitFor();
+  await measure();
+  await enter('Timeout', '600ms');
+  await cell(1, 1).filter({ hasText: '450ms, 600ms' }).waitFor();
+  await cell(1, 2).filter({ hasText: /^[1-9]\d+400ms/ }).waitFor();
+  await measure();
+  check(await cell(1, 3).textContent() === '0', 'with a longer timeout, pauses eject no member');
+  await enter('Heartbeat interval', '1ms');
+  await page.getByRole('alert').filter({ hasText: 'probe_interval must be 10ms to 60s, not 1ms' }).waitFor();
+  await inspect(page, 'settings');
+  check(await page.getByText('Not started').isVisible(), 'the refusal stays while the cluster runs');
+  await page.getByLabel('Heartbeat interval').fill('450ms');
+  await page.getByLabel('Timeout').fill('80ms');
+  await enter('Length of a pause', '0s');
+  await page.getByText('All 24 members').waitFor();
+}
+
 async function aHundredMembers(page) {
   const simulatedMs = async () => (await (await fetch(`${HOME}snapshot`)).json()).now_ms;
   await page.getByLabel('Members').first().selectOption('100');
@@ -74,8 +103,11 @@ try {
     .filter((one) => one.initiatorType !== 'fetch').reduce((sum, one) => sum + (one.decodedBodySize ?? 0), 0));
   check(bytes > 0 && bytes <= 300000, `the page has ${bytes} bytes`);
   await breakAndRepair(page);
+  await otherSettings(page);
   await aHundredMembers(page);
-  check(!problems.length, `there is no external request and no error ${problems}`);
+  // The browser logs the one refusal that `otherSettings` asks for.
+  const isRefusal = problems.length === 1 && String(problems[0]).includes('status of 400');
+  check(isRefusal, `there is no external request and no other error: ${problems}`);
   sim.kill();
   await page.getByText('The simulator does not answer').waitFor();
   await page.goto(`file://${REPORT}`);

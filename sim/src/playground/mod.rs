@@ -1,6 +1,8 @@
 //! A cluster to play with: commands go in, snapshots come out. Only [`server`] has I/O and a clock.
 
+mod pauses;
 pub mod server;
+mod trial;
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::SocketAddr;
@@ -13,7 +15,10 @@ use tidings_core::records::{Endpoint, Instance};
 use tidings_core::time::Time;
 use tidings_core::view::ViewReader;
 
-use crate::world::{HostIndex, World, WorldConfig};
+use self::pauses::PauseSchedule;
+pub use self::trial::{PlaySettings, PlaySettingsError};
+use self::trial::{TrialFigures, TrialSettings};
+use crate::world::{HostIndex, HostSoftware, World, WorldConfig};
 
 const RACKS: usize = 4;
 
@@ -30,6 +35,9 @@ const WARM_UP: Duration = Duration::from_secs(10);
 const CHECK_EVERY: Duration = Duration::from_millis(10);
 
 const HISTORY_MAX: usize = 5;
+
+/// The number of earlier settings whose figures are shown beside those of the present ones.
+const EARLIER_TRIALS_MAX: usize = 4;
 
 /// Something that the user does. In JSON: `{"kill_rack": 2}` or `"repair"`. Members and racks count from 0.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -53,11 +61,11 @@ pub enum PlayCommand {
     ConnectRack(usize),
     /// Makes every link lose this percentage of its packets.
     Loss(usize),
-    /// Ends all faults, and starts all stopped members.
+    /// Ends all faults, and starts all stopped members. The pauses of [`PlaySettings`] go on.
     Repair,
     /// Sets the speed as a percentage of real time, from 0 to 100.
     Speed(usize),
-    /// Begins again with this many members.
+    /// Begins again with this many members, and the same settings.
     Reset(usize),
 }
 
@@ -80,6 +88,20 @@ pub struct Playground {
     speed_percent: usize,
     /// The latest faults and repairs, newest first.
     history: VecDeque<PlayedCommand>,
+    settings: TrialSettings,
+    pauses: PauseSchedule,
+    silence: Option<Silence>,
+    /// Time until all members knew of the latest pulled cable or dead rack.
+    detected_ms: Option<u128>,
+    /// The figures of earlier settings, newest first.
+    earlier_trials: Vec<TrialFigures>,
+}
+
+/// Hosts that have fallen silent, and that not all members count as unreachable yet.
+#[derive(Debug)]
+struct Silence {
+    hosts: Vec<HostIndex>,
+    since_ms: u128,
 }
 
 /// All that the page shows, for serialization.
@@ -91,6 +113,8 @@ pub struct PlaySnapshot<'a> {
     cut_racks: &'a BTreeSet<usize>,
     history: &'a VecDeque<PlayedCommand>,
     members: Vec<PlayMember>,
+    /// The present settings first.
+    trials: Vec<TrialFigures>,
 }
 
 #[derive(Debug, Serialize)]
@@ -99,6 +123,7 @@ struct PlayMember {
     service: &'static str,
     is_running: bool,
     is_unplugged: bool,
+    is_paused: bool,
     /// For each member, the first letter of its state in this member's view, or `-` if the view lacks it.
     beliefs: String,
     /// The members whose instances get calls from this member.
@@ -120,14 +145,18 @@ impl Playground {
     /// If `members` is not 4 to 100.
     pub fn new(members: usize) -> Result<Self, PlayError> {
         within("the number of members", members, MEMBERS)?;
-        let mut world = World::new(WorldConfig { views: members, ..WorldConfig::new(1) });
-        for host in 0..members {
-            world.add_node(if host == 0 { &[] } else { &[0] });
-            register(&mut world, host);
-        }
-        world.run_for(WARM_UP);
-        let (unplugged, cut_racks, history) = Default::default();
-        Ok(Self { world, unplugged, cut_racks, loss_percent: 0, speed_percent: 100, history })
+        Ok(Self::start_cluster(members, TrialSettings::default()))
+    }
+
+    /// Begins again with a healthy cluster that has these settings. The snapshots keep the figures of earlier ones.
+    ///
+    /// # Errors
+    /// If a setting is no time, or out of range.
+    pub fn try_settings(&mut self, settings: &PlaySettings) -> Result<(), PlaySettingsError> {
+        let settings = TrialSettings::parse(settings)?;
+        let earlier_trials = self.trials().take(EARLIER_TRIALS_MAX).collect();
+        *self = Self { earlier_trials, ..Self::start_cluster(self.world.host_count(), settings) };
+        Ok(())
     }
 
     /// Carries out a command. It is no error to repeat one, such as to kill a dead member.
@@ -136,6 +165,7 @@ impl Playground {
     /// If the number in the command is out of range.
     pub fn apply(&mut self, command: PlayCommand) -> Result<(), PlayError> {
         self.validate(command)?;
+        self.watch_silence(command);
         match command {
             PlayCommand::PullCable(host) => self.set_unplugged(host, true),
             PlayCommand::PlugCable(host) => self.set_unplugged(host, false),
@@ -150,7 +180,7 @@ impl Playground {
             PlayCommand::Loss(percent) => self.set_loss(percent),
             PlayCommand::Repair => self.repair(),
             PlayCommand::Speed(percent) => self.speed_percent = percent,
-            PlayCommand::Reset(members) => *self = Self::new(members)?,
+            PlayCommand::Reset(members) => *self = Self::start_cluster(members, self.settings.clone()),
         }
         if !matches!(command, PlayCommand::Speed(_) | PlayCommand::Reset(_)) {
             self.history.push_front(PlayedCommand { command, at_ms: self.now_ms(), known_after_ms: None });
@@ -163,10 +193,10 @@ impl Playground {
     pub fn advance(&mut self, real: Duration) {
         let end = self.world.now() + real * self.speed_percent as u32 / 100;
         while self.world.now() < end {
-            if self.history.front().is_some_and(|last| last.known_after_ms.is_none()) && self.are_views_true() {
-                self.history[0].known_after_ms = Some(self.now_ms() - self.history[0].at_ms);
-            }
-            self.world.run_until(end.min(self.world.now() + CHECK_EVERY));
+            self.check_views();
+            self.check_silence();
+            let next = end.min(self.world.now() + CHECK_EVERY);
+            self.pauses.run_until(&mut self.world, next);
         }
     }
 
@@ -179,7 +209,80 @@ impl Playground {
             cut_racks: &self.cut_racks,
             history: &self.history,
             members: self.hosts().map(|host| self.member(host)).collect(),
+            trials: self.trials().collect(),
         }
+    }
+
+    fn start_cluster(members: usize, settings: TrialSettings) -> Self {
+        let mode = HostSoftware::Tidings(settings.tuning.clone());
+        let mut world = World::new(WorldConfig { views: members, mode, ..WorldConfig::new(1) });
+        for host in 0..members {
+            world.add_node(if host == 0 { &[] } else { &[0] });
+            register(&mut world, host);
+        }
+        world.run_for(WARM_UP);
+        Self {
+            pauses: PauseSchedule::new(&mut world, settings.pause.0, settings.pause_every.0),
+            world,
+            settings,
+            unplugged: BTreeSet::new(),
+            cut_racks: BTreeSet::new(),
+            loss_percent: 0,
+            speed_percent: 100,
+            history: VecDeque::new(),
+            silence: None,
+            detected_ms: None,
+            earlier_trials: Vec::new(),
+        }
+    }
+
+    /// Notes how long the latest command took to become known, once it is.
+    fn check_views(&mut self) {
+        if self.history.front().is_some_and(|last| last.known_after_ms.is_none()) && self.are_views_true() {
+            self.history[0].known_after_ms = Some(self.now_ms() - self.history[0].at_ms);
+        }
+    }
+
+    /// Begins to measure the detection time, if the command silences a host.
+    fn watch_silence(&mut self, command: PlayCommand) {
+        let mut hosts = match command {
+            PlayCommand::PullCable(host) => vec![host],
+            PlayCommand::KillRack(rack) => self.hosts_in(rack),
+            _ => return,
+        };
+        hosts.retain(|host| self.is_online(*host));
+        if !hosts.is_empty() {
+            self.silence = Some(Silence { hosts, since_ms: self.now_ms() });
+        }
+    }
+
+    /// Notes the detection time. It does not wait for true views, which never come while pauses eject other members.
+    fn check_silence(&mut self) {
+        let Some(Silence { hosts, since_ms }) = &self.silence else { return };
+        let is_unaware = |observer| {
+            let beliefs = self.beliefs(observer);
+            hosts.iter().any(|host| matches!(beliefs[*host], Some(MemberState::Reachable | MemberState::Suspect)))
+        };
+        let mut observers = self.hosts().filter(|host| self.is_online(*host)).peekable();
+        if observers.peek().is_none() || hosts.iter().any(|host| self.is_online(*host)) {
+            self.silence = None;
+        } else if !observers.any(is_unaware) {
+            self.detected_ms = Some(self.now_ms() - since_ms);
+            self.silence = None;
+        }
+    }
+
+    fn trials(&self) -> impl Iterator<Item = TrialFigures> {
+        let estimate = self.settings.estimate(self.world.host_count());
+        let present = TrialFigures {
+            settings: self.settings.as_text(),
+            pauses: self.pauses.begun(),
+            ejections: self.world.report_log().ejections(),
+            detected_ms: self.detected_ms,
+            estimated_detection_ms: estimate.detect_p50.as_millis(),
+            estimated_packets_per_s: estimate.packets_per_s,
+        };
+        std::iter::once(present).chain(self.earlier_trials.iter().cloned())
     }
 
     fn validate(&self, command: PlayCommand) -> Result<(), PlayError> {
@@ -192,7 +295,8 @@ impl Playground {
                 within("the rack", rack, 0..=RACKS - 1)
             }
             Loss(percent) | Speed(percent) => within("the percentage", percent, 0..=100),
-            Repair | Reset(_) => Ok(()),
+            Reset(members) => within("the number of members", members, MEMBERS),
+            Repair => Ok(()),
         }
     }
 
@@ -240,6 +344,7 @@ impl Playground {
             service: service_of(host),
             is_running: self.is_running(host),
             is_unplugged: self.unplugged.contains(&host),
+            is_paused: self.is_running(host) && !self.world.ground_truth().runs_normally(host),
             beliefs: self.beliefs(host).into_iter().map(letter).collect(),
             calls: self.calls(host),
         }
@@ -264,7 +369,7 @@ impl Playground {
 
     /// Whether each running member with a cable counts exactly those members as reachable that it can reach.
     fn are_views_true(&self) -> bool {
-        let is_online = |host: &HostIndex| self.is_running(*host) && !self.unplugged.contains(host);
+        let is_online = |host: &HostIndex| self.is_online(*host);
         let side = |host| self.cut_racks.get(&self.rack_of(host));
         self.hosts().filter(is_online).all(|host| {
             let believed = self.beliefs(host).into_iter().map(|state| state == Some(MemberState::Reachable));
@@ -274,6 +379,10 @@ impl Playground {
 
     fn view(&self, host: HostIndex) -> Option<ViewReader> {
         self.world.reader(host).filter(|_| self.is_running(host))
+    }
+
+    fn is_online(&self, host: HostIndex) -> bool {
+        self.is_running(host) && !self.unplugged.contains(&host)
     }
 
     fn is_running(&self, host: HostIndex) -> bool {

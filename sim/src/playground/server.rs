@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use oxhttp::Server;
 use oxhttp::model::{Body, Request, Response, StatusCode};
+use serde::de::DeserializeOwned;
 
-use super::{PlayCommand, Playground};
+use super::Playground;
 
 /// The files of the page: path, media type and contents.
 const FILES: [(&str, &str, &str); 4] = [
@@ -19,7 +20,7 @@ const FILES: [(&str, &str, &str); 4] = [
     ("/transport.js", "text/javascript", include_str!("page/transport.js")),
 ];
 
-/// The longest command has some 20 bytes.
+/// The longest command has some 20 bytes, and the settings have some 90.
 const COMMAND_BYTES_MAX: usize = 256;
 
 /// A browser opens up to six connections.
@@ -32,7 +33,7 @@ const IDLE_MAX: Duration = Duration::from_secs(600);
 /// no backlog.
 const CATCH_UP_MAX: Duration = Duration::from_secs(1);
 
-/// A playground behind HTTP. `GET /snapshot` and `POST /command` both answer with a snapshot.
+/// A playground behind HTTP. `GET /snapshot`, `POST /command` and `POST /settings` all answer with a snapshot.
 #[derive(Debug)]
 pub struct PlayServer {
     /// The playground, and when its time was last advanced.
@@ -76,22 +77,34 @@ impl PlayServer {
         let path = request.uri().path();
         match (request.method().as_str(), path, FILES.iter().find(|file| file.0 == path)) {
             ("GET", _, Some((_, media_type, text))) => Ok(response(StatusCode::OK, media_type, (*text).to_owned())),
-            ("GET", "/snapshot", _) => self.play(None),
-            ("POST", "/command", _) => self.play(Some(read_command(request.body_mut())?)),
-            _ => Err((StatusCode::NOT_FOUND, "not found; try GET /, GET /snapshot or POST /command".to_owned())),
+            ("GET", "/snapshot", _) => self.play(|_| Ok(())),
+            ("POST", "/command", _) => {
+                let command = read_json(request.body_mut())?;
+                self.play(|playground| playground.apply(command).map_err(invalid))
+            }
+            ("POST", "/settings", _) => {
+                let settings = read_json(request.body_mut())?;
+                let refused = |error| (StatusCode::BAD_REQUEST, format!("{error}"));
+                self.play(|playground| playground.try_settings(&settings).map_err(refused))
+            }
+            _ => Err((
+                StatusCode::NOT_FOUND,
+                "not found; try GET /, GET /snapshot, POST /command or POST /settings".to_owned(),
+            )),
         }
     }
 
-    fn play(&self, command: Option<PlayCommand>) -> Result<Response<Body>, PlayRefusal> {
+    fn play(
+        &self,
+        change: impl FnOnce(&mut Playground) -> Result<(), PlayRefusal>,
+    ) -> Result<Response<Body>, PlayRefusal> {
         // The world panics if an invariant is violated, and the panic poisons the lock.
         let broken = |_| (StatusCode::INTERNAL_SERVER_ERROR, "the simulator found a bug; see its terminal".to_owned());
         let mut state = self.state.lock().map_err(broken)?;
         let (playground, advanced_at) = &mut *state;
         let before = std::mem::replace(advanced_at, now());
         playground.advance(advanced_at.duration_since(before).min(CATCH_UP_MAX));
-        if let Some(command) = command {
-            playground.apply(command).map_err(invalid)?;
-        }
+        change(playground)?;
         let json = serde_json::to_string(&playground.snapshot()).expect("a snapshot has only texts, numbers and lists");
         Ok(response(StatusCode::OK, "application/json", json))
     }
@@ -105,7 +118,7 @@ fn is_local(request: &Request<Body>) -> bool {
     })
 }
 
-fn read_command(body: &mut Body) -> Result<PlayCommand, PlayRefusal> {
+fn read_json<T: DeserializeOwned>(body: &mut Body) -> Result<T, PlayRefusal> {
     let mut bytes = Vec::new();
     body.take(COMMAND_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).map_err(invalid)?;
     if bytes.len() > COMMAND_BYTES_MAX {

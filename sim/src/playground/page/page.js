@@ -29,6 +29,8 @@ const isOnline = (member) => member.is_running && !member.is_unplugged;
 const isPowered = (rack) => snapshot.members.some((member) => member.rack === rack && member.is_running);
 const isCut = (rack) => snapshot.cut_racks.includes(rack);
 const seconds = (ms) => `${Math.floor(ms / 1000)} s`;
+const exactSeconds = (ms) => `${(ms / 1000).toFixed(2)} s`;
+const create = (tag, textContent) => Object.assign(document.createElement(tag), { textContent });
 
 let snapshot;
 /** The member whose view the racks show. */
@@ -40,6 +42,15 @@ let queue = Promise.resolve();
 function send(command) {
   queue = queue.then(() => exchange(command)).then(receive).catch((error) => write($('error'), error.message));
   return queue;
+}
+
+/** A refusal stays beside the form until the next attempt, while snapshots keep coming. */
+function sendSettings(event) {
+  event.preventDefault();
+  const settings = Object.fromEntries(new FormData($('settings')));
+  write($('refusal'), '');
+  queue = queue.then(() => exchange(settings, 'settings')).then(receive)
+    .catch((error) => write($('refusal'), `Not started: ${error.message}`));
 }
 
 function receive(next) {
@@ -62,6 +73,7 @@ function draw() {
   members.forEach(drawTile);
   RACKS.forEach(drawRackButtons);
   drawControls();
+  drawSettings();
   drawGrid();
 }
 
@@ -74,7 +86,8 @@ function buildRacks() {
 }
 
 function headline() {
-  const { members, history: [last] } = snapshot;
+  const { members, history: [last], trials: [trial] } = snapshot;
+  if (!last && trial.pauses) return `Needless ejections so far: ${trial.ejections}. Try to pull a cable.`;
   if (!last) return `All ${members.length} members know each other. Try to kill a rack.`;
   if (!members.some(isOnline)) return 'No member is left on the network.';
   const isWaiting = last.known_after_ms === null && last.command.loss === undefined;
@@ -83,7 +96,7 @@ function headline() {
 
 function story({ command, known_after_ms: after }) {
   const [name, value] = typeof command === 'string' ? [command] : Object.entries(command)[0];
-  const known = after && name !== 'loss' ? ` All connected members knew within ${(after / 1000).toFixed(2)} s.` : '';
+  const known = after && name !== 'loss' ? ` All connected members knew within ${exactSeconds(after)}.` : '';
   return STORIES[name](value) + known;
 }
 
@@ -105,7 +118,8 @@ function drawTile(member, index) {
   tile.dataset.belief = belief;
   tile.classList.toggle('broken', !isOnline(member));
   write(name, `${BELIEFS[belief].sign} n${index}`);
-  write(note, isOnline(member) ? member.service : fault);
+  const activity = member.is_paused ? 'paused' : member.service;
+  write(note, isOnline(member) ? activity : fault);
   tile.title = radio.ariaLabel = `n${index}, ${note.textContent}: ${BELIEFS[belief].word} for n${viewer}`;
   radio.checked = index === viewer;
 }
@@ -135,10 +149,32 @@ function drawControls() {
   if (members[viewer].is_running) offer($('process'), { kill: viewer }, `Kill the process of n${viewer}`);
   else offer($('process'), { restart: viewer }, `Restart n${viewer}`);
   const values = { loss: snapshot.loss_percent, speed: snapshot.speed_percent, reset: members.length };
-  for (const [id, value] of Object.entries(values)) {
-    // Setting the same value again would disturb a menu that is open.
-    if ($(id).dataset.shown !== String(value)) $(id).value = $(id).dataset.shown = value;
-  }
+  for (const [id, value] of Object.entries(values)) show($(id), value);
+}
+
+function drawSettings() {
+  const { trials } = snapshot;
+  for (const [name, value] of Object.entries(trials[0].settings)) show($('settings').elements[name], value);
+  $('trials').replaceChildren(...trials.map(trialRow));
+}
+
+function trialRow({ settings, ...figures }, index) {
+  const measured = figures.detected_ms === null ? 'not measured' : exactSeconds(figures.detected_ms);
+  const cells = [
+    [`${settings.probe_interval}, ${settings.probe_timeout}`, index ? 'earlier' : 'now'],
+    settings.pause === '0s' ? ['none', ''] : [figures.pauses, `${settings.pause} every ${settings.pause_every}`],
+    [figures.ejections, ''],
+    [measured, `estimate for one host: ${exactSeconds(figures.estimated_detection_ms)}`],
+    [figures.estimated_packets_per_s.toFixed(1), 'estimate'],
+  ];
+  const row = create('tr');
+  for (const [figure, note] of cells) row.appendChild(create('td', figure)).append(create('small', note));
+  return row;
+}
+
+/** Sets only a value that has changed, so as not to disturb an open menu, or a user who types. */
+function show(control, value) {
+  if (control.dataset.shown !== String(value)) control.value = control.dataset.shown = value;
 }
 
 function drawGrid() {
@@ -178,7 +214,7 @@ function write(element, text) {
 }
 
 function list(element, lines) {
-  element.replaceChildren(...lines.map((textContent) => Object.assign(document.createElement('li'), { textContent })));
+  element.replaceChildren(...lines.map((line) => create('li', line)));
 }
 
 async function poll() {
@@ -187,6 +223,7 @@ async function poll() {
 }
 
 for (const id of ['loss', 'speed', 'reset']) $(id).onchange = () => send({ [id]: Number($(id).value) });
+$('settings').onsubmit = sendSettings;
 $('racks').onchange = ({ target }) => {
   viewer = tiles.indexOf(target.parentElement);
   draw();

@@ -1,10 +1,13 @@
 // Connects the page with the simulator. A WebAssembly build replaces only this file of the page.
 
-/** Carries out the command, if there is one, and returns a snapshot. Throws an error with a text for the user. */
-export async function exchange(command) {
-  const post = command && { method: 'POST', body: JSON.stringify(command) };
+/**
+ * Sends the `body`, if there is one, and returns a snapshot. Its `kind` is `command` or `settings`. Throws an error
+ * with a text for the user.
+ */
+export async function exchange(body, kind = 'command') {
+  const post = body && { method: 'POST', body: JSON.stringify(body) };
   const options = { ...post, signal: AbortSignal.timeout(15000) };
-  const response = await fetch(command ? 'command' : 'snapshot', options).catch(() => {
+  const response = await fetch(body ? kind : 'snapshot', options).catch(() => {
     throw new Error('The simulator does not answer. Is "tidings-sim play" still running?');
   });
   if (!response.ok) throw new Error(await response.text());
