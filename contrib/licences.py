@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the licences of everything that is part of a static `tidings`. The argument is the target it is built for."""
+"""Prints the licences of everything that is part of the static programs. The argument is their target."""
 
 import json
 import re
@@ -13,8 +13,8 @@ def cargo(*arguments):
 
 
 def main(target):
-    tree = cargo("tree", "--locked", "--package=tidings-agent", "--edges=normal,no-proc-macro", f"--target={target}",
-                 "--prefix=none", "--format={p}")
+    tree = cargo("tree", "--locked", "--package=tidings-agent", "--package=tidings-sim",
+                 "--edges=normal,no-proc-macro", f"--target={target}", "--prefix=none", "--format={p}")
     used = {tuple(line.split()[:2]) for line in tree.splitlines()}
     packages = json.loads(cargo("metadata", "--locked", "--format-version=1"))["packages"]
     packages = [package for package in packages if (package["name"], "v" + package["version"]) in used]
@@ -25,7 +25,7 @@ def main(target):
     def add(path, owner):
         texts.setdefault(path.read_text(errors="replace").strip(), []).append(owner)
 
-    print("The program tidings contains these packages:\n")
+    print("The programs tidings and tidings-sim contain these packages:\n")
     for package in sorted(packages, key=lambda package: package["name"]):
         name = f"{package['name']} {package['version']}"
         source = package["repository"] or ""
@@ -37,9 +37,9 @@ def main(target):
         for path in sorted(files):
             add(path, name)
 
-    print("\nIt also contains the standard library of Rust (MIT OR Apache-2.0), the GNU C library (LGPL-2.1-or-later) and"
+    print("\nBoth also have the standard library of Rust (MIT OR Apache-2.0), the GNU C library (LGPL-2.1-or-later) and"
           "\nlibgcc (GPL-3.0-or-later with the GCC Runtime Library Exception). contrib/release.sh in the source of tidings"
-          "\nlinks it again with another version of them.")
+          "\nlinks them again with another version of these.")
     add(Path("/usr/share/doc/libc6/copyright"), "GNU C library")
     add(Path("/usr/share/common-licenses/LGPL-2.1"), "GNU C library")
     add(Path("/usr/share/doc/libgcc-s1/copyright"), "libgcc")

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Writes what is published for x86-64 Linux to dist/: the static program, also in a tar archive, a Debian package and an
-# OCI image, the verified crates, the licences of everything in the program, and checksums. docs/install.md describes
-# the files.
+# Writes what is published for x86-64 Linux to dist/: the static program; a tar archive, a Debian package and an OCI
+# image, which also contain the simulator; the verified crates, the licences of everything in the programs, and
+# checksums. docs/install.md describes the files.
 #
 #   contrib/release.sh
 #
-# Needs Debian or Ubuntu with Rust, gcc, git, jq, python3 and umoci, and a checkout without changes. Takes 10 to 20
+# Needs Debian or Ubuntu with Rust, gcc, git, jq, python3 and umoci, and a checkout without changes. Takes 15 to 25
 # minutes on two cores.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -38,21 +38,26 @@ cargo package --locked --target-dir "$stage" "${crates[@]/#/--package=}"
 for crate in "${crates[@]}"; do cp "$stage/package/$crate-$version.crate" dist/; done
 rm -rf "${stage:?}"/*
 
-step "program"
+step "programs"
 # For a service of nsswitch.conf that glibc does not contain itself, such as `resolve`, a static program would load a
 # library of the machine. That needs the same version of glibc, so names could not be looked up on other systems.
 gcc -c -O2 -x c -o "$built/names.o" - <<'C'
 #include <nss.h>
 __attribute__((constructor)) static void names(void) { __nss_configure_lookup("hosts", "files dns"); }
 C
-RUSTFLAGS="-C target-feature=+crt-static -C link-arg=$built/names.o" \
-    cargo build --locked --profile dist --target "$TARGET" --package tidings-agent --bin tidings
+# One at a time: together, the agent would get the features that the simulator needs of their common dependencies.
+for package in tidings-agent tidings-sim; do
+    RUSTFLAGS="-C target-feature=+crt-static -C link-arg=$built/names.o" \
+        cargo build --locked --profile dist --target "$TARGET" --package "$package" --bins
+done
+simulator="$built/$TARGET/dist/tidings-sim"
 program="dist/tidings-$version-x86_64-linux"
 install -m 755 "$built/$TARGET/dist/tidings" "$program"
 contrib/licences.py "$TARGET" >dist/LICENCES.txt
 
 step "tar archive"
 install -D -m 755 "$program" "$stage/tar/tidings-$version/tidings"
+install -m 755 "$simulator" "$stage/tar/tidings-$version/tidings-sim"
 install -m 644 README.md CHANGELOG.md LICENSE-* dist/LICENCES.txt "$stage/tar/tidings-$version"
 pack "$stage/tar" "tidings-$version" | xz -9 >"$program.tar.xz"
 
@@ -60,6 +65,7 @@ step "Debian package"
 deb="$stage/deb"
 share="$deb/usr/share"
 install -D -m 755 "$program" "$deb/usr/bin/tidings"
+install -m 755 "$simulator" "$deb/usr/bin/tidings-sim"
 install -D -m 644 -t "$deb/usr/lib/systemd/system" contrib/systemd/*.service
 install -D -m 644 dist/LICENCES.txt "$share/doc/tidings/copyright"
 install -d "$share/man/man1" "$share/bash-completion/completions" "$share/zsh/vendor-completions" \
@@ -86,6 +92,9 @@ Description: service registry with no central server
  Every process is a member of the cluster. Members tell each other which
  services they offer. The end of a process is known to all within some 20 ms,
  and the silence of a whole host after about 0.3 s.
+ .
+ The simulator tidings-sim runs a whole cluster in simulated time, to try
+ settings and faults.
 CONTROL
 dpkg-deb --root-owner-group -Zxz --build "$deb" "dist/tidings_${version}_amd64.deb" >/dev/null
 
@@ -101,6 +110,7 @@ mkdir -p "$stage/data"
 umoci init --layout "$image"
 umoci new --image "$image:tidings:$version"
 insert 0 "$program" /usr/bin/tidings
+insert 0 "$simulator" /usr/bin/tidings-sim
 insert 0 dist/LICENCES.txt /usr/share/doc/tidings/copyright
 insert "$IMAGE_USER" "$stage/data" /var/lib/tidings
 umoci config --image "$image:tidings:$version" --created "$date" --history.created "$date" --architecture amd64 \

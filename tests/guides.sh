@@ -12,12 +12,12 @@ root=$(cd "$here/.." && pwd)
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
 readonly NO_KUBERNETES="there is no Kubernetes here; tests/kubernetes.sh runs the pods without it"
 not_run=(
-    "README: Install 1 = takes ten minutes; .ci/run builds the same sources"
+    "README: Install 1 = tests/install_from_source.sh runs it"
     "README: Install 2 = .ci/run runs all tests, and the demo is one of them"
     "README: On one screen 1 = tests/docs.rs runs it"
     "README: On one screen 2 = tests/docs.rs runs it, except open, which needs a browser"
     "install: Installing tidings 1 = tests/install.sh runs contrib/release.sh"
-    "install: From source 1 = takes ten minutes; .ci/run builds the same sources"
+    "install: From source 1 = tests/install_from_source.sh runs it"
     "embedding: On your laptop 1 = tests/embedding.py runs it"
     "embedding: Make a key 1 = tests/embedding.py runs it"
     "embedding: Start on each machine 1 = tests/embedding.py runs it"

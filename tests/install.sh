@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests what contrib/release.sh has built, on fresh Debian systems without Rust: the static program, the package and the
-# image each start a cluster.
+# image each start a cluster, and bring a simulator that runs.
 #
 #   tests/install.sh [DIST]
 #
@@ -94,8 +94,13 @@ two_more() {
     [ $((SECONDS - begun)) -lt "$IN_TIME_S" ] || failed "three members took longer than $IN_TIME_S s"
 }
 
+# simulates SYSTEM: runs a scenario with the simulator of this system.
+simulates() {
+    within "$1" tidings-sim run single-crash >"$WORK/last.log" 2>&1 || failed "tidings-sim does not run in $1"
+}
+
 at_most "$(echo "$dist"/tidings-*-x86_64-linux)" 16
-at_most "$(echo "$dist"/tidings-*.tar.xz)" 7
+at_most "$(echo "$dist"/tidings-*.tar.xz)" 9
 
 ip netns add "$NET"
 ip -n "$NET" link set lo up
@@ -110,7 +115,7 @@ passed "two systems"
 
 for system in old new; do
     tar --extract --file "$dist"/tidings-*.tar.xz --directory "$WORK/$system/usr/local/bin" --strip-components=1 \
-        --wildcards '*/tidings'
+        --wildcards '*/tidings' '*/tidings-sim'
     within "$system" tidings --version | grep -q '^target: .*static$' || failed "--version does not say: static"
     start "$system" nobody tidings dev --name a --cluster static
     two_more "$system" static
@@ -118,7 +123,9 @@ for system in old new; do
         --http 127.0.0.1:8503
     until_found "$system" 8503 127.0.0.1:8080 get web
     end_members
-    rm "$WORK/$system/usr/local/bin/tidings"
+    simulates "$system"
+    at_most "$WORK/$system/usr/local/bin/tidings-sim" 10
+    rm "$WORK/$system/usr/local/bin/"{tidings,tidings-sim}
     passed "the static program on Debian $(cat "$WORK/$system/etc/debian_version"), with a join by name"
 done
 
@@ -133,6 +140,7 @@ start old tidings "${command[@]}"
 until_found old 8500 reachable members
 two_more old main
 end_members
+simulates old
 passed "the package, with the command and the user of its unit"
 
 echo "# changed" >>"$WORK/old/etc/tidings/tidings.toml"
@@ -163,4 +171,5 @@ mknod -m 666 "$WORK/image/dev/urandom" c 1 9
 start image "$name" "$(jq --raw-output '.process.args[0]' "$WORK/bundle/config.json")" node --name a --cluster image \
     --http 127.0.0.1:8500 --data-dir /var/lib/tidings --service name=web,addr=127.0.0.1:8080
 until_found image 8500 127.0.0.1:8080 get web
+simulates image
 passed "the image, as user $name"
