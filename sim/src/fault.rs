@@ -261,6 +261,11 @@ pub struct ActiveFault {
 }
 
 impl ActiveFault {
+    /// The name of the fault in scenarios and messages.
+    pub(crate) const fn name(&self) -> &'static str {
+        self.fault.name()
+    }
+
     /// Ends the fault. Its consequences stay: crashed hosts stay down.
     pub fn end(&self, world: &mut World) {
         match &self.fault {

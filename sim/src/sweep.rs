@@ -25,12 +25,12 @@ const TOP_LEVEL: &[&str] = &["mode", "lasts", "known_to_fail"];
 
 /// The metrics that the table shows, if they were measured. CSV and JSON contain all metrics.
 pub const SHOWN: &[&str] = &[
+    "ejections_per_hour",
     "detect_first_p50_ms",
     "detect_first_p99_ms",
     "detect_last_p50_ms",
     "detect_last_p99_ms",
     "false_downs_per_node_hour",
-    "ejections_per_hour",
     "arrival_p50_ms",
     "arrival_p99_ms",
     "sends_per_change",

@@ -52,6 +52,10 @@ macro_rules! steps {
     };
 }
 
+/// The faults that go on until they are ended.
+const GOING_ON: &str =
+    "split cut reroute loss loss_at freeze block isolate refuse slow clock_rate disk_full busy churn lie";
+
 /// The largest share of the processors that other programs may take.
 const BUSY_MAX: f64 = 0.99;
 
@@ -146,26 +150,7 @@ impl Step {
         {
             return Err("with needs restart, or crash or kill with lasts".to_owned());
         }
-        let may_last = [
-            "crash",
-            "kill",
-            "split",
-            "cut",
-            "reroute",
-            "loss",
-            "loss_at",
-            "freeze",
-            "block",
-            "isolate",
-            "refuse",
-            "slow",
-            "clock_rate",
-            "disk_full",
-            "busy",
-            "churn",
-            "lie",
-        ];
-        if self.lasts.is_some() && !may_last.contains(&act) {
+        if self.lasts.is_some() && !(self.goes_on() || ["crash", "kill"].contains(&act)) {
             return Err(format!("{act} happens at once and cannot have lasts"));
         }
         if self.busy.is_some() && scenario.topology.network.machine().is_none() {
@@ -175,6 +160,17 @@ impl Step {
             return Err(format!("busy must be at most {}", Share(BUSY_MAX)));
         }
         Ok(())
+    }
+
+    /// Whether the step disturbs the cluster. The others are what programs and tests do.
+    pub(crate) fn disturbs(&self) -> bool {
+        let by_programs = self.register.is_some() || self.withdraw.is_some() || self.install.is_some();
+        !by_programs && self.canary.is_none() && self.settle_within.is_none()
+    }
+
+    /// Whether the step is a fault that goes on for `lasts`, or else until the timeline ends.
+    pub(crate) fn goes_on(&self) -> bool {
+        self.acts().iter().any(|act| GOING_ON.split(' ').any(|lasting| lasting == *act))
     }
 
     /// How often the step happens in a timeline of this duration.

@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Command;
 
+use tidings_sim::html::{ResultFile, RunResult, page};
 use tidings_sim::library;
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::Scenario;
@@ -82,6 +83,55 @@ fn the_answer_of_tune_is_an_input_of_run_and_sweep() {
     assert!(detection("--set profile=wan --set detect_within=20s") > 2_000.0);
     sim(HEAD, "sweep s.toml --grid profile=lan,local --grid detect_within=800ms --seeds 1").must_be(0, "local");
     sim(HEAD, "run s.toml --set detect_within=1ms").must_be(2, "detect_within must be");
+}
+
+/// One of 20 members is cut off from 5 s to 35 s.
+const ISOLATED: &str = "lasts = \"40s\"\ntopology.nodes = 20\n\
+    timeline = [{ at = \"5s\", lasts = \"30s\", isolate = \"any 1\" }]\n";
+
+#[test]
+fn healing_counts_from_the_end_of_the_last_fault() {
+    let heal_ms = |lasts| sim(ISOLATED, &format!("run s.toml --set lasts={lasts}")).figure("heal_ms");
+    assert!(heal_ms("35s") > 1.0);
+    assert_eq!(heal_ms("35s"), heal_ms("40s"));
+    sim(ISOLATED, "run s.toml --set settle.within=1ms").must_be(1, "within 1ms after the last fault ended");
+}
+
+#[test]
+fn a_crash_without_a_restart_has_healed_when_all_know_of_it() {
+    let ended = sim("", "run single-crash --nodes 8");
+    assert!((ended.figure("heal_ms") - ended.figure("detect_last_max_ms")).abs() < 50.0, "{ended:?}");
+}
+
+#[test]
+fn a_profile_that_keeps_dead_members_longer_still_settles() {
+    let text = format!("{HEAD}[[timeline]]\nat = \"1s\"\ncrash = \"3\"\n");
+    sim(&text, "run s.toml --set lasts=20s --set profile=wan").must_be(0, "pass s.toml");
+}
+
+#[test]
+fn a_workload_that_never_rests_does_not_delay_healing() {
+    let text = "lasts = \"12s\"\ntopology = { nodes = 5, network = \"wan5\" }\nworkload.changes_per_s = 100\n\
+        timeline = [{ lasts = \"2s\", split = \"0-1\" }]\n";
+    let heal_ms = sim(text, "run s.toml").figure("heal_ms");
+    assert!((50.0..8_000.0).contains(&heal_ms), "{heal_ms}");
+}
+
+#[test]
+fn a_fault_without_an_end_heals_after_the_timeline() {
+    let text = format!("{HEAD}[[timeline]]\nisolate = \"3\"\n[[timeline]]\nlasts = \"1s\"\nloss = 0.1\n");
+    assert!(sim(&text, "run s.toml --set lasts=20s --set settle.within=15s").figure("heal_ms") < 15_000.0);
+}
+
+#[test]
+fn the_report_of_a_partition_leads_with_healing_and_marks_the_repair() {
+    let scenario = Scenario::parse(ISOLATED, "x").expect("it is valid");
+    let outcome = run(&scenario, 1, RunOptions { records_frames: true, ..RunOptions::default() });
+    let film = outcome.film.as_ref().expect("it was asked for");
+    let (at_s, what) = film.acts.last().expect("the faults end");
+    assert_eq!(((at_s - film.at_s[0]).round(), what.as_str()), (35.0, "all faults end"));
+    let result = ResultFile::Run(RunResult::new(ISOLATED, Vec::new(), &scenario, outcome));
+    assert!(page(&[("x".to_owned(), result)]).contains("<h3>The cluster is whole again</h3>"));
 }
 
 #[test]

@@ -1,18 +1,58 @@
 //! The format of scenario files: what its forms mean, and that no text makes the parser panic.
 
+use std::collections::BTreeSet;
+
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use tidings_sim::link::{Burst, Delay, LinkConfig, Preset};
+use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::Scenario;
+use tidings_sim::timeline::Step;
 use tidings_sim::units::{Share, Span};
 use tidings_sim::{fuzz, library, sweep};
 
 const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 6\n";
 
+const REFERENCE: &str = include_str!("../../docs/scenarios.md");
+
+/// The rest of the scenario for the examples that have only a timeline.
+const STEPS_HEAD: &str = "lasts = \"12s\"\ntopology = { nodes = 6, network = \"region3\" }\nsettle.within = \"90s\"\n";
+
 #[track_caller]
 fn parse(tail: &str) -> Scenario {
     Scenario::parse(&format!("{HEAD}{tail}"), "x").expect("it is valid")
+}
+
+#[test]
+fn every_example_of_the_reference_passes_and_every_step_has_one() {
+    let blocks = REFERENCE.split("```toml\n").skip(1).filter_map(|rest| rest.split("```").next());
+    let mut shown = BTreeSet::new();
+    for text in blocks {
+        let text = if text.starts_with("timeline = [") { format!("{text}{STEPS_HEAD}") } else { text.to_owned() };
+        let scenario = Scenario::parse(&text, "x").unwrap_or_else(|error| panic!("{error}\n{text}"));
+        shown.extend(scenario.timeline.iter().flat_map(keys));
+        let failures = run(&library::as_test(scenario), 1, RunOptions::default()).failures;
+        assert!(failures.is_empty(), "{failures:?}\n{text}");
+    }
+    let missing: Vec<_> = Step::ACTS.iter().filter(|act| !shown.contains(**act)).collect();
+    assert!(missing.is_empty(), "docs/scenarios.md has no example of {missing:?}");
+}
+
+#[test]
+fn the_reference_names_every_key() {
+    // The error for an unknown key lists the known ones.
+    let tables = ["", "[topology]", "[topology.link]", "[topology.link.burst]", "[[topology.pairs]]", "[workload]"];
+    for table in tables.into_iter().chain(["[foca]", "[settle]", "[[expect]]", "[[timeline]]"]) {
+        let error = Scenario::parse(&format!("{table}\nunknown = 1"), "x").expect_err("there is no such key").what;
+        let known: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
+        let missing: Vec<_> = known.iter().filter(|key| !REFERENCE.contains(&format!("`{key}`"))).collect();
+        assert!(!known.is_empty() && missing.is_empty(), "{missing:?} of {error}");
+    }
+}
+
+fn keys(step: &impl serde::Serialize) -> Vec<String> {
+    toml::Table::try_from(step).expect("a step is a table").keys().cloned().collect()
 }
 
 #[test]

@@ -2,6 +2,7 @@
 //! mode.
 
 mod runs;
+mod timeline;
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
@@ -11,8 +12,7 @@ use serde::Deserialize;
 
 use crate::compat;
 use crate::glossary::{meaning, with_unit};
-use crate::run::RunFrames;
-use crate::sweep::SHOWN;
+use crate::sweep::{SHOWN, in_words};
 use crate::text_file::{self, RESULT_MIB_MAX};
 use crate::tune::{TuneFile, TuneRow};
 use runs::RunComparison;
@@ -50,6 +50,8 @@ impl ResultFile {
 pub struct SweepRow {
     point: Vec<(String, String)>,
     figures: BTreeMap<String, MeanResult>,
+    #[serde(default)]
+    failures: Vec<(u64, String)>,
 }
 
 /// A mean over seeds, and half the width of its 95 % confidence interval.
@@ -59,24 +61,12 @@ pub struct MeanResult {
     ci95: f64,
 }
 
-/// Width of the charts, in CSS pixels. The next constants are their margins.
+/// Width of the charts, in CSS pixels. The next constant is their left margin.
 const WIDTH: f64 = 960.0;
 const LEFT: f64 = 56.0;
-const BOTTOM: f64 = 34.0;
 
-/// Number of text lines above a timeline for the names of faults.
-const ACT_LINES: usize = 5;
-
-/// Maximum height of one row in a timeline, in CSS pixels. The next constant is the maximum height of all rows
-/// together.
-const ROW_MAX: f64 = 14.0;
-const ROWS_HIGH_MAX: f64 = 400.0;
-
-/// Maximum number of frames that a timeline shows. If there are more, only every second, third, ... one is shown.
-const FRAMES_MAX: usize = 240;
-
-/// Maximum number of labels on an axis.
-const TICKS_MAX: u8 = 20;
+/// Maximum number of steps between the marks of an axis.
+const AXIS_STEPS_MAX: u8 = 7;
 
 const STYLE: &str = include_str!("report.css");
 
@@ -107,102 +97,18 @@ fn explanation(metric: &str) -> String {
     meaning(metric).map(|meaning| format!("<small>{}</small>", meaning.explanation)).unwrap_or_default()
 }
 
-/// A chart of a run with one row for each host, coloured by the share of the other members that count it as present.
-/// Dashed lines mark faults. Horizontal positions are percentages, so that the text keeps its size on a narrow screen.
-fn timeline(film: &RunFrames) -> String {
-    let hosts = film.believed.iter().map(Vec::len).max().unwrap_or(0);
-    let (Some(&first), Some(&last)) = (film.at_s.first(), film.at_s.last()) else { return String::new() };
-    if hosts == 0 || last <= first {
-        return String::new();
-    }
-    let row = (ROWS_HIGH_MAX / hosts as f64).min(ROW_MAX);
-    // The names of the faults alternate between several lines, so that neighbours do not overlap.
-    let top = 14.0 + 12.0 * film.acts.len().min(ACT_LINES) as f64;
-    let (high, span) = (row * hosts as f64, last - first);
-    let x = |at: f64| (at - first) / span * 100.0;
-    let mut svg = format!(
-        "<svg height=\"{}\" role=\"img\" aria-label=\"members by time, coloured by what the others \
-         believe\">\n",
-        top + high + BOTTOM
-    );
-    let stride = film.at_s.len().div_ceil(FRAMES_MAX);
-    let frames: Vec<usize> = (0..film.at_s.len()).step_by(stride.max(1)).collect();
-    for host in 0..hosts {
-        let class_at =
-            |frame: usize| class(film.believed.get(frame).and_then(|hosts| hosts.get(host)).copied().unwrap_or(-1));
-        let y = top + row * host as f64;
-        let mut begin = 0;
-        while begin < frames.len() {
-            // Consecutive frames of the same colour become one rectangle.
-            let of = class_at(frames[begin]);
-            let same = frames[begin..].iter().take_while(|frame| class_at(**frame) == of).count();
-            let from = x(film.at_s[frames[begin]]);
-            let to = frames.get(begin + same).map_or(x(last), |frame| x(film.at_s[*frame]));
-            let _ = writeln!(
-                svg,
-                "<rect class=\"{of}\" x=\"{from:.2}%\" y=\"{y:.1}\" width=\"{:.2}%\" height=\"{:.1}\"/>",
-                to - from,
-                (row - 1.0).max(0.8)
-            );
-            begin += same;
-        }
-        if host % (hosts.div_ceil(24)) == 0 {
-            let _ = writeln!(svg, "<text x=\"-6\" y=\"{:.1}\" text-anchor=\"end\">n{host}</text>", y + row);
-        }
-    }
-    for (index, (at, what)) in film.acts.iter().enumerate() {
-        let at = x(at.clamp(first, last));
-        let line = 12.0 + (index % ACT_LINES) as f64 * 12.0;
-        let kind = |what: &str| what.split('(').next().unwrap_or(what).to_lowercase();
-        let is_repeat = index >= ACT_LINES && kind(&film.acts[index - 1].1) == kind(what);
-        let name = if is_repeat { String::new() } else { kind(what) };
-        let (beside, anchor) = if at > 70.0 { (at - 0.5, "end") } else { (at + 0.5, "start") };
-        let _ = writeln!(
-            svg,
-            "<line class=\"act\" x1=\"{at:.1}%\" y1=\"{line:.1}\" x2=\"{at:.1}%\" y2=\"{:.1}\"><title>{}</title>\
-             </line><text class=\"actname\" x=\"{beside:.1}%\" y=\"{line:.1}\" text-anchor=\"{anchor}\">{}</text>",
-            top + high,
-            escape(what),
-            escape(&name)
-        );
-    }
-    let step = nice_step(span / 6.0);
-    let ticks = (0..TICKS_MAX).map(|tick| ((first / step).ceil() + f64::from(tick)) * step);
-    for at in ticks.take_while(|at| *at <= last) {
-        let (place, below) = (x(at), top + high + 18.0);
-        let _ = writeln!(svg, "<text x=\"{place:.1}%\" y=\"{below:.1}\" text-anchor=\"middle\">{at:.0} s</text>");
-    }
-    svg + "</svg>\n"
+/// Round values from 0 to at most `most`, each with its text.
+fn round_marks(most: f64) -> impl Iterator<Item = (f64, String)> {
+    let step = nice_step(most / f64::from(AXIS_STEPS_MAX));
+    let decimals = -step.log10().floor().clamp(-9.0, 0.0) as usize;
+    let values = (0..=AXIS_STEPS_MAX).map(move |index| f64::from(index) * step);
+    values.take_while(move |value| *value <= most).map(move |value| (value, format!("{value:.decimals$}")))
 }
 
-fn timeline_key() -> String {
-    let keys = [
-        ("b4", "all others count it as present"),
-        ("b3", "most"),
-        ("b2", "half"),
-        ("b1", "few"),
-        ("b0", "none"),
-        ("off", "not running"),
-    ];
-    let key = keys.map(|(class, words)| format!("<span><i style=\"background:var(--{class})\"></i>{words}</span>"));
-    format!("<figcaption class=\"key\"><span>Each row is a member:</span>{}</figcaption>\n", key.concat())
-}
-
-/// The smallest of 1, 2, 5, 10, 20, 50 and so on that is at least `least`.
+/// The smallest of 0.1, 0.2, 0.5, 1, 2, 5, 10 and so on that is at least `least`.
 fn nice_step(least: f64) -> f64 {
-    let unit = 10f64.powf(least.max(1.0).log10().floor());
+    let unit = 10f64.powf(least.log10().floor());
     [1.0, 2.0, 5.0, 10.0].into_iter().map(|digit| digit * unit).find(|step| *step >= least).unwrap_or(unit)
-}
-
-fn class(believed: i8) -> &'static str {
-    match believed {
-        ..0 => "off",
-        0..=4 => "b0",
-        5..=39 => "b1",
-        40..=69 => "b2",
-        70..=99 => "b3",
-        _ => "b4",
-    }
 }
 
 fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
@@ -210,6 +116,7 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
         SHOWN.iter().copied().filter(|name| rows.iter().any(|row| row.figures.contains_key(*name))).collect();
     let mut text = format!("<section tabindex=\"0\"><h2>{}</h2>\n", escape(name));
     let plots = [
+        ("ejections_per_hour", "detect_last_p50_ms"),
         ("detect_first_p99_ms", "bytes_per_s_mean"),
         ("arrival_p99_ms", "bytes_per_s_mean"),
         ("false_downs_per_node_hour", "detect_first_p99_ms"),
@@ -222,7 +129,7 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
         .map(|row| row.point.iter().map(|(axis, _)| format!("<th>{}</th>", escape(axis))).collect())
         .unwrap_or_default();
     let heads: String = shown.iter().map(|name| format!("<th>{}</th>", title(name))).collect();
-    text += &format!("<table><tr>{axes}{heads}</tr>");
+    text += &format!("<table><tr>{axes}<th>Failed runs</th>{heads}</tr>");
     for row in rows {
         let point: String = row.point.iter().map(|(_, value)| format!("<td>{}</td>", escape(value))).collect();
         let cell = |name: &&str| {
@@ -232,7 +139,7 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
             )
         };
         let cells: String = shown.iter().map(cell).collect();
-        text += &format!("<tr>{point}{cells}</tr>");
+        text += &format!("<tr>{point}<td>{}</td>{cells}</tr>", row.failures.len());
     }
     text + "</table></section>\n"
 }
@@ -307,20 +214,20 @@ fn axes(
     (wide, high): (f64, f64),
     (x, y): (&dyn Fn(f64) -> f64, &dyn Fn(f64) -> f64),
 ) {
-    for tick in 0..=4 {
-        let share = f64::from(tick) / 4.0;
-        let (at_x, at_y) = (x(wide * share), y(high * share));
+    for (value, text) in round_marks(high) {
+        let at_y = y(value);
         let _ = writeln!(
             svg,
             "<line class=\"axis\" x1=\"{left}\" y1=\"{at_y:.1}\" x2=\"{}\" y2=\"{at_y:.1}\"/><text x=\"{}\" \
-             y=\"{:.1}\" text-anchor=\"end\">{}</text><text x=\"{at_x:.1}\" y=\"{}\" text-anchor=\"middle\">{}</text>",
+             y=\"{:.1}\" text-anchor=\"end\">{text}</text>",
             WIDTH - 20.0,
             left - 6.0,
-            at_y + 4.0,
-            number(high * share),
-            bottom + 16.0,
-            number(wide * share)
+            at_y + 4.0
         );
+    }
+    for (value, text) in round_marks(wide) {
+        let _ =
+            writeln!(svg, "<text x=\"{:.1}\" y=\"{}\" text-anchor=\"middle\">{text}</text>", x(value), bottom + 16.0);
     }
 }
 
@@ -329,7 +236,7 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
     let points: Vec<(&SweepRow, MeanResult, MeanResult)> =
         rows.iter().filter_map(|row| Some((row, *row.figures.get(horizontal)?, *row.figures.get(vertical)?))).collect();
     let most = |of: fn(&(&SweepRow, MeanResult, MeanResult)) -> f64| points.iter().map(of).fold(0.0, f64::max);
-    let (wide, high) = (most(|p| p.1.mean + p.1.ci95) * 1.08, most(|p| p.2.mean + p.2.ci95) * 1.08);
+    let (wide, high) = (most(|p| p.1.mean) * 1.08, most(|p| p.2.mean + p.2.ci95) * 1.08);
     if points.len() < 2 || wide <= 0.0 || high <= 0.0 {
         return String::new();
     }
@@ -338,23 +245,48 @@ fn scatter(rows: &[SweepRow], horizontal: &str, vertical: &str) -> String {
     let y = |value: f64| bottom - value / high * (bottom - 16.0);
     let mut svg = format!("<svg viewBox=\"0 0 {WIDTH} 340\" role=\"img\" aria-label=\"{vertical} by {horizontal}\">\n");
     axes(&mut svg, (left, bottom), (wide, high), (&x, &y));
+    let mut labels = PointLabels::default();
     for (row, across, up) in &points {
         let (at_x, at_y) = (x(across.mean), y(up.mean));
-        let name: Vec<String> = row.point.iter().map(|(axis, value)| format!("{axis}={value}")).collect();
-        let name = escape(&name.join(" "));
+        let name = escape(&in_words(&row.point));
         let (low, top) = (y((up.mean - up.ci95).max(0.0)), y(up.mean + up.ci95));
         let _ = writeln!(
             svg,
             "<line class=\"bar\" x1=\"{at_x:.1}\" y1=\"{low:.1}\" x2=\"{at_x:.1}\" y2=\"{top:.1}\"/><circle \
-             class=\"dot\" cx=\"{at_x:.1}\" cy=\"{at_y:.1}\" r=\"4\"><title>{name}</title></circle><text x=\"{:.1}\" \
-             y=\"{:.1}\">{name}</text>",
-            at_x + 7.0,
-            at_y - 5.0
+             class=\"dot\" cx=\"{at_x:.1}\" cy=\"{at_y:.1}\" r=\"4\"><title>{name}</title></circle>"
         );
+        labels.draw(&mut svg, row, (at_x, at_y));
     }
-    let _ =
-        writeln!(svg, "<text x=\"{}\" y=\"{}\" text-anchor=\"end\">{horizontal}</text>", WIDTH - 20.0, bottom + 34.0);
+    let (right, below, across) = (WIDTH - 20.0, bottom + 34.0, title(horizontal));
+    let _ = writeln!(svg, "<text x=\"{right}\" y=\"{below}\" text-anchor=\"end\">{across}, {horizontal}</text>");
+    let settings = escape(&points[0].0.point.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", "));
+    let _ = writeln!(svg, "<text x=\"{left}\" y=\"{below}\">At each point: {settings}</text>");
     format!("<h3>{} <code>{vertical}</code></h3>{}\n{svg}</svg>\n", title(vertical), explanation(vertical))
+}
+
+/// The labels of the points in a chart, each by its left end, its right end and its base line.
+#[derive(Default)]
+struct PointLabels(Vec<(f64, f64, f64)>);
+
+impl PointLabels {
+    const LETTER_WIDE: f64 = 6.5;
+    const LINE_HIGH: f64 = 12.0;
+
+    /// Writes the values of a row beside its point, where no other label is. If there is no such place, only the
+    /// tooltip of the point has them.
+    fn draw(&mut self, svg: &mut String, row: &SweepRow, (x, y): (f64, f64)) {
+        let text = row.point.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ");
+        let wide = text.chars().count() as f64 * Self::LETTER_WIDE;
+        let mut places = [y - 5.0, y + 11.0].into_iter().flat_map(|y| [(x + 7.0, y), (x - 7.0 - wide, y)]);
+        let is_free = |&(x, y): &(f64, f64)| {
+            let covers =
+                |&(from, to, base): &(f64, f64, f64)| x < to && from < x + wide && (y - base).abs() < Self::LINE_HIGH;
+            x >= LEFT && x + wide <= WIDTH && !self.0.iter().any(covers)
+        };
+        let Some((x, y)) = places.find(is_free) else { return };
+        self.0.push((x, x + wide, y));
+        let _ = writeln!(svg, "<text x=\"{x:.1}\" y=\"{y:.1}\">{}</text>", escape(&text));
+    }
 }
 
 fn number(value: f64) -> String {
@@ -387,8 +319,10 @@ mod tests {
 
     #[test]
     fn axis_steps_are_round_numbers() {
-        for (least, step) in [(0.2, 1.0), (1.5, 2.0), (8.1, 10.0), (21.0, 50.0), (600.0, 1_000.0)] {
-            assert_eq!(nice_step(least), step, "{least}");
+        for (most, expected) in
+            [(0.7161, "0.0 0.2 0.4 0.6"), (65.0, "0 10 20 30 40 50 60"), (2e3, "0 500 1000 1500 2000")]
+        {
+            assert_eq!(round_marks(most).map(|(_, text)| text).collect::<Vec<_>>().join(" "), expected);
         }
     }
 

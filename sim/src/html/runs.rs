@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
-use super::{escape, explanation, timeline, timeline_key, title};
+use super::{escape, explanation, timeline, title};
 use crate::glossary::with_unit;
 use crate::run::{RunFrames, RunOutcome};
 use crate::scenario::{Scenario, about, first_sentence};
@@ -21,6 +21,9 @@ pub struct RunResult {
     changed: Vec<(String, String)>,
     #[serde(default)]
     settings: BTreeMap<String, String>,
+    /// The zones, to which the hosts are assigned in turn.
+    #[serde(default)]
+    zones: Box<[String]>,
     seed: u64,
     hash: String,
     failures: Vec<String>,
@@ -33,8 +36,8 @@ impl RunResult {
     /// The result of a run of `scenario`, which is the scenario file `text` with the settings in `changed`.
     pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let RunOutcome { seed, hash, failures, figures, simulated_s, film, .. } = outcome;
-        let settings = settings_of(scenario, seed);
-        Self { about: about(text), changed, settings, seed, hash, failures, figures, simulated_s, film }
+        let (settings, zones) = (settings_of(scenario, seed), scenario.network().zones.into());
+        Self { about: about(text), changed, settings, zones, seed, hash, failures, figures, simulated_s, film }
     }
 
     fn figure(&self, metric: &str) -> String {
@@ -43,11 +46,14 @@ impl RunResult {
 
     /// What a figure leaves out, if it would mislead without that.
     fn caveat(&self, metric: &str) -> String {
-        let [crashes, noticed, faulty] = ["losses", "losses_noticed_by_all", "downs_anomalous"]
+        let [crashes, noticed, faulty, ejections] = ["losses", "losses_noticed_by_all", "downs_anomalous", "ejections"]
             .map(|name| self.figures.get(name).copied().unwrap_or_default());
         match metric {
             "detect_last_max_ms" if noticed < crashes => {
                 format!("<small>only {noticed} of {crashes} crashes became known to all</small>")
+            }
+            "false_downs" if ejections > 0.0 => {
+                format!("<small>and {ejections} ejections of members that were running or only paused</small>")
             }
             "false_downs" if faulty > 0.0 => format!("<small>and {faulty} about paused or faulty members</small>"),
             _ => String::new(),
@@ -139,12 +145,12 @@ impl RunComparison<'_> {
 
     fn charts(&self) -> String {
         let charts = each(&self.0, |(name, run)| {
-            each(&run.film, |film| format!("<div>{}{}</div>", self.label(name), timeline(film)))
+            each(&run.film, |film| format!("<div>{}{}</div>", self.label(name), timeline::chart(film, &run.zones)))
         });
         if charts.is_empty() {
             return charts;
         }
-        format!("<figure><div class=\"charts\">{charts}</div>{}</figure>", timeline_key())
+        format!("<figure><div class=\"charts\">{charts}</div>{}</figure>", timeline::key())
     }
 
     fn details(&self) -> String {

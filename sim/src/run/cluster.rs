@@ -50,6 +50,8 @@ pub(super) struct ScenarioCluster<'a> {
     pub(super) agenda: Queue<PlannedAction>,
     /// The end of the timeline.
     pub(super) end: Time,
+    /// When the last of the faults ends that are planned so far.
+    pub(super) faults_until: Time,
     /// The faults that last, by their serial number.
     faults: BTreeMap<usize, ActiveFault>,
     faults_begun: usize,
@@ -76,6 +78,7 @@ impl<'a> ScenarioCluster<'a> {
             groups: BTreeMap::new(),
             agenda: Queue::new(),
             end: Time::ZERO,
+            faults_until: Time::ZERO,
             faults: BTreeMap::new(),
             faults_begun: 0,
             ended_without_effect: 0,
@@ -110,7 +113,10 @@ impl<'a> ScenarioCluster<'a> {
         let (begin, span) = (self.world.now(), self.scenario.lasts.0);
         self.end = begin + span;
         for (index, step) in self.scenario.timeline.iter().enumerate() {
-            self.agenda.push(begin + step.get_ref().at.0, PlannedAction::Step(index, 1));
+            if step.get_ref().goes_on() && step.get_ref().lasts.is_none() {
+                self.faults_until = self.faults_until.max(self.end);
+            }
+            self.plan(begin + step.get_ref().at.0, PlannedAction::Step(index, 1));
         }
         let workload = &self.scenario.workload;
         for (per_s, action) in [
@@ -121,10 +127,38 @@ impl<'a> ScenarioCluster<'a> {
         ] {
             for _ in 0..(per_s * span.as_secs_f64()).round() as u64 {
                 let at = begin + self.rng.random_range(Duration::ZERO..=span);
-                self.agenda.push(at, PlannedAction::Program(action));
+                self.plan(at, PlannedAction::Program(action));
             }
         }
-        self.agenda.push(begin, PlannedAction::Sample);
+        self.plan(begin, PlannedAction::Sample);
+    }
+
+    fn plan(&mut self, at: Time, action: PlannedAction) {
+        // A step after the end of the timeline never runs.
+        if self.disturbs(&action) && (at <= self.end || !matches!(action, PlannedAction::Step(..))) {
+            self.faults_until = self.faults_until.max(at);
+        }
+        self.agenda.push(at, action);
+    }
+
+    /// Whether the action begins, continues or ends a fault.
+    pub(super) fn disturbs(&self, action: &PlannedAction) -> bool {
+        match action {
+            PlannedAction::Step(index, _) => self.scenario.timeline[*index].get_ref().disturbs(),
+            PlannedAction::Program(_) | PlannedAction::Sample => false,
+            PlannedAction::End(_) | PlannedAction::Restart(..) | PlannedAction::Churn(_) | PlannedAction::Lie(..) => {
+                true
+            }
+        }
+    }
+
+    /// Describes the repair that the action makes. `None` if it makes none.
+    pub(super) fn repair_by(&self, action: &PlannedAction) -> Option<String> {
+        match action {
+            PlannedAction::End(serial) => Some(format!("{} ends", self.faults.get(serial)?.name())),
+            PlannedAction::Restart(hosts, _) => Some(format!("Restart({hosts:?})")),
+            _ => None,
+        }
     }
 
     /// Chooses the pairs of hosts with links of their own, and the named groups of hosts.
@@ -169,7 +203,7 @@ impl<'a> ScenarioCluster<'a> {
         if let Some(every) = step.every
             && step.times.is_none_or(|times| time < times)
         {
-            self.agenda.push(self.world.now() + every.0, PlannedAction::Step(index, time + 1));
+            self.plan(self.world.now() + every.0, PlannedAction::Step(index, time + 1));
         }
     }
 
@@ -194,13 +228,13 @@ impl<'a> ScenarioCluster<'a> {
         match (fault, ends) {
             (WorldFault::Crash(hosts) | WorldFault::Kill(hosts), Some(ends)) => {
                 let with = step.with.unwrap_or_default();
-                self.agenda.push(ends, PlannedAction::Restart(hosts.clone(), with));
+                self.plan(ends, PlannedAction::Restart(hosts.clone(), with));
             }
             _ => {
                 self.faults_begun += 1;
                 self.faults.insert(self.faults_begun, lasting);
                 if let Some(ends) = ends {
-                    self.agenda.push(ends, PlannedAction::End(self.faults_begun));
+                    self.plan(ends, PlannedAction::End(self.faults_begun));
                 }
             }
         }
@@ -238,7 +272,7 @@ impl<'a> ScenarioCluster<'a> {
             let per_min = churn.per_min.0 * self.world.host_count() as f64;
             for _ in 0..(per_min * span.as_secs_f64() / 60.0).round() as u64 {
                 let at = self.world.now() + self.rng.random_range(Duration::ZERO..=span);
-                self.agenda.push(at, PlannedAction::Churn(churn.down_for.0));
+                self.plan(at, PlannedAction::Churn(churn.down_for.0));
             }
         }
         if let Some(take) = &step.take_address {
@@ -317,7 +351,7 @@ impl<'a> ScenarioCluster<'a> {
             self.world.send_forged_gossip(host);
         }
         if next < until {
-            self.agenda.push(next, PlannedAction::Lie(host, until));
+            self.plan(next, PlannedAction::Lie(host, until));
         }
     }
 
@@ -328,7 +362,7 @@ impl<'a> ScenarioCluster<'a> {
         let candidates: Vec<HostIndex> = running.filter(|host| *host >= seeds).collect();
         let Some(&host) = candidates.choose(&mut self.rng) else { return Ok(()) };
         WorldFault::Crash(vec![host]).inject(&mut self.world).map_err(|error| error.to_string())?;
-        self.agenda.push(self.world.now() + down_for, PlannedAction::Restart(vec![host], RestartWith::Data));
+        self.plan(self.world.now() + down_for, PlannedAction::Restart(vec![host], RestartWith::Data));
         Ok(())
     }
 

@@ -1,11 +1,15 @@
 //! The course of a run as a series of frames, for the chart in the HTML report.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use tidings_core::time::Time;
 
 use crate::world::World;
+
+/// The description of the last entry of [`RunFrames::acts`].
+pub(crate) const FAULTS_END: &str = "all faults end";
 
 /// The course of a run as a series of frames, for the chart in the HTML report. Each frame shows how many members count
 /// each host as present.
@@ -16,8 +20,8 @@ pub struct RunFrames {
     /// For each frame, one value per host: the percentage (0 to 100) of the other running members that count this host
     /// as present, or -1 while no process runs on it.
     pub believed: Vec<Vec<i8>>,
-    /// The faults that began: time in seconds since the start of the simulation, and description. The last entry is the
-    /// end of all faults.
+    /// The faults that began, and their repairs: time in seconds since the start of the simulation, and description.
+    /// The last entry is the end of all faults.
     pub acts: Vec<(f64, String)>,
 }
 
@@ -46,10 +50,19 @@ impl RunFrames {
         );
     }
 
-    /// Adds a fault that begins now, or the end of all faults.
-    pub(super) fn add_act(&mut self, now: Time, what: String) {
-        self.acts.push((seconds(now), what));
+    /// Adds a fault, a repair or the end of all faults. It is left out if one of its kind is less than `apart` earlier,
+    /// so that a pause every millisecond does not fill the result.
+    pub(super) fn add_act(&mut self, at: Time, what: String, apart: Duration) {
+        let mut recent = self.acts.iter().rev().take_while(|(other, _)| seconds(at) - other < apart.as_secs_f64());
+        if !recent.any(|(_, other)| kind_of_act(other) == kind_of_act(&what)) {
+            self.acts.push((seconds(at), what));
+        }
     }
+}
+
+/// The kind of an entry of [`RunFrames::acts`]: `Crash` for `Crash([3])`.
+pub(crate) fn kind_of_act(what: &str) -> &str {
+    what.split('(').next().unwrap_or(what)
 }
 
 fn seconds(at: Time) -> f64 {

@@ -4,6 +4,7 @@
 mod cluster;
 mod cuts;
 mod frames;
+mod healing;
 mod metrics;
 mod programs;
 mod summary;
@@ -17,19 +18,23 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use serde::Serialize;
+use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
-use crate::check;
 use crate::report::panic_message;
 use crate::scenario::Scenario;
 use crate::timeline::Step;
+use crate::units::Span;
 use crate::world::World;
+use crate::{check, glossary};
 use cluster::{PlannedAction, ScenarioCluster};
+use healing::HealingWatch;
 use metrics::{RunMetrics, ms};
 use traffic::TrafficMeter;
 use views::ViewSampler;
 
 pub use frames::RunFrames;
+pub(crate) use frames::{FAULTS_END, kind_of_act};
 pub use summary::RunSummary;
 pub use timer::PhaseTimer;
 
@@ -120,6 +125,8 @@ struct Runner<'a> {
     sample_every: Duration,
     traffic: TrafficMeter,
     views: ViewSampler,
+    /// `None` until the last fault has ended.
+    healing: Option<HealingWatch>,
     metrics: RunMetrics,
     failures: Vec<String>,
     film: Option<RunFrames>,
@@ -138,6 +145,7 @@ impl<'a> Runner<'a> {
             sample_every: SAMPLE_EVERY.max(scenario.lasts.0 / SAMPLES_MAX),
             traffic: TrafficMeter::default(),
             views: ViewSampler::default(),
+            healing: None,
             metrics: RunMetrics::default(),
             failures: Vec::new(),
             film: options.records_frames.then(RunFrames::default),
@@ -204,6 +212,8 @@ impl<'a> Runner<'a> {
         self.cluster.plan_timeline();
         self.cluster.choose_groups()?;
         if !joins_before {
+            // The chart begins with the timeline.
+            self.take_frame();
             self.run_steps_at_zero()?;
             self.cluster.start_all()?;
         }
@@ -228,14 +238,47 @@ impl<'a> Runner<'a> {
             && at <= self.cluster.end
             && let Some((_, act)) = self.cluster.agenda.pop()
         {
-            self.cluster.world.run_until(at);
+            self.run_until(at);
             self.run_action(act)?;
         }
-        self.cluster.world.run_until(self.cluster.end);
+        self.run_until(self.cluster.end);
         Ok(())
     }
 
+    fn run_until(&mut self, end: Time) {
+        let world = &mut self.cluster.world;
+        match &mut self.healing {
+            Some(healing) if end >= world.now() => {
+                world.run_until_cond(end.since(world.now()), |world| {
+                    healing.observe(world);
+                    false
+                });
+            }
+            _ => world.run_until(end),
+        }
+    }
+
+    fn run_until_settled(&mut self, limit: Duration) -> Option<Time> {
+        let observe = |world: &World| self.healing.iter_mut().for_each(|healing| healing.observe(world));
+        self.cluster.world.watch_until_settled(limit, observe)
+    }
+
     fn run_action(&mut self, act: PlannedAction) -> Result<(), String> {
+        let disturbs = self.cluster.disturbs(&act);
+        self.apply(act)?;
+        if disturbs {
+            let is_last = self.cluster.world.now() >= self.cluster.faults_until;
+            self.healing = is_last.then(|| HealingWatch::begin(&self.cluster.world, self.scenario.settle.stays.0));
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, act: PlannedAction) -> Result<(), String> {
+        if self.film.is_some()
+            && let Some(repair) = self.cluster.repair_by(&act)
+        {
+            self.mark(self.cluster.world.now(), || repair);
+        }
         match act {
             PlannedAction::Step(index, time) => {
                 let step = self.scenario.timeline[index].get_ref();
@@ -254,14 +297,15 @@ impl<'a> Runner<'a> {
     fn run_step(&mut self, step: &Step, index: usize, time: u32) -> Result<(), String> {
         self.cluster.repeat(step, index, time);
         if let Some(fault) = self.cluster.fault_of(step)? {
-            if let Some(film) = &mut self.film {
-                film.add_act(self.cluster.world.now(), format!("{fault:?}"));
-            }
+            self.mark(self.cluster.world.now(), || format!("{fault:?}"));
             return self.cluster.begin_fault(&fault, step);
+        }
+        if step.disturbs() {
+            self.mark(self.cluster.world.now(), || step.acts().concat());
         }
         if let Some(within) = step.settle_within {
             let from = self.cluster.world.now();
-            let settled = self.cluster.world.run_until_settled(within.0);
+            let settled = self.run_until_settled(within.0);
             let settled = settled.ok_or_else(|| format!("not settled within {within}: {}", self.unsettled()))?;
             self.metrics.record_time("settled_ms", settled.since(from));
         }
@@ -284,6 +328,13 @@ impl<'a> Runner<'a> {
         if self.scenario.drawn { checked } else { Ok(()) }
     }
 
+    /// Marks a fault or a repair in the chart.
+    fn mark(&mut self, at: Time, what: impl FnOnce() -> String) {
+        if let Some(film) = &mut self.film {
+            film.add_act(at, what(), self.scenario.lasts.0 / SAMPLES_MAX);
+        }
+    }
+
     fn take_frame(&mut self) {
         if let Some(film) = &mut self.film {
             film.add_frame(&self.cluster.world);
@@ -300,14 +351,25 @@ impl<'a> Runner<'a> {
         for act in restarts {
             self.cluster.run_action(act)?;
         }
-        let healed = self.cluster.world.now();
-        if let Some(film) = &mut self.film {
-            film.add_act(healed, "all faults end".to_owned());
-        }
-        let settled = self.settle_for_good(healed);
+        let ended = self.cluster.world.now();
+        let earlier = self.healing.take().filter(|_| self.cluster.faults_until < self.cluster.end);
+        let healing = earlier.unwrap_or_else(|| HealingWatch::begin(&self.cluster.world, self.scenario.settle.stays.0));
+        let last_fault = self.healing.insert(healing).since;
+        self.mark(last_fault, || FAULTS_END.to_owned());
+        let settled = self.settle_for_good(ended);
         self.record_metrics();
-        self.metrics.record_time("heal_ms", settled?.since(healed));
-        Ok(())
+        let whole = self.healing.as_ref().and_then(HealingWatch::whole_since).unwrap_or(settled?);
+        self.record_healing(whole.since(last_fault))
+    }
+
+    fn record_healing(&mut self, took: Duration) -> Result<(), String> {
+        self.metrics.record_time("heal_ms", took);
+        let within = self.scenario.settle.within;
+        if took <= within.0 {
+            return Ok(());
+        }
+        let took = glossary::with_unit("heal_ms", ms(took));
+        Err(format!("not settled for good within {within} after the last fault ended: it took {took}"))
     }
 
     fn record_metrics(&mut self) {
@@ -327,16 +389,19 @@ impl<'a> Runner<'a> {
 
     /// Waits until all convergence conditions hold and still hold after `settle.stays`. The conditions are checked
     /// twice, because a suspicion from the time of the faults may still change a view after they first hold.
-    fn settle_for_good(&mut self, healed: Time) -> Result<Time, String> {
-        let within = self.scenario.settle.within;
-        let deadline = healed + within.0;
+    fn settle_for_good(&mut self, ended: Time) -> Result<Time, String> {
+        // Dead members are gone only after `evict_after`. `settle.within` allows for its default.
+        let evict_after = |tuning: Tuning| tuning.detector.evict_after;
+        let longer = evict_after(self.scenario.tuning.tuning()).saturating_sub(evict_after(Tuning::default()));
+        let within = Span(self.scenario.settle.within.0 + longer);
+        let deadline = ended + within.0;
         let mut why = String::new();
         loop {
             let now = self.cluster.world.now();
             let settled = if now <= deadline { self.wait_until_settled(deadline.since(now))? } else { None };
             let Some(settled) = settled else {
                 let why = if why.is_empty() { self.unsettled() } else { why };
-                return Err(format!("not settled for good within {within} after the faults ended: {why}"));
+                return Err(format!("not settled for good within {within} after the timeline ended: {why}"));
             };
             self.run_while_settled();
             // Withdrawn records and records of dead members must not reappear, not even for a short time.
@@ -356,7 +421,7 @@ impl<'a> Runner<'a> {
         let end = self.cluster.world.now() + self.scenario.settle.stays.0;
         while self.cluster.world.now() < end {
             let step = if self.film.is_some() { self.sample_every } else { end.since(self.cluster.world.now()) };
-            self.cluster.world.run_until(end.min(self.cluster.world.now() + step));
+            self.run_until(end.min(self.cluster.world.now() + step));
             self.take_frame();
         }
     }
@@ -367,7 +432,7 @@ impl<'a> Runner<'a> {
         let end = self.cluster.world.now() + within;
         while self.cluster.world.now() < end {
             let step = SAMPLE_EVERY.min(end.since(self.cluster.world.now()));
-            let settled = self.cluster.world.run_until_settled(step);
+            let settled = self.run_until_settled(step);
             self.take_frame();
             self.check_outages()?;
             if settled.is_some() {

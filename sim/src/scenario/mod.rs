@@ -176,7 +176,8 @@ impl Default for Workload {
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Settle {
-    /// All convergence conditions must hold within this time.
+    /// The cluster must be whole within this time after the end of the last fault. All convergence conditions must hold
+    /// within this time after the end of the timeline.
     pub within: Span,
     /// The conditions must still hold this much later: records that were gone must not reappear.
     pub stays: Span,

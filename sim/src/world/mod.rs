@@ -299,8 +299,14 @@ impl World {
     /// Runs until all views are equal and true, and returns the simulated time. `None` if that did not happen within
     /// `limit`; then [`check::settled`] tells what is wrong.
     pub fn run_until_settled(&mut self, limit: Duration) -> Option<Time> {
+        self.watch_until_settled(limit, |_| {})
+    }
+
+    /// Like [`run_until_settled`](Self::run_until_settled), and calls `watch` now and after every event.
+    pub(crate) fn watch_until_settled(&mut self, limit: Duration, mut watch: impl FnMut(&Self)) -> Option<Time> {
         let mut asked = None;
         self.run_until_cond(limit, |world| {
+            watch(world);
             // Views are compared only after one of them changed.
             asked.replace(world.view_changes()) != Some(world.view_changes())
                 && check::views_agree(world)
