@@ -98,6 +98,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "sim/src/html/mod.rs",
     "sim/src/library.rs",
     "sim/src/main.rs",
+    "sim/src/tune_command.rs",
     // Old settings, flags and commands.
     "crates/tidings/src/registry/environment.rs",
     "sim/src/scenario/settings.rs",

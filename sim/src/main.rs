@@ -2,6 +2,7 @@
 //! passed.
 
 mod huge_pages;
+mod tune_command;
 
 use std::fs;
 use std::io::{self, BufReader, BufWriter, IsTerminal, Write};
@@ -13,12 +14,11 @@ use std::time::Instant;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use tidings_core::node::Tuning;
-use tidings_core::settings::profile::Profile;
 use tidings_sim::compare::{self, MedianComparison};
 use tidings_sim::experiment::{self, Experiment, ExperimentOptions};
 use tidings_sim::foca_node::FocaSettings;
 use tidings_sim::fuzz::{self, FaultKind, FuzzTrial};
-use tidings_sim::html::{ResultFile, RunResult, page};
+use tidings_sim::html::{RunResult, page_of_files};
 use tidings_sim::link::Preset;
 use tidings_sim::oracle::Anomaly;
 use tidings_sim::playground::server::PlayServer;
@@ -28,8 +28,6 @@ use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
 use tidings_sim::scenario::Scenario;
 use tidings_sim::scenario::limits::SCENARIO_HOSTS_MAX;
 use tidings_sim::sweep::{self, Axis, RUNS_MAX};
-use tidings_sim::tune::{self, MemberSettings, NetworkSource, TuneRequest};
-use tidings_sim::units::{Rate, Share, Span};
 use tidings_sim::{HostSoftware, compat, library, oracle};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
@@ -61,11 +59,13 @@ enum SimCommand {
     ///
     /// Exit code 0: all runs passed. 1: at least one failed.
     Sweep(SweepArgs),
-    /// Check whether your settings meet your requirements, or find settings that do.
+    /// Find the heartbeat interval and the timeout for your cluster.
     ///
-    /// Settings are recommended only if they also pass the short scenarios of the library. Exit code 0: suitable
-    /// settings were found. 1: none were found; the output says which requirement cannot be met.
-    Tune(TuneArgs),
+    /// Example: tidings-sim tune --nodes 200 --zones 3 --rtt 2ms --loss 0.5% --pauses 400ms/100s
+    ///
+    /// The answer is confirmed with further seeds, and passes the library's checks of correctness. Exit code 0: it
+    /// meets all wishes. 1: it does not; the output says which wish conflicts.
+    Tune(Box<tune_command::TuneArgs>),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
     Fuzz(FuzzArgs),
     /// Compare plain foca in this simulator with theory and with published measurements
@@ -205,51 +205,6 @@ struct ReportArgs {
 }
 
 #[derive(Args)]
-struct TuneArgs {
-    /// Number of members
-    #[arg(long, default_value_t = 50)]
-    nodes: usize,
-    /// The network: loopback, lan, region3, wan5, mobile, or a file with measured round-trip times, such as
-    /// {"zones": ["a", "b"], "rtt_ms": [[0.5, 2], [2, 0.5]]}
-    #[arg(long, default_value = "lan", value_name = "NAME|FILE")]
-    rtt: String,
-    /// Share of packets that every link loses: 0.01 or 1%
-    #[arg(long, default_value = "0")]
-    loss: Share,
-    /// Time within which 99 of 100 crashes must be known to every member
-    #[arg(long, default_value = "10s", value_name = "TIME")]
-    detect_p99: Span,
-    /// Maximum number of healthy members per month, in the whole cluster, that may wrongly be reported as unreachable
-    #[arg(long, default_value_t = 1.0)]
-    false_per_month: f64,
-    /// Maximum mean traffic that each member may send, such as 20kbit/s
-    #[arg(long, default_value = "20kbit/s", value_name = "RATE")]
-    budget: Rate,
-    /// The profile that the members use today: lan, wan or local
-    #[arg(long, value_name = "NETWORK", default_value_t = Profile::Lan)]
-    profile: Profile,
-    /// The `detect_within` that the members use today, if it is set
-    #[arg(long, value_name = "TIME")]
-    detect_within: Option<Span>,
-    /// Maximum number of settings to try, including those used today
-    #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
-    candidates: u16,
-    /// Number of seeds for each measurement and each scenario. Each seed simulates about two minutes of the cluster.
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
-    seeds: u64,
-    /// The first seed
-    #[arg(long, default_value_t = 1)]
-    from: u64,
-    /// Maximum duration of the search. If the search takes longer, it stops, and the answer uses what was measured by
-    /// then.
-    #[arg(long, default_value = "5m", value_name = "TIME")]
-    time_max: Span,
-    /// Write all tried settings to this file as JSON, for `tidings-sim report`
-    #[arg(long, value_name = "FILE")]
-    out: Option<PathBuf>,
-}
-
-#[derive(Args)]
 struct ReplayArgs {
     /// A file written by `tidings node --record`
     recording: PathBuf,
@@ -351,7 +306,7 @@ fn main() -> ExitCode {
         SimCommand::Oracle(args) => oracle_command(&args),
         SimCommand::Lifeguard(args) => lifeguard_command(&args),
         SimCommand::Report(args) => report_command(&args),
-        SimCommand::Tune(args) => tune_command(&args),
+        SimCommand::Tune(args) => tune_command::run(&args),
         SimCommand::Replay(args) => replay_command(&args),
         SimCommand::Experiment(args) => experiment_command(&args),
         SimCommand::Compare(args) => compare_command(&args),
@@ -507,38 +462,9 @@ fn lifeguard_command(args: &LifeguardArgs) -> Result<bool, CommandFailure> {
 }
 
 fn report_command(args: &ReportArgs) -> Result<bool, CommandFailure> {
-    let results = args.results.iter().map(|path| ResultFile::read(path)).collect::<Result<Vec<_>, _>>();
-    let results = results.map_err(CommandFailure::Wrong)?;
-    fs::write(&args.output, page(&results))?;
+    fs::write(&args.output, page_of_files(&args.results).map_err(CommandFailure::Wrong)?)?;
     writeln!(io::stdout(), "{}", args.output.display())?;
     Ok(true)
-}
-
-fn tune_command(args: &TuneArgs) -> Result<bool, CommandFailure> {
-    if args.false_per_month.is_nan() || args.false_per_month <= 0.0 {
-        return Err(CommandFailure::Wrong(
-            "--false-per-month must be above 0: no measurement can show that there is never one".to_owned(),
-        ));
-    }
-    let question = TuneRequest {
-        nodes: args.nodes,
-        network: NetworkSource::read(&args.rtt, |path| fs::read_to_string(path)).map_err(CommandFailure::Wrong)?,
-        loss: args.loss,
-        wishes: tune::requirements(args.detect_p99, args.false_per_month, args.budget),
-        in_use: MemberSettings { profile: args.profile, detect_within: args.detect_within.map(|within| within.0) },
-        candidates: usize::from(args.candidates),
-        seeds: args.seeds,
-        from: args.from,
-    };
-    #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
-    let begin = Instant::now();
-    let is_over = || begin.elapsed() >= args.time_max.0;
-    let answer = tune::tune(&question, io::stderr().is_terminal(), &is_over).map_err(CommandFailure::Wrong)?;
-    if let Some(path) = &args.out {
-        fs::write(path, compat::results::with_old_keys(&answer.file()).to_string())?;
-    }
-    write!(io::stdout(), "{answer}")?;
-    Ok(answer.chosen.is_some())
 }
 
 fn replay_command(args: &ReplayArgs) -> Result<bool, CommandFailure> {

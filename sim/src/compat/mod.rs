@@ -1,7 +1,8 @@
-//! Keeps the names of the release 948440e working.
+//! Keeps the names of the releases working.
 
 mod methods;
 pub mod names;
 #[allow(deprecated)]
 pub(crate) mod paths;
 pub mod results;
+pub(crate) mod tune;

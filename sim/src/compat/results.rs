@@ -1,8 +1,9 @@
 //! The old keys in the file that `tune --out` writes.
 
 use serde_json::{Value, json};
+use tidings_core::node::Tuning;
 
-use crate::tune::{MemberSettings, TuneFile, TuneRow};
+use crate::tune::{AdviceRow, MemberSettings, ProbeTiming, TuneAdvice, TuneFile, TuneRow, Wish};
 
 /// Adds the keys that a result of 948440e lacks. That release always compared with the shipped settings.
 pub(crate) fn upgrade(mut result: Value) -> Value {
@@ -22,6 +23,32 @@ pub fn with_old_keys(file: &TuneFile) -> Value {
         let written = &mut result["candidates"][place];
         written["is_shipped"] = json!(row.settings == MemberSettings::default().to_string());
         written["is_front"] = json!(!file.candidates.iter().any(|other| dominates(other, row)));
+    }
+    result
+}
+
+/// The advice as JSON, with the keys that 948440e and f32790b wrote too. As there, `detect_p99_ms` is the slowest crash
+/// if there were few.
+pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
+    let old_row = |row: &AdviceRow| TuneRow {
+        settings: format!(
+            "probe_interval = \"{}\", probe_timeout = \"{}\"",
+            row.timing.probe_interval, row.timing.probe_timeout
+        ),
+        detect_p99_ms: row.figures.detect_slowest_ms,
+        false_per_month: row.figures.seen(Wish::Ejections),
+        bytes_per_s: row.figures.bytes_per_s,
+        is_in_use: row.is_in_use,
+        is_chosen: row.is_answer && advice.fits(),
+    };
+    let mut old =
+        with_old_keys(&TuneFile { wishes: advice.wishes, candidates: advice.candidates.iter().map(old_row).collect() });
+    let mut result = json!(advice);
+    for (place, row) in advice.candidates.iter().enumerate() {
+        old["candidates"][place]["is_shipped"] = json!(row.timing == ProbeTiming::of(&Tuning::default()));
+        for (key, value) in old["candidates"][place].as_object().into_iter().flatten() {
+            result["candidates"][place][key] = value.clone();
+        }
     }
     result
 }

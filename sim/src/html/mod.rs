@@ -3,10 +3,11 @@
 
 mod runs;
 mod timeline;
+mod trade_off;
 
 use std::collections::BTreeMap;
-use std::fmt::{self, Write as _};
-use std::path::Path;
+use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
@@ -14,7 +15,7 @@ use crate::compat;
 use crate::glossary::{meaning, with_unit};
 use crate::sweep::{SHOWN, in_words};
 use crate::text_file::{self, RESULT_MIB_MAX};
-use crate::tune::{TuneFile, TuneRow};
+use crate::tune::{TuneAdvice, TuneFile, TuneRow};
 use runs::RunComparison;
 
 pub use runs::RunResult;
@@ -37,10 +38,12 @@ impl ResultFile {
     /// # Errors
     /// If the file cannot be read, or has no results.
     pub fn read(path: &Path) -> Result<(String, Self), String> {
-        let wrong = |error: &dyn fmt::Display| format!("{}: {error}", path.display());
-        let text = text_file::read_at_most(path, RESULT_MIB_MAX)?;
-        let result = serde_json::from_str(&text).map(compat::results::upgrade);
-        let result = result.and_then(serde_json::from_value).map_err(|error| wrong(&error))?;
+        Self::from_json(path, read_json(path)?)
+    }
+
+    fn from_json(path: &Path, json: serde_json::Value) -> Result<(String, Self), String> {
+        let result = serde_json::from_value(compat::results::upgrade(json));
+        let result = result.map_err(|error| format!("{}: {error}", path.display()))?;
         Ok((path.with_extension("").display().to_string(), result))
     }
 }
@@ -72,6 +75,36 @@ const STYLE: &str = include_str!("report.css");
 
 /// An HTML page with these results, each of them with the name of its file. All runs come first, side by side.
 pub fn page(results: &[(String, ResultFile)]) -> String {
+    document(&sections(results))
+}
+
+/// An HTML page with the answer of `tune`, and plots of the trade-off.
+pub fn advice_page(advice: &TuneAdvice) -> String {
+    document(&trade_off::section(advice))
+}
+
+/// An HTML page with the results in these files, of any kind.
+///
+/// # Errors
+/// If a file cannot be read, or has no results.
+pub fn page_of_files(paths: &[PathBuf]) -> Result<String, String> {
+    let (mut results, mut answers) = (Vec::new(), String::new());
+    for path in paths {
+        let json = read_json(path)?;
+        match TuneAdvice::from_json(&json).map_err(|what| format!("{}: {what}", path.display()))? {
+            Some(advice) => answers += &trade_off::section(&advice),
+            None => results.push(ResultFile::from_json(path, json)?),
+        }
+    }
+    Ok(document(&(sections(&results) + &answers)))
+}
+
+fn read_json(path: &Path) -> Result<serde_json::Value, String> {
+    let text = text_file::read_at_most(path, RESULT_MIB_MAX)?;
+    serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn sections(results: &[(String, ResultFile)]) -> String {
     let (mut runs, mut body) = (Vec::new(), String::new());
     for (name, result) in results {
         match result {
@@ -80,11 +113,14 @@ pub fn page(results: &[(String, ResultFile)]) -> String {
             ResultFile::Tune(file) => body += &tune_section(name, file),
         }
     }
-    let runs = RunComparison(runs).html();
+    RunComparison(runs).html() + &body
+}
+
+fn document(body: &str) -> String {
     format!(
         "<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"><meta name=\"viewport\" \
          content=\"width=device-width\"><title>tidings-sim</title><style>{STYLE}</style></head>\n<body><main>\
-         <h1>Results of the simulator</h1>\n{runs}{body}</main></body></html>\n"
+         <h1>Results of the simulator</h1>\n{body}</main></body></html>\n"
     )
 }
 

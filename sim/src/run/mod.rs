@@ -10,6 +10,7 @@ mod programs;
 mod summary;
 mod timer;
 mod traffic;
+pub(crate) mod trial;
 mod views;
 
 use std::collections::BTreeMap;

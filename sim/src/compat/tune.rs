@@ -1,12 +1,6 @@
-//! Finds settings that meet given requirements, or reports that the settings in use already meet them.
-//!
-//! The search tries what a person would write into `tidings.toml`: a profile, and the time within which a crash must be
-//! known. The settings in use come first, then those that change the least. Single settings of the protocol are not
-//! searched: the requirements say nothing about most of them, so a search would set these at random. An earlier version
-//! did that, which increased the traffic and made members rejoin.
-//!
-//! Settings are recommended only if they also pass the short scenarios of the library, because the requirements do not
-//! say what may happen when a link is cut or a member freezes.
+//! The search of the releases 948440e and f32790b, for programs that call it: it tries profiles and values of
+//! `detect_within`. The command `tidings-sim tune` uses [`advise`](crate::tune::advise), and `report` reads the
+//! [`TuneFile`] of these releases.
 
 use std::fmt::{self, Write as _};
 use std::iter;
@@ -22,14 +16,11 @@ use tidings_core::settings::{SettingError, SettingValue};
 use tidings_core::wire::SEAL_BYTES;
 
 use crate::library;
-use crate::link::Preset;
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::{Scenario, TuningSpec};
 use crate::sweep::progress;
-use crate::units::{Rate, Share, Span};
-
-#[doc(hidden)]
-pub use crate::compat::paths::tune::*;
+use crate::tune::{HOURS_PER_MONTH, NetworkSource, RttMatrix, TuneRequirements};
+use crate::units::Share;
 
 /// Number of crashes in each run. The next constant is the number of seconds between them.
 const CRASHES: u64 = 5;
@@ -47,19 +38,6 @@ const DETECT_WITHIN_MS: &[u64] = &[
 /// An estimate may exceed its limit in [`TuneRequirements`] by this factor, because it is not exact. Settings within
 /// this tolerance are tried before the others.
 const ESTIMATE_SLACK: f64 = 1.25;
-
-const HOURS_PER_MONTH: f64 = 730.0;
-
-/// The requirements for a cluster.
-#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
-pub struct TuneRequirements {
-    /// Time within which 99 of 100 crashes must be known to every member, in milliseconds.
-    pub detect_p99_ms: f64,
-    /// Maximum number of healthy members per month, in the whole cluster, that may wrongly be reported as unreachable.
-    pub false_per_month: f64,
-    /// Maximum mean traffic that each member may send, in bytes of UDP payload per second.
-    pub bytes_per_s: f64,
-}
 
 /// The settings that a person chooses for a member.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -89,42 +67,6 @@ pub struct TuneRequest {
     pub seeds: u64,
     /// The first seed.
     pub from: u64,
-}
-
-/// A network, given as a preset or by measured round-trip times.
-#[derive(Clone, Debug)]
-pub enum NetworkSource {
-    /// A preset, with its name as text.
-    Preset(Preset, String),
-    /// Zones, and the measured round-trip times between them.
-    Measured(RttMatrix),
-}
-
-/// Measured round-trip times between zones. Hosts are assigned to the zones in turn.
-#[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct RttMatrix {
-    zones: Vec<String>,
-    rtt_ms: Vec<Vec<f64>>,
-}
-
-impl NetworkSource {
-    /// Reads the name of a preset, or else a file like `{"zones": ["a", "b"], "rtt_ms": [[0.5, 2], [2, 0.5]]}`. `open`
-    /// returns the text of a file.
-    ///
-    /// # Errors
-    /// If `name` is not a preset, and not the name of such a file.
-    pub fn read(name: &str, open: impl FnOnce(&str) -> std::io::Result<String>) -> Result<Self, String> {
-        match name.parse() {
-            Ok(preset) => Ok(Self::Preset(preset, name.to_owned())),
-            Err(unknown) => {
-                let text = open(name).map_err(|error| format!("{unknown}, and no file of that name: {error}"))?;
-                let matrix: RttMatrix = serde_json::from_str(&text)
-                    .map_err(|error| format!("{name}: {error}; write {{\"zones\": [\"a\"], \"rtt_ms\": [[0.5]]}}"))?;
-                Ok(Self::Measured(matrix))
-            }
-        }
-    }
 }
 
 impl TuneRequest {
@@ -531,15 +473,12 @@ impl fmt::Display for TuneResult {
     }
 }
 
-/// Converts requirements from the units that a person uses.
-pub fn requirements(detect_p99: Span, false_per_month: f64, budget: Rate) -> TuneRequirements {
-    TuneRequirements { detect_p99_ms: detect_p99.0.as_secs_f64() * 1e3, false_per_month, bytes_per_s: budget.0 / 8.0 }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::sweep::at_point;
+    use crate::tune::requirements;
+    use crate::units::{Rate, Span};
 
     fn question(detect: Span, budget: f64) -> TuneRequest {
         TuneRequest {

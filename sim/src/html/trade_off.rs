@@ -1,0 +1,219 @@
+//! The answer of `tune` as a section of a page: what it gives and costs, and plots of each figure against the interval
+//! and against the timeout.
+
+use std::fmt::Write as _;
+
+use super::escape;
+use crate::tune::{AdviceRow, HOURS_PER_MONTH, ProbeTiming, TuneAdvice, Wish};
+use crate::units::Span;
+
+/// The size of a plot, and the edges of the area in which its points lie.
+const SIZE: (f64, f64) = (310.0, 200.0);
+const LEFT: f64 = 40.0;
+const RIGHT: f64 = 290.0;
+const TOP: f64 = 22.0;
+const BOTTOM: f64 = 164.0;
+
+/// The least distance between two labels of the horizontal axis.
+const LABELS_APART: f64 = 36.0;
+
+/// The line of a wish is drawn if it is at most this many times as high as the highest point.
+const WISH_SHOWN_WITHIN: f64 = 3.0;
+
+/// A setting on the horizontal axis. The other one has the value of the answer.
+#[derive(Clone, Copy)]
+enum PlottedSetting {
+    Interval,
+    Timeout,
+}
+
+impl PlottedSetting {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Interval => "probe_interval",
+            Self::Timeout => "probe_timeout",
+        }
+    }
+
+    const fn other(self) -> Self {
+        match self {
+            Self::Interval => Self::Timeout,
+            Self::Timeout => Self::Interval,
+        }
+    }
+
+    const fn of(self, timing: ProbeTiming) -> Span {
+        match self {
+            Self::Interval => timing.probe_interval,
+            Self::Timeout => timing.probe_timeout,
+        }
+    }
+}
+
+pub(super) fn section(advice: &TuneAdvice) -> String {
+    let mut html = format!("<h2>{}</h2>\n<div class=\"cards\">", escape(&advice.headline()));
+    for (name, lines) in advice.figures() {
+        let _ = write!(html, "<div><h3>{name}</h3><p>{}</p><small>{}</small></div>", lines[0], lines[1]);
+    }
+    html += "</div>\n";
+    for reason in advice.reasons() {
+        let _ = writeln!(html, "<p>{}</p>", escape(&reason));
+    }
+    for setting in [PlottedSetting::Timeout, PlottedSetting::Interval] {
+        html += &plots(advice, setting);
+    }
+    html += "<p class=\"key\"><small>The large point is the answer. The shaded area meets the wish. A bar reaches from \
+             the mean detection time to the slowest crash; the answer was measured with more crashes than the others.</small></p>\n";
+    for (name, text) in advice.forms() {
+        let _ = writeln!(html, "<h3>{name}</h3><pre tabindex=\"0\">{}</pre>", escape(&text));
+    }
+    let scenario = escape(advice.scenario());
+    let _ = writeln!(html, "{}<details><summary>The scenario</summary><pre>{scenario}</pre></details>", table(advice));
+    html
+}
+
+fn table(advice: &TuneAdvice) -> String {
+    let heads = TuneAdvice::COLUMNS.map(|head| format!("<th>{head}</th>")).concat();
+    let row = |row: &AdviceRow| row.cells(&advice.wishes).map(|cell| format!("<td>{cell}</td>")).concat();
+    let rows: String = advice.candidates.iter().map(|one| format!("<tr>{}</tr>\n", row(one))).collect();
+    let (members, legend) = (advice.members, TuneAdvice::LEGEND.join(" "));
+    format!(
+        "<h3>All settings that were tried, with {members} members</h3>\n<section tabindex=\"0\"><table><tr>{heads}</tr>\n\
+         {rows}</table></section><small>{legend}</small>\n"
+    )
+}
+
+/// The three plots against one setting.
+fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
+    let (other, answer) = (setting.other(), advice.answer_row().timing);
+    let is_in_line = |row: &&AdviceRow| other.of(row.timing) == other.of(answer) && row.figures.broken.is_none();
+    let mut rows: Vec<&AdviceRow> = advice.candidates.iter().filter(is_in_line).collect();
+    rows.sort_by_key(|row| setting.of(row.timing));
+    let plots = Wish::ALL.map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg()).concat();
+    let (name, other_name, fixed) = (setting.name(), other.name(), other.of(answer));
+    format!("<h3>By {name}, with {other_name} {fixed}</h3>\n<div class=\"plots\">{plots}</div>\n")
+}
+
+/// One figure against one setting. The horizontal axis is logarithmic, and the vertical one begins at zero.
+struct TradeOffPlot<'a> {
+    rows: &'a [&'a AdviceRow],
+    setting: PlottedSetting,
+    wish: Wish,
+    /// The limit of the wish, in the unit of the vertical axis.
+    limit: f64,
+    /// The distance between two marks of the vertical axis, and the value at its top.
+    step: f64,
+    top: f64,
+}
+
+impl<'a> TradeOffPlot<'a> {
+    fn new(rows: &'a [&'a AdviceRow], setting: PlottedSetting, wish: Wish, limit: f64) -> Self {
+        let (limit, values) = (limit * unit(wish).0, rows.iter().map(|row| row.figures.seen(wish) * unit(wish).0));
+        let highest = values.filter(|value| value.is_finite()).fold(0.0, f64::max);
+        let highest = if highest == 0.0 { 1.0 } else { highest };
+        let highest = if limit <= highest * WISH_SHOWN_WITHIN { highest.max(limit) } else { highest };
+        let step = round_step(highest / 4.0);
+        Self { rows, setting, wish, limit, step, top: (highest / step).ceil() * step }
+    }
+
+    fn x(&self, row: &AdviceRow) -> f64 {
+        let log = |row: &AdviceRow| self.setting.of(row.timing).0.as_secs_f64().max(1e-6).ln();
+        let (first, last) =
+            (self.rows.first().map_or(0.0, |row| log(row)), self.rows.last().map_or(0.0, |row| log(row)));
+        let share = if last > first { (log(row) - first) / (last - first) } else { 0.5 };
+        LEFT + 10.0 + share * (RIGHT - LEFT - 10.0)
+    }
+
+    /// Values above the axis, such as a crash that was never known, are drawn at its top.
+    fn y(&self, value: f64) -> f64 {
+        BOTTOM - (value / self.top).min(1.0) * (BOTTOM - TOP)
+    }
+
+    fn svg(&self) -> String {
+        let (name, setting, (scale, unit)) = (self.wish.name(), self.setting.name(), unit(self.wish));
+        let wished = self.y(self.limit);
+        let mut svg = format!(
+            "<svg viewBox=\"0 0 {} {}\" role=\"img\" aria-label=\"{name} by {setting}\">\
+             <text class=\"title\" x=\"0\" y=\"11\">{name}, {unit}</text>\
+             <rect class=\"wish\" x=\"{LEFT}\" y=\"{wished:.1}\" width=\"{}\" height=\"{:.1}\"/>\n{}",
+            SIZE.0,
+            SIZE.1,
+            RIGHT - LEFT,
+            BOTTOM - wished,
+            self.axes()
+        );
+        let points: String =
+            self.rows.iter().map(|row| format!("{:.1},{:.1} ", self.x(row), self.y(self.value(row)))).collect();
+        let _ = writeln!(svg, "<polyline class=\"curve\" points=\"{points}\"/>");
+        for row in self.rows {
+            let (x, y) = (self.x(row), self.y(self.value(row)));
+            if self.wish == Wish::Detection {
+                let slowest = self.y(row.figures.seen(self.wish) * scale);
+                let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{slowest:.1}m-3 0h6\"/>");
+            }
+            let (class, radius) = if row.is_answer { ("chosen", 6) } else { ("dot", 3) };
+            let title = format!("{}: {}", row.timing, self.wish.written(row.figures.seen(self.wish)));
+            let _ = writeln!(
+                svg,
+                "<circle class=\"{class}\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"{radius}\"><title>{title}</title></circle>"
+            );
+            if row.is_answer || row.is_in_use {
+                let label = if row.is_in_use { "in use" } else { "answer" };
+                let y = if y < TOP + 12.0 { y + 18.0 } else { y - 10.0 };
+                let _ = writeln!(
+                    svg,
+                    "<text class=\"title\" x=\"{x:.1}\" y=\"{y:.1}\" text-anchor=\"middle\">{label}</text>"
+                );
+            }
+        }
+        svg + "</svg>\n"
+    }
+
+    /// The height of a point, in the unit of the vertical axis. For the detection time it is the mean.
+    fn value(&self, row: &AdviceRow) -> f64 {
+        let mean_ms = row.figures.detect_mean_ms.unwrap_or(f64::INFINITY);
+        unit(self.wish).0 * if self.wish == Wish::Detection { mean_ms } else { row.figures.seen(self.wish) }
+    }
+
+    fn axes(&self) -> String {
+        let mut svg = String::new();
+        let decimals = (-self.step.log10().floor()).clamp(0.0, 6.0) as usize;
+        for mark in (0..=5).map(|index| f64::from(index) * self.step).filter(|mark| *mark <= self.top * 1.001) {
+            let y = self.y(mark);
+            let _ = writeln!(
+                svg,
+                "<line class=\"axis\" x1=\"{LEFT}\" y1=\"{y:.1}\" x2=\"{RIGHT}\" y2=\"{y:.1}\"/>\
+                 <text x=\"{}\" y=\"{:.1}\" text-anchor=\"end\">{mark:.decimals$}</text>",
+                LEFT - 5.0,
+                y + 4.0
+            );
+        }
+        // The answer is labelled first, and other settings where there is room.
+        let mut labelled: Vec<f64> = Vec::new();
+        for row in self.rows.iter().filter(|row| row.is_answer).chain(self.rows) {
+            let x = self.x(row);
+            if labelled.iter().all(|other| (x - other).abs() >= LABELS_APART) {
+                labelled.push(x);
+                let (y, value) = (BOTTOM + 16.0, self.setting.of(row.timing));
+                let _ = writeln!(svg, "<text x=\"{x:.1}\" y=\"{y}\" text-anchor=\"middle\">{value}</text>");
+            }
+        }
+        let (y, name) = (BOTTOM + 31.0, self.setting.name());
+        svg + &format!("<text x=\"{RIGHT}\" y=\"{y}\" text-anchor=\"end\">{name}</text>\n")
+    }
+}
+
+/// The factor from the unit of a wish to that of its plots, and the name of that unit.
+const fn unit(wish: Wish) -> (f64, &'static str) {
+    match wish {
+        Wish::Detection => (1e-3, "seconds"),
+        Wish::Ejections => (1.0 / HOURS_PER_MONTH, "per hour"),
+        Wish::Traffic => (8e-3, "kbit/s"),
+    }
+}
+
+/// The smallest of 1, 2 and 5 times a power of ten that is at least `least`.
+fn round_step(least: f64) -> f64 {
+    let unit = 10f64.powf(least.log10().floor());
+    [1.0, 2.0, 5.0].into_iter().map(|digit| digit * unit).find(|step| *step >= least).unwrap_or(10.0 * unit)
+}

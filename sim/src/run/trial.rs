@@ -1,0 +1,142 @@
+//! Short runs for `tune`: they follow the timeline of a scenario and measure one thing. They do not compare views, and
+//! do not wait until the cluster has converged.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+use tidings_core::time::Time;
+
+use super::cluster::PlannedAction;
+use super::{RunOptions, Runner};
+use crate::fault::WorldFault;
+use crate::report::panic_message;
+use crate::report_log::ProcessCrash;
+use crate::scenario::Scenario;
+
+/// The first crash comes this long after the beginning of the timeline, when the members have measured their links.
+pub(crate) const FIRST_CRASH_AFTER: Duration = Duration::from_secs(5);
+
+/// The least time between the end of one detection and the next crash. Members report crashes to their programs at most
+/// every 350 ms, and that must not count as detection time.
+const CRASHES_APART_MIN: Duration = Duration::from_millis(400);
+
+/// A crash that some member does not know of after this time counts as never known to all.
+const DETECTION_MAX: Duration = Duration::from_secs(300);
+
+/// How often a trial looks whether all members know of a crash.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// What happened during a timeline without added crashes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct LifeTrial {
+    /// Needless ejections in the whole cluster.
+    pub(crate) ejections: u64,
+    /// What a member sent, as the mean over all members.
+    pub(crate) bytes_per_s: f64,
+}
+
+/// Follows the timeline of `scenario`.
+///
+/// # Errors
+/// If the members do not join, a step is impossible, or an invariant is violated.
+pub(crate) fn life(scenario: &Scenario, seed: u64) -> Result<LifeTrial, String> {
+    with_joined_cluster(scenario, seed, |runner| {
+        let before = runner.cluster.world.traffic();
+        runner.advance(runner.cluster.end)?;
+        let world = &runner.cluster.world;
+        let member_s = world.host_count() as f64 * scenario.lasts.0.as_secs_f64();
+        let bytes_per_s = (world.traffic() - before).bytes() as f64 / member_s;
+        Ok(LifeTrial { ejections: world.report_log().ejections(), bytes_per_s })
+    })
+}
+
+/// Lets up to `count` random hosts fall silent during the timeline, one after the other and at least `apart` apart.
+/// Returns for each the time until all members knew of it, or `None` if they never did.
+///
+/// # Errors
+/// If the members do not join, or an invariant is violated.
+pub(crate) fn crashes(
+    scenario: &Scenario,
+    seed: u64,
+    count: usize,
+    apart: Duration,
+) -> Result<Vec<Option<Duration>>, String> {
+    with_joined_cluster(scenario, seed, |runner| {
+        let mut detections = Vec::new();
+        let mut earliest = runner.cluster.world.now() + FIRST_CRASH_AFTER.min(scenario.lasts.0 / 2);
+        while detections.len() < count && earliest < runner.cluster.end {
+            // The moment is random within a heartbeat interval, so that crashes do not keep step with the heartbeats.
+            let within = apart.max(scenario.tuning.tuning().detector.probe_interval);
+            let at = earliest + runner.cluster.world.rng().random_range(Duration::ZERO..=within);
+            runner.advance_past_errors(at.min(runner.cluster.end));
+            let Some(crash) = runner.crash_one()? else { break };
+            // The timeline may have started the host again before all knew of the crash. That measures nothing.
+            if crash.last.is_some() || runner.cluster.world.node(crash.host).is_none() {
+                detections.push(crash.last_after());
+            }
+            earliest = (earliest + apart).max(runner.cluster.world.now() + CRASHES_APART_MIN);
+        }
+        Ok(detections)
+    })
+}
+
+fn with_joined_cluster<T>(
+    scenario: &Scenario,
+    seed: u64,
+    trial: impl FnOnce(&mut Runner<'_>) -> Result<T, String>,
+) -> Result<T, String> {
+    // `AssertUnwindSafe` is sound: a world that panicked is dropped.
+    let run = catch_unwind(AssertUnwindSafe(|| {
+        let mut runner = Runner::new(scenario, seed, RunOptions::default());
+        runner.start_cluster()?;
+        trial(&mut runner)
+    }));
+    run.unwrap_or_else(|panic| Err(panic_message(panic.as_ref()))).map_err(|what| format!("{what} (seed {seed})"))
+}
+
+impl Runner<'_> {
+    /// Follows the timeline until `until`. All faults end with the timeline.
+    fn advance(&mut self, until: Time) -> Result<(), String> {
+        let end = self.cluster.end;
+        while let Some((at, _)) = self.cluster.agenda.peek()
+            && at <= until.min(end)
+            && let Some((_, action)) = self.cluster.agenda.pop()
+        {
+            self.cluster.world.run_until(at);
+            if !matches!(action, PlannedAction::Sample) {
+                self.run_action(action)?;
+            }
+        }
+        if self.cluster.world.now() <= end && end < until {
+            self.cluster.world.run_until(end);
+            self.cluster.world.end_faults();
+        }
+        self.cluster.world.run_until(until);
+        Ok(())
+    }
+
+    /// Like `advance`, but leaves out the steps that an added crash has made impossible.
+    fn advance_past_errors(&mut self, until: Time) {
+        while self.advance(until).is_err() {}
+    }
+
+    /// Lets a random host fall silent, and runs until all members know of it. `None` if fewer than two members run.
+    fn crash_one(&mut self) -> Result<Option<ProcessCrash>, String> {
+        let world = &mut self.cluster.world;
+        let truth = world.ground_truth();
+        let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
+        let Some(&host) = hosts.choose(world.rng()).filter(|_| hosts.len() > 1) else { return Ok(None) };
+        let (index, deadline) = (world.report_log().losses().len(), world.now() + DETECTION_MAX);
+        WorldFault::Crash(vec![host]).inject(world).map_err(|error| error.to_string())?;
+        loop {
+            let world = &self.cluster.world;
+            let crash = &world.report_log().losses()[index];
+            if crash.last.is_some() || world.node(host).is_some() || world.now() >= deadline {
+                return Ok(Some(crash.clone()));
+            }
+            self.advance_past_errors(world.now() + LOOK_EVERY);
+        }
+    }
+}

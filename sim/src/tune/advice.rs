@@ -1,0 +1,122 @@
+//! The answer of `tune`, as it is written to a file.
+
+use serde::{Deserialize, Serialize};
+use tidings_core::node::Tuning;
+use tidings_core::settings::SETTINGS;
+
+use super::measure::TimingFigures;
+use super::timing::ProbeTiming;
+use super::wishes::{TuneRequirements, Wish};
+use crate::scenario::Scenario;
+
+/// The interval and the timeout for a cluster, and all measurements that led to them. `Display` writes it for a terminal.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct TuneAdvice {
+    /// The version of the file's format.
+    format: u32,
+    pub(crate) verdict: Verdict,
+    /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
+    pub(crate) answer: Vec<(String, String)>,
+    pub(crate) wishes: TuneRequirements,
+    pub(crate) members: usize,
+    scenario: String,
+    /// For each wish that could be given up, the settings that meet the other two.
+    pub(crate) nearest: Vec<NearestSettings>,
+    /// The settings that were tried, by interval and timeout.
+    pub(crate) candidates: Vec<AdviceRow>,
+}
+
+/// How a search ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Verdict {
+    /// The answer meets all wishes.
+    Fits,
+    /// No settings meet all wishes. The answer meets two of them.
+    Conflict,
+    /// No safe settings meet even two wishes. The answer is the settings in use.
+    NothingFits,
+    /// The search reached its limit before an answer was confirmed. The answer is the settings in use.
+    CutShort,
+}
+
+/// Settings that meet two wishes.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct NearestSettings {
+    pub(crate) given_up: Wish,
+    #[serde(flatten)]
+    pub(crate) timing: ProbeTiming,
+}
+
+/// Settings that were tried.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct AdviceRow {
+    #[serde(flatten)]
+    pub(crate) timing: ProbeTiming,
+    #[serde(flatten)]
+    pub(crate) figures: TimingFigures,
+    /// The first seed of the figures, if they come from a confirmation.
+    pub(crate) confirmed_from_seed: Option<u64>,
+    /// The scenario of the library that fails with these settings.
+    pub(crate) unsafe_because: Option<String>,
+    pub(crate) is_in_use: bool,
+    pub(crate) is_answer: bool,
+}
+
+impl TuneAdvice {
+    /// The version of the format. Files of the releases 948440e and f32790b have none.
+    const FORMAT: u32 = 2;
+
+    /// `scenario` has the settings of the answer.
+    pub(super) fn new(
+        scenario: &Scenario,
+        wishes: TuneRequirements,
+        verdict: Verdict,
+        candidates: Vec<AdviceRow>,
+        nearest: Vec<NearestSettings>,
+    ) -> Self {
+        let (tuning, shipped) = (scenario.tuning.tuning(), Tuning::default());
+        let named = SETTINGS.iter().filter(|setting| {
+            ["probe_interval", "probe_timeout"].contains(&setting.name)
+                || setting.value(&tuning) != setting.value(&shipped)
+        });
+        Self {
+            format: Self::FORMAT,
+            verdict,
+            answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
+            wishes,
+            members: scenario.topology.nodes,
+            scenario: scenario.to_toml(),
+            nearest,
+            candidates,
+        }
+    }
+
+    /// Reads the JSON of `tune --out`. `Ok(None)` if it is another kind of result.
+    pub(crate) fn from_json(json: &serde_json::Value) -> Result<Option<Self>, String> {
+        let Some(format) = json.get("verdict").and(json.get("format")) else { return Ok(None) };
+        if *format != Self::FORMAT {
+            return Err(format!("the file has format {format}, and this build reads {}; upgrade it", Self::FORMAT));
+        }
+        let advice = Self::deserialize(json).map_err(|error| error.to_string())?;
+        if !advice.candidates.iter().any(|row| row.is_answer) {
+            return Err("no candidate is marked with is_answer; write the file again with tune --out".to_owned());
+        }
+        Ok(Some(advice))
+    }
+
+    /// Whether the answer meets all wishes.
+    pub fn fits(&self) -> bool {
+        self.verdict == Verdict::Fits
+    }
+
+    /// The user's world with the settings of the answer, as the text of a scenario file.
+    pub fn scenario(&self) -> &str {
+        &self.scenario
+    }
+
+    /// The measurements of the answer.
+    pub(crate) fn answer_row(&self) -> &AdviceRow {
+        self.candidates.iter().find(|row| row.is_answer).expect("the answer was measured, and a file is checked")
+    }
+}

@@ -1,0 +1,283 @@
+//! Measures one interval and timeout in the user's world, and says what the runs prove.
+
+use std::iter::repeat_n;
+use std::time::Duration;
+
+use rayon::prelude::*;
+use serde::{Deserialize, Serialize};
+
+use super::wishes::{HOURS_PER_MONTH, TuneRequirements, Wish};
+use super::world::is_steady;
+use crate::run::trial::{self, FIRST_CRASH_AFTER};
+use crate::scenario::Scenario;
+use crate::units::Span;
+
+/// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
+/// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
+pub(super) const CRASHES_FOR_P99: usize = 300;
+
+/// Number of crashes in the first measurement of each setting.
+const SURVEY_CRASHES: usize = 30;
+
+/// At most one member in this many crashes in a run, so that the cluster keeps about its size.
+const MEMBERS_PER_CRASH: usize = 4;
+
+/// The least that the first measurement of ejections and traffic simulates: members times seconds.
+const SURVEY_MEMBER_S: f64 = 12_000.0;
+/// The same for each measurement of a confirmation.
+const CONFIRMATION_MEMBER_S: f64 = 48_000.0;
+/// The most that a steady timeline is lengthened to, in the same unit. It takes some seconds to simulate.
+const LIFE_MEMBER_S_MAX: f64 = 500_000.0;
+/// The least time that a steady timeline is simulated for, in seconds.
+const LIFE_S_MIN: f64 = 60.0;
+/// A steady timeline is simulated until its rarest step has happened this often.
+const LIFE_REPEATS: f64 = 30.0;
+/// Maximum number of runs that replace one, if the timeline is short and cannot be lengthened.
+const LIFE_RUNS_MAX: f64 = 10.0;
+
+/// A steady timeline lasts this long in a run with crashes. The run ends with its last crash.
+const CRASH_RUN_LASTS: Span = Span::from_secs(86_400);
+
+/// A confirmation is made in this many batches of runs. It ends after the first one in which a wish is not met.
+const BATCHES: usize = 4;
+
+/// What the runs with one interval and timeout gave.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct TimingFigures {
+    /// For each crash, the milliseconds until all members knew of it, or infinity if they never did.
+    #[serde(skip)]
+    detections_ms: Vec<f64>,
+    pub(crate) crashes: usize,
+    /// `None` if a crash was never known to all, and the same for the next field.
+    pub(crate) detect_mean_ms: Option<f64>,
+    pub(crate) detect_slowest_ms: Option<f64>,
+    pub(crate) ejections: u64,
+    /// The simulated time in which ejections were counted.
+    pub(crate) hours: f64,
+    /// The mean over all members, in the run in which it was highest.
+    pub(crate) bytes_per_s: f64,
+    /// Why a run with these settings did not reach its end.
+    pub(crate) broken: Option<String>,
+}
+
+impl TimingFigures {
+    /// What was seen: the slowest detection, the rate of ejections, or the traffic.
+    pub(crate) fn seen(&self, wish: Wish) -> f64 {
+        match wish {
+            Wish::Detection if self.crashes == 0 => 0.0,
+            Wish::Detection => self.detect_slowest_ms.unwrap_or(f64::INFINITY),
+            Wish::Ejections if self.ejections == 0 => 0.0,
+            Wish::Ejections => self.ejections as f64 / self.hours * HOURS_PER_MONTH,
+            Wish::Traffic => self.bytes_per_s,
+        }
+    }
+
+    /// Whether there were enough crashes to state the 99th percentile.
+    pub(crate) const fn has_percentile(&self) -> bool {
+        self.crashes >= CRASHES_FOR_P99
+    }
+
+    /// The rate of ejections per month that the true one is below, with 95 % confidence. This is the upper limit for
+    /// the mean of a Poisson distribution, as approximated by Wilson and Hilferty (1931).
+    pub(crate) fn ejections_below(&self) -> f64 {
+        let count = self.ejections as f64 + 1.0;
+        let mean = count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3);
+        mean / self.hours * HOURS_PER_MONTH
+    }
+
+    /// The value that counts against a wish. Ejections count with their upper limit once they are confirmed. Runs
+    /// without any meet every wish, because no simulation is long enough to prove a rate such as one in a month.
+    pub(crate) fn proven(&self, wish: Wish) -> f64 {
+        let is_upper_limit = wish == Wish::Ejections && self.ejections > 0 && self.has_percentile();
+        if is_upper_limit { self.ejections_below() } else { self.seen(wish) }
+    }
+
+    pub(crate) fn meets(&self, wishes: &TuneRequirements) -> bool {
+        self.broken.is_none() && Wish::ALL.iter().all(|wish| self.proven(*wish) <= wishes.limit(*wish))
+    }
+
+    fn add_detections(&mut self, times: Vec<Option<Duration>>) {
+        let ms = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64() * 1e3);
+        self.detections_ms.extend(times.into_iter().map(ms));
+        self.crashes = self.detections_ms.len();
+        let finite = |ms: f64| ms.is_finite().then_some(ms);
+        self.detect_mean_ms = finite(self.detections_ms.iter().sum::<f64>() / self.crashes as f64);
+        self.detect_slowest_ms = finite(self.detections_ms.iter().copied().fold(0.0, f64::max));
+    }
+}
+
+/// How much is measured, and with which seeds.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct TrialEffort {
+    /// Number of measurements of ejections and traffic.
+    lives: usize,
+    /// The least that each of them simulates: members times seconds.
+    member_s: f64,
+    crashes: usize,
+    first_seed: u64,
+}
+
+impl TrialEffort {
+    /// The first, quick measurement of a setting.
+    pub(super) const fn survey(first_seed: u64) -> Self {
+        Self { lives: 1, member_s: SURVEY_MEMBER_S, crashes: SURVEY_CRASHES, first_seed }
+    }
+
+    /// The measurement that an answer rests on.
+    pub(super) const fn confirmation(first_seed: u64, lives: usize) -> Self {
+        Self { lives, member_s: CONFIRMATION_MEMBER_S, crashes: CRASHES_FOR_P99, first_seed }
+    }
+}
+
+/// Watches a measurement.
+pub(super) trait TrialObserver: Sync {
+    /// Whether the time is up, so that no further run may begin.
+    fn is_over(&self) -> bool;
+    /// A run has ended, which was this share of the measurement.
+    fn note_run(&self, share: f64);
+}
+
+/// The runs of one measurement.
+pub(super) struct TrialPlan {
+    effort: TrialEffort,
+    /// The scenario in which ejections and traffic are measured, and how often it is run.
+    life: Scenario,
+    life_runs: usize,
+    /// The scenario to which crashes are added.
+    crashes: Scenario,
+    crashes_per_run: usize,
+    is_steady: bool,
+}
+
+impl TrialPlan {
+    pub(super) fn new(scenario: &Scenario, effort: TrialEffort) -> Self {
+        let (members, is_steady) = (scenario.topology.nodes, is_steady(scenario));
+        let (mut life, mut crashes) = (scenario.clone(), scenario.clone());
+        if is_steady {
+            (life.lasts, crashes.lasts) = (steady_life(scenario, effort.member_s), CRASH_RUN_LASTS);
+        }
+        let member_s = members as f64 * life.lasts.0.as_secs_f64();
+        let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
+        Self { effort, life, life_runs, crashes, crashes_per_run: (members / MEMBERS_PER_CRASH).max(1), is_steady }
+    }
+
+    /// Makes the runs, on all cores. Stops early once `wishes` are not met. `None` if the time was up before the end.
+    pub(super) fn measure(
+        &self,
+        wishes: Option<&TuneRequirements>,
+        observer: &dyn TrialObserver,
+    ) -> Option<TimingFigures> {
+        let mut figures = TimingFigures::default();
+        let mut seeds = (0..).map(|index| self.effort.first_seed.wrapping_add(index));
+        let mut lives_left = self.life_runs;
+        // A timeline may be too short for all crashes of a run, so further runs follow until there are enough.
+        while lives_left > 0 || figures.crashes < self.effort.crashes {
+            let lives = lives_left.min(self.life_runs.div_ceil(BATCHES));
+            lives_left -= lives;
+            let crashes = self.crash_trials(self.effort.crashes - figures.crashes);
+            let batch: Vec<_> = repeat_n(PlannedTrial::Life, lives).chain(crashes).zip(&mut seeds).collect();
+            let run = |(trial, seed)| (!observer.is_over()).then(|| self.run(trial, seed, observer));
+            let results: Vec<_> = batch.into_par_iter().with_max_len(1).map(run).collect::<Option<_>>()?;
+            results.into_iter().for_each(|result| self.add(result, &mut figures));
+            if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.meets(wishes)) {
+                break;
+            }
+        }
+        Some(figures)
+    }
+
+    /// The runs with crashes of the next batch, if `wanted` more crashes are needed.
+    fn crash_trials(&self, wanted: usize) -> impl Iterator<Item = PlannedTrial> {
+        let (in_batch, each) = (wanted.min(CRASHES_FOR_P99 / BATCHES), self.crashes_per_run);
+        (0..in_batch).step_by(each).map(move |planned| PlannedTrial::Crashes((wanted - planned).min(each)))
+    }
+
+    fn run(&self, trial: PlannedTrial, seed: u64, observer: &dyn TrialObserver) -> Result<TrialResult, String> {
+        let (result, share) = match trial {
+            PlannedTrial::Life => (trial::life(&self.life, seed).map(TrialResult::Life), 1.0 / self.life_runs as f64),
+            PlannedTrial::Crashes(count) => (
+                trial::crashes(&self.crashes, seed, count, self.apart(count)).and_then(TrialResult::of_crashes),
+                count as f64 / self.effort.crashes as f64,
+            ),
+        };
+        // Each of the two kinds of runs counts as half of the work.
+        observer.note_run(share / 2.0);
+        result
+    }
+
+    /// The least time between `count` crashes. They are spread over a timeline that is not the same at all times.
+    fn apart(&self, count: usize) -> Duration {
+        let left = self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER);
+        if self.is_steady { Duration::ZERO } else { left.div_f64(count as f64) }
+    }
+
+    fn add(&self, result: Result<TrialResult, String>, figures: &mut TimingFigures) {
+        match result {
+            Ok(TrialResult::Life(life)) => {
+                figures.ejections += life.ejections;
+                figures.hours += self.life.lasts.0.as_secs_f64() / 3_600.0;
+                figures.bytes_per_s = figures.bytes_per_s.max(life.bytes_per_s);
+            }
+            Ok(TrialResult::Crashes(times)) => figures.add_detections(times),
+            Err(what) => _ = figures.broken.get_or_insert(what),
+        }
+    }
+}
+
+/// How long a steady timeline is simulated in one run of at least `member_s` members times seconds.
+fn steady_life(scenario: &Scenario, member_s: f64) -> Span {
+    let members = scenario.topology.nodes as f64;
+    let rarest = scenario.timeline.iter().filter_map(|step| step.get_ref().every).max().unwrap_or_default();
+    let wanted = (rarest.0.as_secs_f64() * LIFE_REPEATS).max(member_s / members);
+    Span::from_secs(wanted.min(LIFE_MEMBER_S_MAX / members).max(LIFE_S_MIN).ceil() as u64)
+}
+
+#[derive(Clone, Copy)]
+enum PlannedTrial {
+    Life,
+    Crashes(usize),
+}
+
+enum TrialResult {
+    Life(trial::LifeTrial),
+    Crashes(Vec<Option<Duration>>),
+}
+
+impl TrialResult {
+    fn of_crashes(times: Vec<Option<Duration>>) -> Result<Self, String> {
+        if times.is_empty() {
+            return Err("no crash could be measured: two members must run during the timeline".to_owned());
+        }
+        Ok(Self::Crashes(times))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_upper_limit_of_a_rate_is_that_of_the_tables() {
+        for (ejections, mean) in [(0, 3.0), (1, 4.74), (10, 16.96)] {
+            let figures = TimingFigures { ejections, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
+            assert!((figures.ejections_below() / mean - 1.0).abs() < 0.02, "{}", figures.ejections_below());
+        }
+    }
+
+    #[test]
+    fn confirmed_ejections_must_meet_the_wish_with_their_upper_limit() {
+        let wishes = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 3.0, bytes_per_s: 1e3 };
+        let mut figures = TimingFigures { ejections: 2, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
+        figures.add_detections(vec![Some(Duration::from_millis(500)); CRASHES_FOR_P99 - 1]);
+        assert!(figures.meets(&wishes) && !figures.has_percentile());
+        figures.add_detections(vec![Some(Duration::from_millis(500))]);
+        assert!(!figures.meets(&wishes) && figures.has_percentile());
+    }
+
+    #[test]
+    fn a_crash_that_is_never_known_meets_no_wish() {
+        let mut figures = TimingFigures::default();
+        figures.add_detections(vec![None, Some(Duration::from_millis(500)), Some(Duration::from_millis(400))]);
+        assert_eq!((figures.detect_mean_ms, figures.seen(Wish::Detection)), (None, f64::INFINITY));
+    }
+}

@@ -1,0 +1,31 @@
+//! Answers the question which heartbeat interval and which timeout a cluster should have.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `world` | the user's cluster as a scenario |
+//! | `wishes` | the limits for detection time, needless ejections and traffic |
+//! | `timing` | the intervals and timeouts that are tried |
+//! | `measure` | the runs with one of them, and what they prove |
+//! | `safety` | the checks of correctness from the library of scenarios |
+//! | `search` | the order in which settings are tried, confirmed, and shown |
+//! | `advice` | the answer, and `text` the same for a terminal |
+
+mod advice;
+mod measure;
+mod safety;
+mod search;
+mod text;
+mod timing;
+mod wishes;
+mod world;
+
+pub(crate) use advice::AdviceRow;
+pub use advice::TuneAdvice;
+pub use search::{TuneQuestion, advise};
+pub(crate) use timing::ProbeTiming;
+pub use wishes::{EjectionRate, TuneRequirements, requirements};
+pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
+pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};
+
+#[doc(hidden)]
+pub use crate::compat::{paths::tune::*, tune::*};

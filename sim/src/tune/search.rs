@@ -1,0 +1,316 @@
+//! The search for an interval and a timeout.
+//!
+//! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
+//! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and with
+//! other seeds, and must pass the checks of `safety`.
+
+use std::collections::BTreeMap;
+
+use indicatif::{ProgressBar, ProgressStyle};
+use tidings_core::node::Tuning;
+use tidings_core::settings::estimate::{Conditions, Estimate};
+
+use super::advice::{AdviceRow, NearestSettings, TuneAdvice, Verdict};
+use super::measure::{TimingFigures, TrialEffort, TrialObserver, TrialPlan};
+use super::safety;
+use super::timing::ProbeTiming;
+use super::wishes::{TuneRequirements, Wish};
+use crate::scenario::Scenario;
+
+/// Each confirmation begins this many seeds after the one before, and the first as many after the search.
+const SEEDS_APART: u64 = 1_000_000;
+
+/// If no settings meet all wishes, each limit is raised by this factor again and again until some do.
+const RELAXED_BY: f64 = 1.1;
+/// How often it is raised at most: to ten million times the wish.
+const RELAXED_TIMES_MAX: i32 = 170;
+
+/// Some crashes come just after a heartbeat, so the 99th percentile of the detection time is above this share of the
+/// interval.
+const DETECTION_PER_INTERVAL_MIN: f64 = 0.9;
+
+/// No member sends less than this share of what is estimated for an idle one. The estimate includes encryption.
+const TRAFFIC_PER_ESTIMATE_MIN: f64 = 0.5;
+
+/// The length of a progress bar that is full.
+const BAR_FULL: f64 = 10_000.0;
+
+/// A cluster, what the user wishes for, and how thoroughly to search.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TuneQuestion {
+    /// The cluster and what happens to it, with the settings in use. Its limits in `expect` and `settle` do not count.
+    pub scenario: Scenario,
+    /// The wishes.
+    pub wishes: TuneRequirements,
+    /// Maximum number of settings to try, including those in use.
+    pub candidates: usize,
+    /// Number of measurements of ejections and traffic that confirm an answer.
+    pub seeds: usize,
+    /// The first seed.
+    pub from: u64,
+}
+
+impl TuneQuestion {
+    /// The default of [`candidates`](Self::candidates).
+    pub const CANDIDATES: u16 = 60;
+    /// The default of [`seeds`](Self::seeds).
+    pub const SEEDS: u16 = 8;
+
+    /// A question with the usual thoroughness.
+    pub fn new(scenario: Scenario, wishes: TuneRequirements) -> Self {
+        Self { scenario, wishes, candidates: Self::CANDIDATES.into(), seeds: Self::SEEDS.into(), from: 1 }
+    }
+}
+
+/// Searches until there is an answer, or until `is_over` returns true because the time is up. `shows` enables a progress
+/// bar on standard error.
+///
+/// # Errors
+/// If the scenario cannot be run with the settings in use, or the time was up before they were measured.
+pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool + Sync)) -> Result<TuneAdvice, String> {
+    let mut search = TimingSearch::new(question, SearchProgress::new(shows, is_over));
+    let in_use = search.candidates[0];
+    let advice = match search.survey(in_use) {
+        Err(SearchCutShort) => Err("the time was up before the first run ended; --time-max allows more".to_owned()),
+        Ok(()) => match &search.tried[&in_use].figures.broken {
+            Some(what) => Err(format!("the scenario cannot be run with the settings in use: {what}")),
+            None => Ok(search.advice()),
+        },
+    };
+    search.progress.bar.finish_and_clear();
+    advice
+}
+
+/// The time is up, or no further settings may be tried.
+struct SearchCutShort;
+
+/// What is known of settings that were tried.
+struct TriedTiming {
+    figures: TimingFigures,
+    /// The first seed of the figures, if they come from a confirmation.
+    confirmed_from: Option<u64>,
+    /// The result of the checks of `safety`, once they were made.
+    safety: Option<Result<(), String>>,
+}
+
+struct TimingSearch<'a> {
+    question: &'a TuneQuestion,
+    in_use: Tuning,
+    /// The estimate for each candidate.
+    estimates: BTreeMap<ProbeTiming, Estimate>,
+    /// In the order in which they are tried. The first is in use.
+    candidates: Vec<ProbeTiming>,
+    tried: BTreeMap<ProbeTiming, TriedTiming>,
+    confirmations: u64,
+    progress: SearchProgress<'a>,
+}
+
+impl<'a> TimingSearch<'a> {
+    fn new(question: &'a TuneQuestion, progress: SearchProgress<'a>) -> Self {
+        let scenario = &question.scenario;
+        let in_use = scenario.tuning.tuning();
+        let rtt = Some(scenario.network().round_trip());
+        let conditions = Conditions { members: scenario.topology.nodes, rtt, answered: 1.0 };
+        let candidates = ProbeTiming::of(&in_use).candidates();
+        let estimate = |timing: &ProbeTiming| (*timing, Estimate::of(&timing.tuning(&in_use), &conditions));
+        Self {
+            question,
+            estimates: candidates.iter().map(estimate).collect(),
+            candidates,
+            in_use,
+            tried: BTreeMap::new(),
+            confirmations: 0,
+            progress,
+        }
+    }
+
+    fn advice(&mut self) -> TuneAdvice {
+        let mut nearest = Vec::new();
+        let answer = self.answer(&mut nearest);
+        let (verdict, timing) = match answer {
+            Ok(Some(timing)) if self.tried[&timing].figures.meets(&self.question.wishes) => (Verdict::Fits, timing),
+            Ok(Some(timing)) => (Verdict::Conflict, timing),
+            Ok(None) => (Verdict::NothingFits, self.candidates[0]),
+            Err(SearchCutShort) => (Verdict::CutShort, self.candidates[0]),
+        };
+        // The answer stands even if there is no time left to show its neighbours.
+        let _ = timing.neighbours(&self.candidates).into_iter().try_for_each(|neighbour| self.survey(neighbour));
+        let row = |(other, tried): (&ProbeTiming, &TriedTiming)| AdviceRow {
+            timing: *other,
+            figures: tried.figures.clone(),
+            confirmed_from_seed: tried.confirmed_from,
+            unsafe_because: tried.safety.clone().and_then(Result::err),
+            is_in_use: *other == self.candidates[0],
+            is_answer: *other == timing,
+        };
+        nearest.retain(|_| verdict == Verdict::Conflict);
+        let rows = self.tried.iter().map(row).collect();
+        TuneAdvice::new(&timing.scenario(&self.question.scenario), self.question.wishes, verdict, rows, nearest)
+    }
+
+    /// Confirmed and safe settings that meet all wishes, or else two of them. In the second case, `nearest` gets the
+    /// settings for each wish that could be given up.
+    fn answer(&mut self, nearest: &mut Vec<NearestSettings>) -> Result<Option<ProbeTiming>, SearchCutShort> {
+        let wishes = self.question.wishes;
+        while let Some(timing) = self.first_that_meets(&wishes)? {
+            if self.confirm(timing, &wishes)? {
+                return Ok(Some(timing));
+            }
+        }
+        loop {
+            *nearest = self.nearest()?;
+            let Some(&NearestSettings { given_up, timing }) = nearest.first() else { return Ok(None) };
+            if self.confirm(timing, &wishes.with_limit(given_up, f64::MAX))? {
+                return Ok(Some(timing));
+            }
+        }
+    }
+
+    /// For each wish, the settings that meet the other two and miss this one the least. The smallest miss comes first.
+    fn nearest(&mut self) -> Result<Vec<NearestSettings>, SearchCutShort> {
+        let wishes = self.question.wishes;
+        let mut nearest: Vec<NearestSettings> = Vec::new();
+        for times in 1..=RELAXED_TIMES_MAX {
+            for given_up in Wish::ALL {
+                if nearest.iter().any(|found| found.given_up == given_up) {
+                    continue;
+                }
+                let limit = wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times);
+                let found = self.first_that_meets(&wishes.with_limit(given_up, limit))?;
+                nearest.extend(found.map(|timing| NearestSettings { given_up, timing }));
+            }
+        }
+        Ok(nearest)
+    }
+
+    /// The first candidate that meets `wishes` by what is measured so far, or by a quick measurement.
+    fn first_that_meets(&mut self, wishes: &TuneRequirements) -> Result<Option<ProbeTiming>, SearchCutShort> {
+        while let Some(timing) = self.candidates.iter().copied().find(|timing| self.may_meet(*timing, wishes)) {
+            if self.tried.contains_key(&timing) {
+                return Ok(Some(timing));
+            }
+            self.survey(timing)?;
+        }
+        Ok(None)
+    }
+
+    fn may_meet(&self, timing: ProbeTiming, wishes: &TuneRequirements) -> bool {
+        match self.tried.get(&timing) {
+            Some(tried) => tried.figures.meets(wishes) && !matches!(tried.safety, Some(Err(_))),
+            None => Wish::ALL.into_iter().all(|wish| self.at_best(timing, wish) <= wishes.limit(wish)),
+        }
+    }
+
+    /// The best figure that untried settings can have, by the estimates and by the measurements of other settings.
+    fn at_best(&self, timing: ProbeTiming, wish: Wish) -> f64 {
+        let estimated = match wish {
+            Wish::Detection => timing.probe_interval.0.as_secs_f64() * 1e3 * DETECTION_PER_INTERVAL_MIN,
+            Wish::Ejections => 0.0,
+            Wish::Traffic => self.estimates[&timing].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
+        };
+        let whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
+        whole.map(|(other, tried)| self.inferred(timing, wish, *other, &tried.figures)).fold(estimated, f64::max)
+    }
+
+    /// The best figure that `timing` can have, if the settings `other` gave `figures`.
+    fn inferred(&self, timing: ProbeTiming, wish: Wish, other: ProbeTiming, figures: &TimingFigures) -> f64 {
+        let is_more_patient = timing.probe_timeout > other.probe_timeout;
+        let heartbeats_left = other.probe_interval.0.div_duration_f64(timing.probe_interval.0).min(1.0);
+        let share_left = match wish {
+            // A longer timeout finds no crash sooner. Otherwise the time changes as its estimate does.
+            Wish::Detection => {
+                let probe_timeout = timing.probe_timeout.min(other.probe_timeout);
+                let (new, old) = (&self.estimates[&ProbeTiming { probe_timeout, ..timing }], &self.estimates[&other]);
+                let (usual, slow) = (new.detect_p50, new.detect_p99);
+                usual.div_duration_f64(old.detect_p50).min(slow.div_duration_f64(old.detect_p99))
+            }
+            // A longer timeout may end all ejections, and the traffic that they cause.
+            Wish::Ejections | Wish::Traffic if is_more_patient && figures.ejections > 0 => return 0.0,
+            // Fewer heartbeats notice fewer pauses and send less, at best in proportion.
+            Wish::Ejections | Wish::Traffic => heartbeats_left,
+        };
+        figures.proven(wish) * share_left
+    }
+
+    /// Measures settings quickly, unless they were measured already.
+    fn survey(&mut self, timing: ProbeTiming) -> Result<(), SearchCutShort> {
+        if self.tried.contains_key(&timing) {
+            return Ok(());
+        }
+        if self.tried.len() >= self.question.candidates {
+            return Err(SearchCutShort);
+        }
+        self.progress.begin(format!("trying {timing}"));
+        let figures = self.measure(timing, TrialEffort::survey(self.question.from), None)?;
+        self.tried.insert(timing, TriedTiming { figures, confirmed_from: None, safety: None });
+        Ok(())
+    }
+
+    /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
+    fn confirm(&mut self, timing: ProbeTiming, wishes: &TuneRequirements) -> Result<bool, SearchCutShort> {
+        if !self.tried[&timing].figures.has_percentile() {
+            self.confirmations += 1;
+            let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
+            self.progress.begin(format!("confirming {timing}"));
+            let figures = self.measure(timing, TrialEffort::confirmation(seed, self.question.seeds), Some(wishes))?;
+            self.tried.insert(timing, TriedTiming { figures, confirmed_from: Some(seed), safety: None });
+        }
+        if !self.tried[&timing].figures.meets(wishes) {
+            return Ok(false);
+        }
+        if timing == self.candidates[0] {
+            return Ok(true);
+        }
+        self.progress.begin(format!("checking that {timing} is safe"));
+        let settings = (&timing.tuning(&self.in_use), &self.in_use);
+        let safety = safety::check(&safety::scenarios(), settings, self.question.from, &self.progress);
+        let safety = safety.ok_or(SearchCutShort)?;
+        let is_safe = safety.is_ok();
+        self.tried.entry(timing).and_modify(|tried| tried.safety = Some(safety));
+        Ok(is_safe)
+    }
+
+    fn measure(
+        &self,
+        timing: ProbeTiming,
+        effort: TrialEffort,
+        wishes: Option<&TuneRequirements>,
+    ) -> Result<TimingFigures, SearchCutShort> {
+        let plan = TrialPlan::new(&timing.scenario(&self.question.scenario), effort);
+        plan.measure(wishes, &self.progress).ok_or(SearchCutShort)
+    }
+}
+
+/// Shows the present step of the search and how much of it is done.
+struct SearchProgress<'a> {
+    bar: ProgressBar,
+    is_over: &'a (dyn Fn() -> bool + Sync),
+}
+
+impl<'a> SearchProgress<'a> {
+    fn new(shows: bool, is_over: &'a (dyn Fn() -> bool + Sync)) -> Self {
+        if !shows {
+            return Self { bar: ProgressBar::hidden(), is_over };
+        }
+        let style = ProgressStyle::with_template("{elapsed:>3} {bar:12} {wide_msg}").expect("the template is valid");
+        let bar = ProgressBar::new(BAR_FULL as u64).with_style(style);
+        bar.enable_steady_tick(std::time::Duration::from_millis(250));
+        Self { bar, is_over }
+    }
+
+    fn begin(&self, step: String) {
+        self.bar.set_position(0);
+        self.bar.set_message(step);
+    }
+}
+
+impl TrialObserver for SearchProgress<'_> {
+    fn is_over(&self) -> bool {
+        (self.is_over)()
+    }
+
+    fn note_run(&self, share: f64) {
+        self.bar.inc((share * BAR_FULL) as u64);
+    }
+}

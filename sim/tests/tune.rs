@@ -1,0 +1,105 @@
+//! `tidings-sim tune` answers with an interval and a timeout, or says why it cannot.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+/// Runs the simulator in `dir`. Returns the exit code, and all that it printed.
+fn sim(dir: &Path, line: &str) -> (i32, String) {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_tidings-sim"));
+    let output = command.args(line.split_whitespace()).current_dir(dir).output().expect("it starts");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.code().expect("it ends by itself"), text)
+}
+
+fn json(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).expect("it was written")).expect("it is JSON")
+}
+
+fn row<'a>(result: &'a Value, flag: &str) -> &'a Value {
+    result["candidates"].as_array().expect("a list").iter().find(|row| row[flag] == true).expect(flag)
+}
+
+#[test]
+fn pauses_get_a_longer_timeout_which_holds_with_other_seeds() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let question = "tune --nodes 12 --zones 3 --rtt 2ms --pauses 400ms/60s --seeds 1 --out a.json --html a.html";
+    let (code, text) = sim(dir.path(), question);
+    assert_eq!(code, 0, "{text}");
+    let result = json(&dir.path().join("a.json"));
+    let (in_use, answer) = (row(&result, "is_in_use"), row(&result, "is_chosen"));
+    assert!(in_use["ejections"].as_u64() > Some(0) && in_use["crashes"].as_u64() < Some(100), "{text}");
+    assert_eq!((&answer["ejections"], &answer["crashes"]), (&0.into(), &300.into()), "{text}");
+    assert!(answer["confirmed_from_seed"].as_u64() > Some(1_000), "{answer}");
+
+    let timeout = answer["probe_timeout"].as_str().expect("text");
+    let millis = timeout.strip_suffix("ms").expect("below a second");
+    for form in [
+        format!("[tuning]\nprobe_interval = \"450ms\"\nprobe_timeout = \"{timeout}\"\n"),
+        format!("--tuning probe_interval=450ms --tuning probe_timeout={timeout}\n"),
+        format!(".probe_timeout(Duration::from_millis({millis}))"),
+        "99 of 100 crashes within".to_owned(),
+    ] {
+        assert!(text.contains(&form), "no {form} in {text}");
+    }
+
+    fs::write(dir.path().join("a.toml"), result["scenario"].as_str().expect("text")).expect("it can be written");
+    let ejections = |settings: &str| {
+        sim(dir.path(), &format!("run a.toml --seed 77 --set lasts=10m {settings} --result r.json"));
+        json(&dir.path().join("r.json"))["figures"]["ejections"].as_f64().expect("it was measured")
+    };
+    assert!(ejections("") == 0.0 && ejections("--set probe_timeout=80ms") > 0.0);
+
+    assert_eq!(sim(dir.path(), "report a.json -o b.html").0, 0);
+    let [page, again] = ["a.html", "b.html"].map(|name| fs::read_to_string(dir.path().join(name)).expect(name));
+    assert_eq!((page.matches("<svg").count(), page.matches("class=\"chosen\"").count()), (6, 6));
+    assert!(page == again && !page.contains("NaN") && !page.contains("<script"));
+}
+
+#[test]
+fn settings_in_use_that_fit_are_kept_and_named() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let scenario = "lasts = \"20s\"\n[topology]\nnodes = 8\n[tuning]\nprofile = \"wan\"\n\
+        [[timeline]]\nat = \"9s\"\nlasts = \"1s\"\nloss = \"1%\"\n";
+    fs::write(dir.path().join("mine.toml"), scenario).expect("it can be written");
+    let (code, text) = sim(dir.path(), "tune mine.toml --seeds 1 --candidates 1");
+    assert_eq!(code, 0, "{text}");
+    assert!(text.contains("Keep probe_interval 1s, probe_timeout 300ms") && text.contains("evict_after=60s"), "{text}");
+}
+
+#[test]
+fn a_wish_that_conflicts_is_named_with_the_nearest_settings() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s");
+    assert_eq!(code, 1, "{text}");
+    assert!(text.contains("No settings meet all wishes. The nearest: probe_interval "), "{text}");
+    assert!(text.contains("conflicts with the others") && text.contains("Or give up the wish for "), "{text}");
+    assert!(text.matches("NOT MET").count() == 1 && text.contains("[tuning]"), "{text}");
+}
+
+#[test]
+fn a_search_that_is_cut_short_recommends_nothing_and_states_no_percentile() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 1s/20s --candidates 1");
+    assert_eq!(code, 1, "{text}");
+    assert!(text.contains("ended before an answer was confirmed") && text.contains("--candidates"), "{text}");
+    assert!(text.contains("too few for a percentile") && !text.contains("99 of 100"), "{text}");
+}
+
+#[test]
+fn a_wrong_question_ends_with_2_and_the_right_form() {
+    for (flags, expected) in [
+        ("--pauses 400ms", "such as 400ms/100s"),
+        ("--ejections 3", "2/hour"),
+        ("--false-per-month nan", "0 or more"),
+        ("--rtt 2", "a time such as 2ms"),
+        ("--nodes 1", "members, not 1"),
+        ("--detect-within 1ms", "detect_within must be"),
+        ("--html no/such/folder.html", "cannot be written"),
+        ("--time-max 0s", "--time-max allows more"),
+        ("missing.toml", "missing.toml"),
+    ] {
+        let (code, text) = sim(Path::new("."), &format!("tune {flags}"));
+        assert!(code == 2 && text.contains(expected), "{flags}: {code}, {text}");
+    }
+}
