@@ -24,7 +24,7 @@
 //! | [`run`] | one run of a scenario, with its failures and metrics |
 //! | [`fuzz`] | random scenarios, and the reduction of failing ones |
 //! | [`sweep`] | runs over a grid of settings |
-//! | [`tune`] | the search for settings that meet given requirements |
+//! | [`tune`] | the search for the heartbeat interval and the timeout |
 //! | [`oracle`] | comparison with theory and with published measurements |
 //! | [`replay`] | replay of recordings from live members |
 //! | [`html`] | results as an HTML page |
