@@ -16,6 +16,7 @@ not_run=(
     "README: Install 2 = .ci/run runs all tests, and the demo is one of them"
     "README: On one screen 1 = tests/docs.rs runs it"
     "README: On one screen 2 = tests/docs.rs runs it, except open, which needs a browser"
+    "README: In the simulator 1 = sim/tests/tune.rs asks the same with fewer members, and .ci/full as it stands"
     "install: Installing tidings 1 = tests/install.sh runs contrib/release.sh"
     "install: From source 1 = tests/install_from_source.sh runs it"
     "embedding: On your laptop 1 = tests/embedding.py runs it"

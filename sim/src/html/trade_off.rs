@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use super::escape;
+use super::{escape, nice_step};
 use crate::tune::{AdviceRow, HOURS_PER_MONTH, ProbeTiming, TuneAdvice, Wish};
 use crate::units::Span;
 
@@ -112,7 +112,7 @@ impl<'a> TradeOffPlot<'a> {
         let highest = values.filter(|value| value.is_finite()).fold(0.0, f64::max);
         let highest = if highest == 0.0 { 1.0 } else { highest };
         let highest = if limit <= highest * WISH_SHOWN_WITHIN { highest.max(limit) } else { highest };
-        let step = round_step(highest / 4.0);
+        let step = nice_step(highest / 4.0);
         Self { rows, setting, wish, limit, step, top: (highest / step).ceil() * step }
     }
 
@@ -210,10 +210,4 @@ const fn unit(wish: Wish) -> (f64, &'static str) {
         Wish::Ejections => (1.0 / HOURS_PER_MONTH, "per hour"),
         Wish::Traffic => (8e-3, "kbit/s"),
     }
-}
-
-/// The smallest of 1, 2 and 5 times a power of ten that is at least `least`.
-fn round_step(least: f64) -> f64 {
-    let unit = 10f64.powf(least.log10().floor());
-    [1.0, 2.0, 5.0].into_iter().map(|digit| digit * unit).find(|step| *step >= least).unwrap_or(10.0 * unit)
 }
