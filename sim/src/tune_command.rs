@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, IsTerminal, Write};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use clap::Args;
@@ -113,11 +113,7 @@ impl TuneArgs {
 pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let mut question = TuneQuestion::new(args.scenario().map_err(CommandFailure::Wrong)?, args.wishes());
     (question.candidates, question.seeds, question.from) = (args.candidates.into(), args.seeds.into(), args.from);
-    // A path that cannot be written is found now, and not after the search.
-    for path in args.out.iter().chain(&args.html) {
-        let opened = fs::OpenOptions::new().create(true).append(true).open(path);
-        opened.map_err(|error| CommandFailure::Wrong(format!("{} cannot be written: {error}", path.display())))?;
-    }
+    args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();
     let is_over = || begin.elapsed() >= args.time_max.0;
@@ -130,4 +126,12 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     }
     write!(io::stdout(), "{advice}")?;
     Ok(advice.fits())
+}
+
+/// Finds a path that cannot be written before the search, and not after it. Changes no file.
+fn check_writable(path: &Path) -> io::Result<()> {
+    let is_new = path.symlink_metadata().is_err();
+    let opened = fs::OpenOptions::new().create(true).append(true).open(path);
+    opened.map_err(|error| io::Error::other(format!("{} cannot be written: {error}", path.display())))?;
+    if is_new { fs::remove_file(path) } else { Ok(()) }
 }

@@ -87,6 +87,31 @@ fn a_search_that_is_cut_short_recommends_nothing_and_states_no_percentile() {
 }
 
 #[test]
+fn crashes_meet_the_faults_that_come_in_waves() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let scenario = "lasts = \"60s\"\n[topology]\nnodes = 8\n\
+        [[timeline]]\nat = \"20s\"\nevery = \"40s\"\nlasts = \"20s\"\nslow = { hosts = \"all\", by = \"300ms\" }\n";
+    fs::write(dir.path().join("waves.toml"), scenario).expect("it can be written");
+    let (code, text) = sim(dir.path(), "tune waves.toml --detect-p99 1s --candidates 1");
+    assert!(code == 1 && text.contains("NOT MET, wish: 1.00 s"), "{text}");
+}
+
+#[test]
+fn two_members_that_pause_get_figures_and_are_told_to_remove_detect_within() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 2 --pauses 2s/5s --detect-within 2s --candidates 1");
+    assert!(code == 1 && text.contains("30 crashes") && text.contains("replace detect_within"), "{text}");
+}
+
+#[test]
+fn a_search_that_fails_leaves_no_file_and_a_wrong_path_is_found_before_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    assert_eq!(sim(dir.path(), "tune --time-max 0s --out a.json --html a.html").0, 2);
+    let (code, text) = sim(dir.path(), "tune --time-max 0s --html no/such/folder.html");
+    assert!(code == 1 && text.contains("no/such/folder.html cannot be written"), "{text}");
+    assert_eq!(fs::read_dir(dir.path()).expect("it exists").count(), 0);
+}
+
+#[test]
 fn a_wrong_question_ends_with_2_and_the_right_form() {
     for (flags, expected) in [
         ("--pauses 400ms", "such as 400ms/100s"),
@@ -95,7 +120,6 @@ fn a_wrong_question_ends_with_2_and_the_right_form() {
         ("--rtt 2", "a time such as 2ms"),
         ("--nodes 1", "members, not 1"),
         ("--detect-within 1ms", "detect_within must be"),
-        ("--html no/such/folder.html", "cannot be written"),
         ("--time-max 0s", "--time-max allows more"),
         ("missing.toml", "missing.toml"),
     ] {

@@ -2,8 +2,9 @@
 
 use serde_json::{Value, json};
 use tidings_core::node::Tuning;
+use tidings_core::settings::SettingValue;
 
-use crate::tune::{AdviceRow, MemberSettings, ProbeTiming, TuneAdvice, TuneFile, TuneRow, Wish};
+use crate::tune::{AdviceRow, MemberSettings, ProbeTiming, TuneAdvice, TuneFile, TuneRow, Wish, toml_line};
 
 /// Adds the keys that a result of 948440e lacks. That release always compared with the shipped settings.
 pub(crate) fn upgrade(mut result: Value) -> Value {
@@ -27,28 +28,35 @@ pub fn with_old_keys(file: &TuneFile) -> Value {
     result
 }
 
-/// The advice as JSON, with the keys that 948440e and f32790b wrote too. As there, `detect_p99_ms` is the slowest crash
-/// if there were few.
+/// The advice as JSON, with the keys that 948440e and f32790b wrote too. As there, the settings in use come first, and
+/// `detect_p99_ms` is the slowest crash if there were few.
 pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
+    let mut advice = advice.clone();
+    advice.candidates.sort_by_key(|row| !row.is_in_use);
+    let others: Vec<_> =
+        advice.answer.iter().filter(|(name, _)| !ProbeTiming::NAMES.contains(&name.as_str())).collect();
+    let settings = |ProbeTiming { probe_interval, probe_timeout }| {
+        let values = [probe_interval, probe_timeout].map(|span| SettingValue::Span(span.0).to_string());
+        let timing = ProbeTiming::NAMES.into_iter().zip(&values);
+        let all = timing.chain(others.iter().map(|(name, value)| (name.as_str(), value)));
+        all.map(|(name, value)| format!("tuning.{}", toml_line(name, value))).collect::<Vec<_>>().join(", ")
+    };
     let old_row = |row: &AdviceRow| TuneRow {
-        settings: format!(
-            "probe_interval = \"{}\", probe_timeout = \"{}\"",
-            row.timing.probe_interval, row.timing.probe_timeout
-        ),
+        settings: settings(row.timing),
         detect_p99_ms: row.figures.detect_slowest_ms,
         false_per_month: row.figures.seen(Wish::Ejections),
         bytes_per_s: row.figures.bytes_per_s,
         is_in_use: row.is_in_use,
         is_chosen: row.is_answer && advice.fits(),
     };
-    let mut old =
-        with_old_keys(&TuneFile { wishes: advice.wishes, candidates: advice.candidates.iter().map(old_row).collect() });
-    let mut result = json!(advice);
+    let candidates = advice.candidates.iter().map(old_row).collect();
+    let (old, mut result) = (with_old_keys(&TuneFile { wishes: advice.wishes, candidates }), json!(advice));
     for (place, row) in advice.candidates.iter().enumerate() {
-        old["candidates"][place]["is_shipped"] = json!(row.timing == ProbeTiming::of(&Tuning::default()));
+        let written = &mut result["candidates"][place];
         for (key, value) in old["candidates"][place].as_object().into_iter().flatten() {
-            result["candidates"][place][key] = value.clone();
+            written[key] = value.clone();
         }
+        written["is_shipped"] = json!(others.is_empty() && row.timing == ProbeTiming::of(&Tuning::default()));
     }
     result
 }

@@ -52,7 +52,16 @@ pub(crate) fn life(scenario: &Scenario, seed: u64) -> Result<LifeTrial, String> 
     })
 }
 
-/// Lets up to `count` random hosts fall silent during the timeline, one after the other and at least `apart` apart.
+/// When the crashes of a trial come.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CrashSpread {
+    /// The first one comes at a random moment within this time.
+    pub(crate) first_within: Duration,
+    /// One comes in each time of this length, unless the one before is not yet known to all.
+    pub(crate) apart: Duration,
+}
+
+/// Lets up to `count` random hosts fall silent during the timeline, one after the other.
 /// Returns for each the time until all members knew of it, or `None` if they never did.
 ///
 /// # Errors
@@ -61,21 +70,26 @@ pub(crate) fn crashes(
     scenario: &Scenario,
     seed: u64,
     count: usize,
-    apart: Duration,
+    spread: CrashSpread,
 ) -> Result<Vec<Option<Duration>>, String> {
     with_joined_cluster(scenario, seed, |runner| {
         let mut detections = Vec::new();
-        let mut earliest = runner.cluster.world.now() + FIRST_CRASH_AFTER.min(scenario.lasts.0 / 2);
+        let CrashSpread { first_within, apart } = spread;
+        let wait = runner.cluster.world.rng().random_range(Duration::ZERO..=first_within);
+        let mut earliest = runner.cluster.world.now() + FIRST_CRASH_AFTER.min(scenario.lasts.0 / 2) + wait;
         while detections.len() < count && earliest < runner.cluster.end {
             // The moment is random within a heartbeat interval, so that crashes do not keep step with the heartbeats.
             let within = apart.max(scenario.tuning.tuning().detector.probe_interval);
             let at = earliest + runner.cluster.world.rng().random_range(Duration::ZERO..=within);
             runner.advance_past_errors(at.min(runner.cluster.end));
-            let Some(crash) = runner.crash_one()? else { break };
-            // The timeline may have started the host again before all knew of the crash. That measures nothing.
-            if crash.last.is_some() || runner.cluster.world.node(crash.host).is_none() {
-                detections.push(crash.last_after());
+            if runner.cluster.world.running().count() < 2 {
+                break;
             }
+            // The timeline may have started the host again before all knew of the crash. That measures nothing.
+            let crash = runner.crash_one()?;
+            let is_measured =
+                |crash: &ProcessCrash| crash.last.is_some() || runner.cluster.world.node(crash.host).is_none();
+            detections.extend(crash.filter(is_measured).map(|crash| crash.last_after()));
             earliest = (earliest + apart).max(runner.cluster.world.now() + CRASHES_APART_MIN);
         }
         Ok(detections)
@@ -122,12 +136,12 @@ impl Runner<'_> {
         while self.advance(until).is_err() {}
     }
 
-    /// Lets a random host fall silent, and runs until all members know of it. `None` if fewer than two members run.
+    /// Lets a random host fall silent, and runs until all members know of it. `None` if all members pause.
     fn crash_one(&mut self) -> Result<Option<ProcessCrash>, String> {
         let world = &mut self.cluster.world;
         let truth = world.ground_truth();
         let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
-        let Some(&host) = hosts.choose(world.rng()).filter(|_| hosts.len() > 1) else { return Ok(None) };
+        let Some(&host) = hosts.choose(world.rng()) else { return Ok(None) };
         let (index, deadline) = (world.report_log().losses().len(), world.now() + DETECTION_MAX);
         WorldFault::Crash(vec![host]).inject(world).map_err(|error| error.to_string())?;
         loop {

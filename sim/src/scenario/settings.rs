@@ -29,6 +29,11 @@ impl TuningSpec {
         self.resolved.clone()
     }
 
+    /// Whether settings are derived from `detect_within`.
+    pub(crate) const fn has_detect_within(&self) -> bool {
+        self.detect_within.is_some()
+    }
+
     /// Only those settings of `tuning` that differ from the defaults.
     pub fn of(tuning: &Tuning) -> Self {
         let shipped = Tuning::default();

@@ -4,10 +4,10 @@ use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
 use tidings_core::settings::SETTINGS;
 
-use super::measure::TimingFigures;
+use super::measure::{TimingFigures, rare_pauses};
+use super::search::TuneQuestion;
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};
-use crate::scenario::Scenario;
 
 /// The interval and the timeout for a cluster, and all measurements that led to them. `Display` writes it for a terminal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -18,6 +18,8 @@ pub struct TuneAdvice {
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
     pub(crate) wishes: TuneRequirements,
+    /// What the user should know about the measurements and the answer.
+    pub(crate) notes: Vec<String>,
     pub(crate) members: usize,
     scenario: String,
     /// For each wish that could be given up, the settings that meet the other two.
@@ -67,24 +69,30 @@ impl TuneAdvice {
     /// The version of the format. Files of the releases 948440e and f32790b have none.
     const FORMAT: u32 = 2;
 
-    /// `scenario` has the settings of the answer.
     pub(super) fn new(
-        scenario: &Scenario,
-        wishes: TuneRequirements,
+        question: &TuneQuestion,
+        answer: ProbeTiming,
         verdict: Verdict,
         candidates: Vec<AdviceRow>,
         nearest: Vec<NearestSettings>,
     ) -> Self {
+        let scenario = answer.scenario(&question.scenario);
+        let mut notes = rare_pauses(&question.scenario);
+        if question.scenario.tuning.has_detect_within() {
+            notes.push(
+                "The settings below replace detect_within. Remove it, or a member may refuse to start.".to_owned(),
+            );
+        }
         let (tuning, shipped) = (scenario.tuning.tuning(), Tuning::default());
         let named = SETTINGS.iter().filter(|setting| {
-            ["probe_interval", "probe_timeout"].contains(&setting.name)
-                || setting.value(&tuning) != setting.value(&shipped)
+            ProbeTiming::NAMES.contains(&setting.name) || setting.value(&tuning) != setting.value(&shipped)
         });
         Self {
             format: Self::FORMAT,
             verdict,
             answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
-            wishes,
+            wishes: question.wishes,
+            notes,
             members: scenario.topology.nodes,
             scenario: scenario.to_toml(),
             nearest,

@@ -5,11 +5,13 @@ use std::time::Duration;
 
 use rayon::prelude::*;
 use serde::{Deserialize, Serialize};
+use toml::Spanned;
 
 use super::wishes::{HOURS_PER_MONTH, TuneRequirements, Wish};
 use super::world::is_steady;
-use crate::run::trial::{self, FIRST_CRASH_AFTER};
+use crate::run::trial::{self, CrashSpread, FIRST_CRASH_AFTER};
 use crate::scenario::Scenario;
+use crate::timeline::Step;
 use crate::units::Span;
 
 /// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
@@ -34,6 +36,10 @@ const LIFE_S_MIN: f64 = 60.0;
 const LIFE_REPEATS: f64 = 30.0;
 /// Maximum number of runs that replace one, if the timeline is short and cannot be lengthened.
 const LIFE_RUNS_MAX: f64 = 10.0;
+
+/// In a steady timeline, the first crash comes at a random moment within the time between two pauses, but within at most
+/// this many lengths of a pause. So crashes meet pauses at least as often as they would in life.
+const FIRST_CRASH_WITHIN_PAUSES: u32 = 20;
 
 /// A steady timeline lasts this long in a run with crashes. The run ends with its last crash.
 const CRASH_RUN_LASTS: Span = Span::from_secs(86_400);
@@ -96,9 +102,21 @@ impl TimingFigures {
         self.broken.is_none() && Wish::ALL.iter().all(|wish| self.proven(*wish) <= wishes.limit(*wish))
     }
 
+    /// Adds the runs of another measurement of the same settings.
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.add_detections_ms(other.detections_ms.iter().copied());
+        self.ejections += other.ejections;
+        self.hours += other.hours;
+        self.bytes_per_s = self.bytes_per_s.max(other.bytes_per_s);
+    }
+
     fn add_detections(&mut self, times: Vec<Option<Duration>>) {
         let ms = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64() * 1e3);
-        self.detections_ms.extend(times.into_iter().map(ms));
+        self.add_detections_ms(times.into_iter().map(ms));
+    }
+
+    fn add_detections_ms(&mut self, times: impl Iterator<Item = f64>) {
+        self.detections_ms.extend(times);
         self.crashes = self.detections_ms.len();
         let finite = |ms: f64| ms.is_finite().then_some(ms);
         self.detect_mean_ms = finite(self.detections_ms.iter().sum::<f64>() / self.crashes as f64);
@@ -154,7 +172,8 @@ impl TrialPlan {
         let (members, is_steady) = (scenario.topology.nodes, is_steady(scenario));
         let (mut life, mut crashes) = (scenario.clone(), scenario.clone());
         if is_steady {
-            (life.lasts, crashes.lasts) = (steady_life(scenario, effort.member_s), CRASH_RUN_LASTS);
+            life = with_frequent_pauses(scenario);
+            (life.lasts, crashes.lasts) = (steady_life(&life, effort.member_s), CRASH_RUN_LASTS);
         }
         let member_s = members as f64 * life.lasts.0.as_secs_f64();
         let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
@@ -196,7 +215,7 @@ impl TrialPlan {
         let (result, share) = match trial {
             PlannedTrial::Life => (trial::life(&self.life, seed).map(TrialResult::Life), 1.0 / self.life_runs as f64),
             PlannedTrial::Crashes(count) => (
-                trial::crashes(&self.crashes, seed, count, self.apart(count)).and_then(TrialResult::of_crashes),
+                trial::crashes(&self.crashes, seed, count, self.spread(count)).and_then(TrialResult::of_crashes),
                 count as f64 / self.effort.crashes as f64,
             ),
         };
@@ -205,10 +224,15 @@ impl TrialPlan {
         result
     }
 
-    /// The least time between `count` crashes. They are spread over a timeline that is not the same at all times.
-    fn apart(&self, count: usize) -> Duration {
-        let left = self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER);
-        if self.is_steady { Duration::ZERO } else { left.div_f64(count as f64) }
+    /// When `count` crashes come. They are spread over a timeline that is not the same at all times.
+    fn spread(&self, count: usize) -> CrashSpread {
+        if !self.is_steady {
+            let left = self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER);
+            return CrashSpread { first_within: Duration::ZERO, apart: left.div_f64(count as f64) };
+        }
+        let within = |step: &Step| Some(step.every?.0.min(step.lasts?.0 * FIRST_CRASH_WITHIN_PAUSES));
+        let first_within = self.crashes.timeline.iter().filter_map(|step| within(step.get_ref())).max();
+        CrashSpread { first_within: first_within.unwrap_or_default(), apart: Duration::ZERO }
     }
 
     fn add(&self, result: Result<TrialResult, String>, figures: &mut TimingFigures) {
@@ -224,12 +248,45 @@ impl TrialPlan {
     }
 }
 
+/// The longest time between two pauses in a steady timeline with which a run has enough of them.
+fn pauses_apart_max(scenario: &Scenario) -> Span {
+    Span::from_secs((LIFE_MEMBER_S_MAX / LIFE_REPEATS / scenario.topology.nodes as f64).ceil() as u64)
+}
+
+/// A steady timeline in which rare pauses come more often, so that a run has enough of them.
+fn with_frequent_pauses(scenario: &Scenario) -> Scenario {
+    let (apart_max, mut scenario) = (pauses_apart_max(scenario), scenario.clone());
+    for step in scenario.timeline.iter_mut().map(Spanned::get_mut) {
+        let Some((every, lasts)) = step.every.zip(step.lasts) else { continue };
+        let every = every.min(apart_max.max(Span(lasts.0 * 2)));
+        (step.every, step.at) = (Some(every), step.at.min(every));
+    }
+    scenario
+}
+
+/// Says which pauses are simulated more often than the scenario has them.
+pub(super) fn rare_pauses(scenario: &Scenario) -> Vec<String> {
+    let simulated = with_frequent_pauses(scenario);
+    let steps = scenario.timeline.iter().zip(&simulated.timeline).filter(|_| is_steady(scenario));
+    let note = |(given, simulated): (&Spanned<Step>, &Spanned<Step>)| {
+        let (lasts, given, simulated) = (given.get_ref().lasts?, given.get_ref().every?, simulated.get_ref().every?);
+        (given != simulated).then(|| {
+            format!(
+                "A pause of {lasts} comes every {given} in the cluster. That is too rare to measure, so it was \
+                 simulated every {simulated}, and its ejections count more than they would."
+            )
+        })
+    };
+    steps.filter_map(note).collect()
+}
+
 /// How long a steady timeline is simulated in one run of at least `member_s` members times seconds.
 fn steady_life(scenario: &Scenario, member_s: f64) -> Span {
     let members = scenario.topology.nodes as f64;
     let rarest = scenario.timeline.iter().filter_map(|step| step.get_ref().every).max().unwrap_or_default();
-    let wanted = (rarest.0.as_secs_f64() * LIFE_REPEATS).max(member_s / members);
-    Span::from_secs(wanted.min(LIFE_MEMBER_S_MAX / members).max(LIFE_S_MIN).ceil() as u64)
+    let rarest_s = rarest.0.as_secs_f64();
+    let repeated = (rarest_s * LIFE_REPEATS).min(LIFE_MEMBER_S_MAX / members).max(rarest_s * 2.0);
+    Span::from_secs(repeated.max(member_s / members).max(LIFE_S_MIN).ceil() as u64)
 }
 
 #[derive(Clone, Copy)]
@@ -272,6 +329,17 @@ mod tests {
         assert!(figures.meets(&wishes) && !figures.has_percentile());
         figures.add_detections(vec![Some(Duration::from_millis(500))]);
         assert!(!figures.meets(&wishes) && figures.has_percentile());
+    }
+
+    #[test]
+    fn a_pause_that_is_too_rare_for_a_run_comes_more_often_and_is_named() {
+        let text = "lasts = \"24h\"\n[topology]\nnodes = 200\n\
+            [[timeline]]\nat = \"12h\"\nevery = \"24h\"\nlasts = \"10s\"\nfreeze = \"any 3\"\n";
+        let scenario = Scenario::parse(text, "night").expect("it is valid");
+        let life = TrialPlan::new(&scenario, TrialEffort::survey(1)).life;
+        let step = life.timeline[0].get_ref();
+        assert!(step.at.0 + step.every.expect("it is repeated").0 * 20 < life.lasts.0, "{}", life.to_toml());
+        assert!(rare_pauses(&scenario)[0].contains("every 24h in the cluster"));
     }
 
     #[test]

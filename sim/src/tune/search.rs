@@ -126,14 +126,13 @@ impl<'a> TimingSearch<'a> {
     }
 
     fn advice(&mut self) -> TuneAdvice {
-        let mut nearest = Vec::new();
-        let answer = self.answer(&mut nearest);
-        let (verdict, timing) = match answer {
+        let (verdict, timing) = match self.answer() {
             Ok(Some(timing)) if self.tried[&timing].figures.meets(&self.question.wishes) => (Verdict::Fits, timing),
             Ok(Some(timing)) => (Verdict::Conflict, timing),
             Ok(None) => (Verdict::NothingFits, self.candidates[0]),
             Err(SearchCutShort) => (Verdict::CutShort, self.candidates[0]),
         };
+        let nearest = if verdict == Verdict::Conflict { self.ways_out(timing) } else { Vec::new() };
         // The answer stands even if there is no time left to show its neighbours.
         let _ = timing.neighbours(&self.candidates).into_iter().try_for_each(|neighbour| self.survey(neighbour));
         let row = |(other, tried): (&ProbeTiming, &TriedTiming)| AdviceRow {
@@ -144,44 +143,48 @@ impl<'a> TimingSearch<'a> {
             is_in_use: *other == self.candidates[0],
             is_answer: *other == timing,
         };
-        nearest.retain(|_| verdict == Verdict::Conflict);
         let rows = self.tried.iter().map(row).collect();
-        TuneAdvice::new(&timing.scenario(&self.question.scenario), self.question.wishes, verdict, rows, nearest)
+        TuneAdvice::new(self.question, timing, verdict, rows, nearest)
     }
 
-    /// Confirmed and safe settings that meet all wishes, or else two of them. In the second case, `nearest` gets the
-    /// settings for each wish that could be given up.
-    fn answer(&mut self, nearest: &mut Vec<NearestSettings>) -> Result<Option<ProbeTiming>, SearchCutShort> {
+    /// Confirmed and safe settings that meet all wishes, or else two of them.
+    fn answer(&mut self) -> Result<Option<ProbeTiming>, SearchCutShort> {
         let wishes = self.question.wishes;
         while let Some(timing) = self.first_that_meets(&wishes)? {
             if self.confirm(timing, &wishes)? {
                 return Ok(Some(timing));
             }
         }
-        loop {
-            *nearest = self.nearest()?;
-            let Some(&NearestSettings { given_up, timing }) = nearest.first() else { return Ok(None) };
+        while let Some(NearestSettings { given_up, timing }) = self.nearest(&Wish::ALL)? {
             if self.confirm(timing, &wishes.with_limit(given_up, f64::MAX))? {
                 return Ok(Some(timing));
             }
         }
+        Ok(None)
     }
 
-    /// For each wish, the settings that meet the other two and miss this one the least. The smallest miss comes first.
-    fn nearest(&mut self) -> Result<Vec<NearestSettings>, SearchCutShort> {
+    /// The `answer` with the wish that it misses, and then the nearest settings if another wish is given up instead, as
+    /// far as the limits of the search allow.
+    fn ways_out(&mut self, answer: ProbeTiming) -> Vec<NearestSettings> {
+        let (figures, wishes) = (&self.tried[&answer].figures, self.question.wishes);
+        let (missed, met): (Vec<Wish>, Vec<Wish>) =
+            Wish::ALL.into_iter().partition(|wish| figures.proven(*wish) > wishes.limit(*wish));
+        let others = met.into_iter().filter_map(|wish| self.nearest(&[wish]).ok().flatten());
+        missed.into_iter().map(|given_up| NearestSettings { given_up, timing: answer }).chain(others).collect()
+    }
+
+    /// The settings that miss one of these wishes by the smallest factor, and meet the other two.
+    fn nearest(&mut self, may_be_missed: &[Wish]) -> Result<Option<NearestSettings>, SearchCutShort> {
         let wishes = self.question.wishes;
-        let mut nearest: Vec<NearestSettings> = Vec::new();
         for times in 1..=RELAXED_TIMES_MAX {
-            for given_up in Wish::ALL {
-                if nearest.iter().any(|found| found.given_up == given_up) {
-                    continue;
-                }
+            for &given_up in may_be_missed {
                 let limit = wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times);
-                let found = self.first_that_meets(&wishes.with_limit(given_up, limit))?;
-                nearest.extend(found.map(|timing| NearestSettings { given_up, timing }));
+                if let Some(timing) = self.first_that_meets(&wishes.with_limit(given_up, limit))? {
+                    return Ok(Some(NearestSettings { given_up, timing }));
+                }
             }
         }
-        Ok(nearest)
+        Ok(None)
     }
 
     /// The first candidate that meets `wishes` by what is measured so far, or by a quick measurement.
@@ -253,7 +256,13 @@ impl<'a> TimingSearch<'a> {
             self.confirmations += 1;
             let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
             self.progress.begin(format!("confirming {timing}"));
-            let figures = self.measure(timing, TrialEffort::confirmation(seed, self.question.seeds), Some(wishes))?;
+            let effort = TrialEffort::confirmation(seed, self.question.seeds);
+            let mut figures = self.measure(timing, effort, Some(wishes))?;
+            // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
+            let earlier = &self.tried[&timing].figures;
+            if !earlier.meets(&self.question.wishes) {
+                figures.merge(earlier);
+            }
             self.tried.insert(timing, TriedTiming { figures, confirmed_from: Some(seed), safety: None });
         }
         if !self.tried[&timing].figures.meets(wishes) {

@@ -72,6 +72,7 @@ impl TuneAdvice {
             let why = row.unsafe_because.as_ref().or(row.figures.broken.as_ref());
             lines.extend(why.map(|why| format!("Not {}: {why}.", row.timing)));
         }
+        lines.extend(self.notes.iter().cloned());
         lines
     }
 
@@ -111,7 +112,7 @@ impl TuneAdvice {
     }
 }
 
-fn toml_line(name: &str, value: &str) -> String {
+pub(crate) fn toml_line(name: &str, value: &str) -> String {
     if value.parse::<u64>().is_ok() { format!("{name} = {value}") } else { format!("{name} = \"{value}\"") }
 }
 

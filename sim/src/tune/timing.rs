@@ -28,6 +28,9 @@ pub(crate) struct ProbeTiming {
 }
 
 impl ProbeTiming {
+    /// The names of the two settings.
+    pub(crate) const NAMES: [&str; 2] = ["probe_interval", "probe_timeout"];
+
     pub(crate) const fn of(tuning: &Tuning) -> Self {
         Self {
             probe_interval: Span(tuning.detector.probe_interval),

@@ -115,23 +115,23 @@ impl TuneWorld {
     }
 }
 
-/// Whether the timeline is the same at all times: each step begins at once, ends no process, and lasts or is repeated
-/// until the end. The programs change nothing. Such a timeline can be simulated for as long as a measurement needs.
+/// Whether the timeline is the same at all times: it has only loss and delay from its beginning to its end, and pauses
+/// that are repeated until its end. The programs change nothing. Such a timeline can be simulated for as long as a
+/// measurement needs.
 pub(super) fn is_steady(scenario: &Scenario) -> bool {
     let Workload { changes_per_s, registrations_per_s, withdrawals_per_s, lookups_per_s, .. } = scenario.workload;
     let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0;
-    is_idle
-        && scenario.timeline.iter().map(Spanned::get_ref).all(|step| {
-            let is_pause = step.freeze.is_some() || step.block.is_some();
+    let is_steady = |step: &Step| match step.every {
+        Some(every) => {
+            let is_pause = (step.freeze.is_some() || step.block.is_some()) && step.lasts.is_some();
+            is_pause && step.times.is_none() && step.at.0 <= every.0.max(FIRST_CRASH_AFTER)
+        }
+        None => {
             let is_bad_link = step.loss.is_some() || step.loss_at.is_some() || step.slow.is_some();
-            let goes_on = match step.every {
-                Some(every) => {
-                    step.times.is_none() && step.lasts.is_some() && step.at.0 <= every.0.max(FIRST_CRASH_AFTER)
-                }
-                None => step.lasts.is_none() && step.at.0 <= FIRST_CRASH_AFTER,
-            };
-            (is_pause || is_bad_link) && goes_on
-        })
+            is_bad_link && step.lasts.is_none() && step.at.0 <= FIRST_CRASH_AFTER
+        }
+    };
+    is_idle && scenario.timeline.iter().map(Spanned::get_ref).all(is_steady)
 }
 
 impl Pauses {
@@ -273,7 +273,10 @@ mod tests {
 
     #[test]
     fn a_timeline_with_crashes_or_passing_faults_is_not_steady() {
-        for step in ["every = \"5s\"\ncrash = \"any 1\"", "at = \"60s\"\nloss = 0.1", "lasts = \"9s\"\nloss = 0.1"] {
+        let waves = "every = \"9s\"\nlasts = \"5s\"\nloss = 0.1";
+        for step in
+            [waves, "every = \"5s\"\ncrash = \"any 1\"", "at = \"60s\"\nloss = 0.1", "lasts = \"9s\"\nloss = 0.1"]
+        {
             let scenario = Scenario::parse(&format!("{}[[timeline]]\n{step}\n", TuneWorld::EMPTY), "x").expect(step);
             assert!(!is_steady(&scenario), "{step}");
         }

@@ -158,7 +158,7 @@ impl ProbeFigures {
 
 fn stalls_json(stalls: &StallSummary) -> Value {
     let classes = stalls.classes.iter();
-    let classes = classes.map(|class| json!({ "count": class.count, "mean_ms": millis(class.total) / class.count }));
+    let classes = classes.map(|class| json!({ "count": class.count, "longest_ms": millis(class.longest) }));
     json!({
         "observed_ms": millis(stalls.observed),
         "min_ms": millis(STALL_MIN),

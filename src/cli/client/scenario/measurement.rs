@@ -53,7 +53,7 @@ pub(super) struct MeasuredStalls {
 #[derive(Debug, Deserialize)]
 pub(super) struct SimilarStalls {
     pub(super) count: f64,
-    pub(super) mean_ms: f64,
+    pub(super) longest_ms: f64,
 }
 
 #[derive(Debug, Deserialize)]

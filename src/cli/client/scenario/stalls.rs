@@ -6,8 +6,7 @@ use super::text::{ScenarioText, counted, quoted, span};
 /// The length of the timeline, unless a rare stall needs more time.
 const TIMELINE_MIN_US: f64 = 120e6;
 
-/// The longest timeline. A stall that is too rare or too long for it becomes a comment, because one in each run would
-/// be too many.
+/// The longest timeline. A stall that is too rare for it still happens once in each run.
 const TIMELINE_MAX_US: f64 = 600e6;
 
 /// An agent that has run for less time says little about its stalls.
@@ -29,7 +28,7 @@ impl FreezeStep {
         let in_cluster = (stalls.count * measured.members as f64).max(1.0);
         let apart_us = (measured.stalls.observed_ms * 1e3 / in_cluster).max(1.0);
         let members = (EVERY_MIN_US / apart_us).ceil();
-        Self { lasts_us: stalls.mean_ms * 1e3, every_us: apart_us * members, members }
+        Self { lasts_us: stalls.longest_ms * 1e3, every_us: apart_us * members, members }
     }
 
     /// The length of a timeline that holds one whole period and its stall.
@@ -37,10 +36,10 @@ impl FreezeStep {
         self.every_us + self.lasts_us
     }
 
-    fn lines(&self) -> [String; 5] {
+    fn lines(&self, timeline_us: f64) -> [String; 5] {
         [
             "[[timeline]]".to_owned(),
-            format!("at = \"{}\"", span(self.every_us / 2.0)),
+            format!("at = \"{}\"", span(self.every_us.min(timeline_us) / 2.0)),
             format!("lasts = \"{}\"", span(self.lasts_us)),
             format!("every = \"{}\"", span(self.every_us)),
             format!("freeze = \"any {}\"", self.members),
@@ -59,18 +58,14 @@ pub(super) fn write(text: &mut ScenarioText, measured: &ClusterMeasurement) {
     write_late_answers(text, measured);
     for stalls in &measured.stalls.classes {
         let step = FreezeStep::of(stalls, measured);
-        let seen = format!("{} of about {} at this agent.", counted(stalls.count, "stall"), span(step.lasts_us));
+        let seen = format!("{} of up to {} at this agent.", counted(stalls.count, "stall"), span(step.lasts_us));
         text.line("");
-        if step.needs_us() <= TIMELINE_MAX_US {
-            text.comment(&seen);
-            step.lines().iter().for_each(|line| text.line(line));
-        } else {
+        text.comment(&seen);
+        if step.needs_us() > TIMELINE_MAX_US {
             let needs = span(step.needs_us());
-            text.comment(&format!(
-                "{seen} This step is left out: it needs a timeline of {needs}, in the first `lasts`."
-            ));
-            step.lines().iter().for_each(|line| text.comment(line));
+            text.comment(&format!("`run` has this stall too often, unless the first `lasts` is {needs} or more."));
         }
+        step.lines(timeline_us(measured)).iter().for_each(|line| text.line(line));
     }
 }
 
@@ -80,7 +75,7 @@ fn write_basis(text: &mut ScenarioText, measured: &ClusterMeasurement) {
     let count = stalls.classes.iter().fold(0.0, |sum, class| sum + class.count);
     text.comment(&format!(
         "This agent noticed {} in the {} since its start. A stall shows when a timer is {} late, and the agent sleeps \
-         for about {} at a time. So a length may be off by half of that, and stalls below {} are counted too seldom.",
+         for about {} at a time. So a length may be too short by that much, and stalls below {} are counted too seldom.",
         counted(count, "stall"),
         span(stalls.observed_ms * 1e3),
         span(stalls.min_ms * 1e3),

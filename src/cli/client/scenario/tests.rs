@@ -32,7 +32,7 @@ fn in_zones([own, near, far]: [&str; 3]) -> Value {
     let probed = [("a2", own, 1_000, 8), ("b1", near, 9_000, 12), ("b2", near, 11_000, 12), (far, far, 40_000, 13)];
     measured["probed"] = probed.map(|(name, zone, rtt_us, lost)| self::probed(name, zone, rtt_us, lost)).into();
     (measured["probed"][3]["late"], measured["probed"][3]["late_max_us"]) = (json!(3), json!(380_000));
-    let classes = [(36, 400), (4, 1_500), (1, 9_000)].map(|(count, ms)| json!({ "count": count, "mean_ms": ms }));
+    let classes = [(36, 400), (4, 1_500), (1, 9_000)].map(|(count, ms)| json!({ "count": count, "longest_ms": ms }));
     measured["stalls"] = json!({ "observed_ms": 3_600_000, "min_ms": 60, "sleep_ms": 110, "classes": classes });
     measured
 }
@@ -102,7 +102,8 @@ fn round_trips_that_vary_more_than_the_simulator_can_keep_their_mean() {
 #[test]
 fn stalls_that_are_more_frequent_than_a_step_can_be_freeze_several_members() {
     let mut measured = in_zones(["a", "b", "c"]);
-    (measured["members"], measured["stalls"]["classes"]) = (json!(2_500), json!([{ "count": 3_600, "mean_ms": 90 }]));
+    (measured["members"], measured["stalls"]["classes"]) =
+        (json!(2_500), json!([{ "count": 3_600, "longest_ms": 90 }]));
     let scenario = written(measured);
     assert!(scenario.ends_with("every = \"1.2ms\"\nfreeze = \"any 3\"\n"), "{scenario}");
 }
@@ -125,7 +126,7 @@ proptest! {
         let zones = [name.clone(), "near zone of the test".to_owned(), format!("{name}2")];
         prop_assert_eq!(topology_list(&scenario, "zones"), zones);
         prop_assert_eq!(topology_list(&scenario, "rtt").len(), 9);
-        prop_assert_eq!(scenario.lines().filter(|line| *line == "[[timeline]]").count(), 2);
+        prop_assert_eq!(scenario.lines().filter(|line| *line == "[[timeline]]").count(), 3);
         prop_assert!(!scenario.contains(|c: char| c.is_control() && c != '\n'));
     }
 }

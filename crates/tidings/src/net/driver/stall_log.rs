@@ -19,8 +19,8 @@ const CLOSE_SLEEP: Duration = Duration::from_millis(50);
 pub struct StallClass {
     /// The number of stalls.
     pub count: u64,
-    /// The sum of their estimated lengths.
-    pub total: Duration,
+    /// The length of the longest one. It may be too short, but is hardly ever too long.
+    pub longest: Duration,
 }
 
 /// The stalls of a member since its start.
@@ -75,10 +75,10 @@ impl StallLog {
         let (sleep, late) = (ended.since(ran_at), now.since(ended));
         self.sleep_squares += sleep.as_secs_f64().powi(2);
         if late >= STALL_MIN {
-            let length = late + sleep / 2;
+            let length = late + sleep.min(CLOSE_SLEEP) / 2;
             let class = self.classes.entry((length.as_nanos() / STALL_MIN.as_nanos()).ilog2()).or_default();
             class.count += 1;
-            class.total += length;
+            class.longest = class.longest.max(length);
         }
     }
 
@@ -98,14 +98,14 @@ mod tests {
     }
 
     #[test]
-    fn stalls_that_begin_at_any_moment_of_a_sleep_have_their_true_length_on_average() {
+    fn the_longest_of_stalls_that_begin_at_any_moment_of_a_sleep_has_about_their_length() {
         let (mut log, mut now) = (StallLog::new(Time::ZERO), Time::ZERO);
         for begins_after in (5..100).step_by(10) {
             let due = now + ms(100);
             now = now + ms(begins_after + 400);
             log.note_wake_up(now, Some(due));
         }
-        assert_eq!(log.summary().classes, [StallClass { count: 10, total: ms(4_000) }]);
+        assert_eq!(log.summary().classes, [StallClass { count: 10, longest: ms(420) }]);
     }
 
     #[test]
@@ -134,7 +134,7 @@ mod tests {
         // This timer was due during the stall, which must not count twice.
         log.note_wake_up(at(3_101), Some(at(3_010)));
         log.note_work(at(4_101));
-        let once = |millis| StallClass { count: 1, total: ms(millis) };
+        let once = |millis| StallClass { count: 1, longest: ms(millis) };
         assert_eq!(log.summary().classes, [once(100), once(1_000)]);
     }
 }
