@@ -106,7 +106,10 @@ impl KnownHosts {
             }
             HostTerm::Range(first, last) => Ok(last - first + 1),
             HostTerm::Zone(zone) if !self.used_zones().any(|known| known == zone) => {
-                Err(format!("no zone {zone:?}; the zones with hosts are {:?}", self.used_zones().collect::<Vec<_>>()))
+                let known: Vec<_> = self.used_zones().collect();
+                Err(format!(
+                    "no zone {zone:?}; the zones with hosts are {known:?}, by `network` or `zones` in [topology]"
+                ))
             }
             HostTerm::Zone(_) | HostTerm::AnyZone => Ok(count.div_ceil(self.zones.len().max(1))),
             HostTerm::Any(wanted) if !(1..=count).contains(wanted) => {

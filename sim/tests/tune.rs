@@ -73,7 +73,7 @@ fn settings_in_use_that_fit_are_kept_and_named() {
 fn a_wish_that_conflicts_is_named_with_the_nearest_settings() {
     let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s");
     assert_eq!(code, 1, "{text}");
-    assert!(text.contains("No settings meet all wishes. The nearest: probe_interval "), "{text}");
+    assert!(text.contains("that meet all wishes.\nThe nearest: probe_interval "), "{text}");
     assert!(text.contains("conflicts with the others") && text.contains("Or give up the wish for "), "{text}");
     assert!(text.matches("NOT MET").count() == 1 && text.contains("[tuning]"), "{text}");
 }

@@ -15,7 +15,7 @@ const TOP: f64 = 22.0;
 const BOTTOM: f64 = 164.0;
 
 /// The least distance between two labels of the horizontal axis.
-const LABELS_APART: f64 = 36.0;
+const LABELS_APART: f64 = 42.0;
 
 /// The line of a wish is drawn if it is at most this many times as high as the highest point.
 const WISH_SHOWN_WITHIN: f64 = 3.0;
@@ -53,7 +53,8 @@ impl PlottedSetting {
 pub(super) fn section(advice: &TuneAdvice) -> String {
     let mut html = format!("<h2>{}</h2>\n<div class=\"cards\">", escape(&advice.headline()));
     for (name, lines) in advice.figures() {
-        let _ = write!(html, "<div><h3>{name}</h3><p>{}</p><small>{}</small></div>", lines[0], lines[1]);
+        let value = lines[0].replace("NOT MET", "<strong class=\"fail\">not met</strong>");
+        let _ = write!(html, "<div><h3>{name}</h3><p>{value}</p><small>{}</small></div>", lines[1]);
     }
     html += "</div>\n";
     for reason in advice.reasons() {

@@ -21,6 +21,9 @@ pub(super) const CRASHES_FOR_P99: usize = 300;
 /// Number of crashes in the first measurement of each setting.
 const SURVEY_CRASHES: usize = 30;
 
+/// The slowest crash counts as an outlier, and a further one in this many.
+const CRASHES_PER_OUTLIER: usize = 50;
+
 /// At most one member in this many crashes in a run, so that the cluster keeps about its size.
 const MEMBERS_PER_CRASH: usize = 4;
 
@@ -76,6 +79,14 @@ impl TimingFigures {
             Wish::Ejections => self.ejections as f64 / self.hours * HOURS_PER_MONTH,
             Wish::Traffic => self.bytes_per_s,
         }
+    }
+
+    /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these settings,
+    /// but says little about others.
+    pub(super) fn detection_without_outliers(&self) -> f64 {
+        let mut slowest_first = self.detections_ms.clone();
+        slowest_first.sort_unstable_by(|one, other| other.total_cmp(one));
+        slowest_first.get(1 + self.crashes / CRASHES_PER_OUTLIER).copied().unwrap_or(0.0)
     }
 
     /// Whether there were enough crashes to state the 99th percentile.
@@ -340,6 +351,13 @@ mod tests {
         let step = life.timeline[0].get_ref();
         assert!(step.at.0 + step.every.expect("it is repeated").0 * 20 < life.lasts.0, "{}", life.to_toml());
         assert!(rare_pauses(&scenario)[0].contains("every 24h in the cluster"));
+    }
+
+    #[test]
+    fn one_slow_crash_counts_against_its_settings_only() {
+        let mut figures = TimingFigures::default();
+        figures.add_detections([1, 200, 2, 1].map(|secs| Some(Duration::from_secs(secs))).to_vec());
+        assert_eq!((figures.proven(Wish::Detection), figures.detection_without_outliers()), (200e3, 2e3));
     }
 
     #[test]

@@ -88,10 +88,22 @@ struct SearchCutShort;
 /// What is known of settings that were tried.
 struct TriedTiming {
     figures: TimingFigures,
+    /// See [`TimingFigures::detection_without_outliers`].
+    usual_detection_ms: f64,
     /// The first seed of the figures, if they come from a confirmation.
     confirmed_from: Option<u64>,
     /// The result of the checks of `safety`, once they were made.
     safety: Option<Result<(), String>>,
+}
+
+impl TriedTiming {
+    fn new(figures: TimingFigures, confirmed_from: Option<u64>) -> Self {
+        Self { usual_detection_ms: figures.detection_without_outliers(), figures, confirmed_from, safety: None }
+    }
+
+    fn may_meet(&self, wishes: &TuneRequirements) -> bool {
+        self.figures.meets(wishes) && !matches!(self.safety, Some(Err(_)))
+    }
 }
 
 struct TimingSearch<'a> {
@@ -135,6 +147,10 @@ impl<'a> TimingSearch<'a> {
         let nearest = if verdict == Verdict::Conflict { self.ways_out(timing) } else { Vec::new() };
         // The answer stands even if there is no time left to show its neighbours.
         let _ = timing.neighbours(&self.candidates).into_iter().try_for_each(|neighbour| self.survey(neighbour));
+        // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
+        if verdict == Verdict::Conflict && self.tried.values().any(|tried| tried.may_meet(&self.question.wishes)) {
+            return self.advice();
+        }
         let row = |(other, tried): (&ProbeTiming, &TriedTiming)| AdviceRow {
             timing: *other,
             figures: tried.figures.clone(),
@@ -200,7 +216,7 @@ impl<'a> TimingSearch<'a> {
 
     fn may_meet(&self, timing: ProbeTiming, wishes: &TuneRequirements) -> bool {
         match self.tried.get(&timing) {
-            Some(tried) => tried.figures.meets(wishes) && !matches!(tried.safety, Some(Err(_))),
+            Some(tried) => tried.may_meet(wishes),
             None => Wish::ALL.into_iter().all(|wish| self.at_best(timing, wish) <= wishes.limit(wish)),
         }
     }
@@ -213,27 +229,32 @@ impl<'a> TimingSearch<'a> {
             Wish::Traffic => self.estimates[&timing].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
         };
         let whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
-        whole.map(|(other, tried)| self.inferred(timing, wish, *other, &tried.figures)).fold(estimated, f64::max)
+        whole.map(|(other, tried)| self.inferred(timing, wish, *other, tried)).fold(estimated, f64::max)
     }
 
-    /// The best figure that `timing` can have, if the settings `other` gave `figures`.
-    fn inferred(&self, timing: ProbeTiming, wish: Wish, other: ProbeTiming, figures: &TimingFigures) -> f64 {
+    /// The best figure that `timing` can have, by what is known of the settings `other`.
+    fn inferred(&self, timing: ProbeTiming, wish: Wish, other: ProbeTiming, tried: &TriedTiming) -> f64 {
         let is_more_patient = timing.probe_timeout > other.probe_timeout;
         let heartbeats_left = other.probe_interval.0.div_duration_f64(timing.probe_interval.0).min(1.0);
-        let share_left = match wish {
+        match wish {
             // A longer timeout finds no crash sooner. Otherwise the time changes as its estimate does.
             Wish::Detection => {
                 let probe_timeout = timing.probe_timeout.min(other.probe_timeout);
                 let (new, old) = (&self.estimates[&ProbeTiming { probe_timeout, ..timing }], &self.estimates[&other]);
-                let (usual, slow) = (new.detect_p50, new.detect_p99);
-                usual.div_duration_f64(old.detect_p50).min(slow.div_duration_f64(old.detect_p99))
+                let share = new.detect_p50.div_duration_f64(old.detect_p50);
+                let share = share.min(new.detect_p99.div_duration_f64(old.detect_p99));
+                // Faster settings may find a crash that these never found.
+                if tried.usual_detection_ms.is_infinite() && share < 1.0 {
+                    0.0
+                } else {
+                    tried.usual_detection_ms * share
+                }
             }
             // A longer timeout may end all ejections, and the traffic that they cause.
-            Wish::Ejections | Wish::Traffic if is_more_patient && figures.ejections > 0 => return 0.0,
+            Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.ejections > 0 => 0.0,
             // Fewer heartbeats notice fewer pauses and send less, at best in proportion.
-            Wish::Ejections | Wish::Traffic => heartbeats_left,
-        };
-        figures.proven(wish) * share_left
+            Wish::Ejections | Wish::Traffic => tried.figures.proven(wish) * heartbeats_left,
+        }
     }
 
     /// Measures settings quickly, unless they were measured already.
@@ -246,7 +267,7 @@ impl<'a> TimingSearch<'a> {
         }
         self.progress.begin(format!("trying {timing}"));
         let figures = self.measure(timing, TrialEffort::survey(self.question.from), None)?;
-        self.tried.insert(timing, TriedTiming { figures, confirmed_from: None, safety: None });
+        self.tried.insert(timing, TriedTiming::new(figures, None));
         Ok(())
     }
 
@@ -263,15 +284,15 @@ impl<'a> TimingSearch<'a> {
             if !earlier.meets(&self.question.wishes) {
                 figures.merge(earlier);
             }
-            self.tried.insert(timing, TriedTiming { figures, confirmed_from: Some(seed), safety: None });
+            self.tried.insert(timing, TriedTiming::new(figures, Some(seed)));
         }
         if !self.tried[&timing].figures.meets(wishes) {
             return Ok(false);
         }
-        if timing == self.candidates[0] {
+        if timing == self.candidates[0] || self.tried[&timing].safety == Some(Ok(())) {
             return Ok(true);
         }
-        self.progress.begin(format!("checking that {timing} is safe"));
+        self.progress.begin(format!("checking {timing}"));
         let settings = (&timing.tuning(&self.in_use), &self.in_use);
         let safety = safety::check(&safety::scenarios(), settings, self.question.from, &self.progress);
         let safety = safety.ok_or(SearchCutShort)?;
@@ -294,21 +315,25 @@ impl<'a> TimingSearch<'a> {
 /// Shows the present step of the search and how much of it is done.
 struct SearchProgress<'a> {
     bar: ProgressBar,
+    steps: u32,
     is_over: &'a (dyn Fn() -> bool + Sync),
 }
 
 impl<'a> SearchProgress<'a> {
     fn new(shows: bool, is_over: &'a (dyn Fn() -> bool + Sync)) -> Self {
         if !shows {
-            return Self { bar: ProgressBar::hidden(), is_over };
+            return Self { bar: ProgressBar::hidden(), steps: 0, is_over };
         }
-        let style = ProgressStyle::with_template("{elapsed:>3} {bar:12} {wide_msg}").expect("the template is valid");
+        let style = ProgressStyle::with_template("{elapsed:>3} step {prefix} {bar:10} {wide_msg}")
+            .expect("the template is valid");
         let bar = ProgressBar::new(BAR_FULL as u64).with_style(style);
         bar.enable_steady_tick(std::time::Duration::from_millis(250));
-        Self { bar, is_over }
+        Self { bar, steps: 0, is_over }
     }
 
-    fn begin(&self, step: String) {
+    fn begin(&mut self, step: String) {
+        self.steps += 1;
+        self.bar.set_prefix(self.steps.to_string());
         self.bar.set_position(0);
         self.bar.set_message(step);
     }

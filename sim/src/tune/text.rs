@@ -12,8 +12,9 @@ impl TuneAdvice {
         ["interval", "timeout", "mean", "slowest", "crashes", "ejections", "traffic", ""];
 
     /// What the columns mean.
-    pub(crate) const LEGEND: [&str; 2] = [
+    pub(crate) const LEGEND: [&str; 3] = [
         "mean, slowest: the time until all members knew of a silent crash.",
+        "never: some member did not know of one after five minutes.",
         "ejections: running members taken out. *: the wish is not met.",
     ];
 
@@ -24,8 +25,8 @@ impl TuneAdvice {
         match self.verdict {
             Verdict::Fits if answer.is_in_use => format!("Keep {timing}: all wishes are met."),
             Verdict::Fits => format!("Use {timing}: all wishes are met."),
-            Verdict::Conflict => format!("No settings meet all wishes. The nearest: {timing}."),
-            Verdict::NothingFits => format!("No safe settings meet even two wishes. In use: {timing}."),
+            Verdict::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
+            Verdict::NothingFits => format!("No safe settings were found that meet even two wishes. In use: {timing}."),
             Verdict::CutShort => format!("The search ended before an answer was confirmed. In use: {timing}."),
         }
     }
@@ -81,7 +82,7 @@ impl TuneAdvice {
         let (name, limit) = (given_up.name(), given_up.written(self.wishes.limit(*given_up)));
         let value = given_up.written(row.figures.proven(*given_up));
         Some(if row.is_answer {
-            format!("The wish for {name} conflicts with the others: {value} is possible, not {limit}.")
+            format!("The wish for {name} conflicts with the others: {value}, not {limit}.")
         } else {
             format!("Or give up the wish for {name}: about {value} with {timing} (not confirmed).")
         })
@@ -162,7 +163,7 @@ impl fmt::Display for TuneAdvice {
             let cells = cells.iter().enumerate().map(|(column, cell)| format!("{cell:>0$}", width(column)));
             writeln!(f, "{}", cells.collect::<Vec<_>>().join("  ").trim_end())?;
         }
-        writeln!(f, "{}\n\n{}", Self::LEGEND.join("\n"), self.headline())?;
+        writeln!(f, "{}\n\n{}", Self::LEGEND.join("\n"), self.headline().replace(". ", ".\n"))?;
         for (name, lines) in self.figures() {
             writeln!(f, "  {name:<19}  {}", lines.join(&format!("\n{:23}", "")))?;
         }
