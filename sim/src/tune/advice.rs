@@ -106,7 +106,8 @@ impl TuneAdvice {
         if *format != Self::FORMAT {
             return Err(format!("the file has format {format}, and this build reads {}; upgrade it", Self::FORMAT));
         }
-        let advice = Self::deserialize(json).map_err(|error| error.to_string())?;
+        let mut advice = Self::deserialize(json).map_err(|error| error.to_string())?;
+        advice.candidates.sort_by_key(|row| row.timing);
         if !advice.candidates.iter().any(|row| row.is_answer) {
             return Err("no candidate is marked with is_answer; write the file again with tune --out".to_owned());
         }
