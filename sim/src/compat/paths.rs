@@ -168,11 +168,10 @@ pub(crate) mod trace {
 }
 
 pub(crate) mod tune {
-    use crate::tune::{
-        RttMatrix, TriedSettings, TuneMeasurements, TuneRequest, TuneRequirements, TuneResult, requirements,
-    };
+    use crate::tune::{RttMatrix, TuneRequirements, requirements};
     use crate::units::{Rate, Span};
 
+    pub use crate::compat::tune::*;
     pub use crate::tune::NetworkSource as NetworkName;
 
     tidings_core::renamed_types! {

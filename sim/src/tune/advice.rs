@@ -9,7 +9,7 @@ use super::search::TuneQuestion;
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};
 
-/// The interval and the timeout for a cluster, and all measurements that led to them. `Display` writes it for a terminal.
+/// The interval and the timeout for a cluster, and all measurements that led to them. `Display` is for a terminal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct TuneAdvice {
     /// The version of the file's format.

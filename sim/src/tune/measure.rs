@@ -40,8 +40,8 @@ const LIFE_REPEATS: f64 = 30.0;
 /// Maximum number of runs that replace one, if the timeline is short and cannot be lengthened.
 const LIFE_RUNS_MAX: f64 = 10.0;
 
-/// In a steady timeline, the first crash comes at a random moment within the time between two pauses, but within at most
-/// this many lengths of a pause. So crashes meet pauses at least as often as they would in life.
+/// In a steady timeline, the first crash comes at a random moment within the time between two pauses, but within at
+/// most this many lengths of a pause. So crashes meet pauses at least as often as they would in life.
 const FIRST_CRASH_WITHIN_PAUSES: u32 = 20;
 
 /// A steady timeline lasts this long in a run with crashes. The run ends with its last crash.
@@ -81,8 +81,8 @@ impl TimingFigures {
         }
     }
 
-    /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these settings,
-    /// but says little about others.
+    /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these
+    /// settings, but says little about others.
     pub(super) fn detection_without_outliers(&self) -> f64 {
         let mut slowest_first = self.detections_ms.clone();
         slowest_first.sort_unstable_by(|one, other| other.total_cmp(one));

@@ -29,4 +29,4 @@ pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};
 
 #[doc(hidden)]
-pub use crate::compat::{paths::tune::*, tune::*};
+pub use crate::compat::paths::tune::*;

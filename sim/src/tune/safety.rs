@@ -1,5 +1,5 @@
-//! Checks settings against the short scenarios of the library, because the user's wishes do not say what may happen when
-//! a link is cut or a member returns. Only correctness counts here. How soon things happen is for the wishes to say.
+//! Checks settings against the short scenarios of the library, because the user's wishes do not say what may happen
+//! when a link is cut or a member returns. Only correctness counts here. The wishes say how soon things must happen.
 
 use rayon::prelude::*;
 use tidings_core::node::Tuning;

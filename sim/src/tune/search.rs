@@ -1,8 +1,8 @@
 //! The search for an interval and a timeout.
 //!
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
-//! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and with
-//! other seeds, and must pass the checks of `safety`.
+//! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
+//! with other seeds, and must pass the checks of `safety`.
 
 use std::collections::BTreeMap;
 
@@ -63,8 +63,8 @@ impl TuneQuestion {
     }
 }
 
-/// Searches until there is an answer, or until `is_over` returns true because the time is up. `shows` enables a progress
-/// bar on standard error.
+/// Searches until there is an answer, or until `is_over` returns true because the time is up. `shows` enables a
+/// progress bar on standard error.
 ///
 /// # Errors
 /// If the scenario cannot be run with the settings in use, or the time was up before they were measured.
