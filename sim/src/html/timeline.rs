@@ -213,7 +213,7 @@ const fn class(believed: i8) -> &'static str {
 mod tests {
     use super::*;
 
-    /// Six hosts for a minute, of which 0 and 3 are cut off.
+    /// A run of one minute with six hosts. Hosts 0 and 3 are cut off.
     fn film(acts: Vec<Act>) -> RunFrames {
         RunFrames { at_s: vec![0.7161, 60.7161], believed: vec![vec![0, 100, 100, 0, 100, 100]; 2], acts }
     }

@@ -23,7 +23,7 @@ pub const EFFECTS_MAX: usize = 5_000_000;
 /// Maximum number of changes, registrations, withdrawals and lookups of the workload. All are planned at the start.
 pub const WORKLOAD_ACTIONS_MAX: usize = 2_000_000;
 
-/// Maximum number of registered instances times the number of hosts, each of which keeps a copy.
+/// Maximum number of copies of instances. Each host keeps a copy of every registered instance.
 pub const INSTANCE_COPIES_MAX: usize = 50_000_000;
 
 /// Maximum metadata of one instance. The rest of the largest record is left for its name, address and tag.

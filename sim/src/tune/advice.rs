@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
 use tidings_core::settings::SETTINGS;
 
-use super::measure::{TimingFigures, rare_pauses};
+use super::figures::TimingFigures;
+use super::measure::rare_pauses;
 use super::search::TuneQuestion;
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};

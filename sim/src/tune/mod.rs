@@ -5,13 +5,17 @@
 //! | `world` | the user's cluster as a scenario |
 //! | `wishes` | the limits for detection time, needless ejections and traffic |
 //! | `timing` | the intervals and timeouts that are tried |
-//! | `measure` | the runs with one of them, and what they prove |
+//! | `measure` | the runs with one interval and timeout |
+//! | `figures` | what these runs gave, and what that proves |
 //! | `safety` | the checks of correctness from the library of scenarios |
 //! | `search` | the order in which settings are tried, confirmed, and shown |
+//! | `progress` | the progress bar of the search |
 //! | `advice` | the answer, and `text` the same for a terminal |
 
 mod advice;
+mod figures;
 mod measure;
+mod progress;
 mod safety;
 mod search;
 mod text;

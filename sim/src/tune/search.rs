@@ -6,12 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use indicatif::{ProgressBar, ProgressStyle};
 use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::{Conditions, Estimate};
 
 use super::advice::{AdviceRow, NearestSettings, TuneAdvice, Verdict};
-use super::measure::{TimingFigures, TrialEffort, TrialObserver, TrialPlan};
+use super::figures::TimingFigures;
+use super::measure::{TrialEffort, TrialPlan};
+use super::progress::SearchProgress;
 use super::safety;
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};
@@ -31,9 +32,6 @@ const DETECTION_PER_INTERVAL_MIN: f64 = 0.9;
 
 /// No member sends less than this share of what is estimated for an idle one. The estimate includes encryption.
 const TRAFFIC_PER_ESTIMATE_MIN: f64 = 0.5;
-
-/// The length of a progress bar that is full.
-const BAR_FULL: f64 = 10_000.0;
 
 /// A cluster, what the user wishes for, and how thoroughly to search.
 #[derive(Clone, Debug)]
@@ -78,7 +76,7 @@ pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool 
             None => Ok(search.advice()),
         },
     };
-    search.progress.bar.finish_and_clear();
+    search.progress.finish();
     advice
 }
 
@@ -309,42 +307,5 @@ impl<'a> TimingSearch<'a> {
     ) -> Result<TimingFigures, SearchCutShort> {
         let plan = TrialPlan::new(&timing.scenario(&self.question.scenario), effort);
         plan.measure(wishes, &self.progress).ok_or(SearchCutShort)
-    }
-}
-
-/// Shows the present step of the search and how much of it is done.
-struct SearchProgress<'a> {
-    bar: ProgressBar,
-    steps: u32,
-    is_over: &'a (dyn Fn() -> bool + Sync),
-}
-
-impl<'a> SearchProgress<'a> {
-    fn new(shows: bool, is_over: &'a (dyn Fn() -> bool + Sync)) -> Self {
-        if !shows {
-            return Self { bar: ProgressBar::hidden(), steps: 0, is_over };
-        }
-        let style = ProgressStyle::with_template("{elapsed:>3} step {prefix} {bar:10} {wide_msg}")
-            .expect("the template is valid");
-        let bar = ProgressBar::new(BAR_FULL as u64).with_style(style);
-        bar.enable_steady_tick(std::time::Duration::from_millis(250));
-        Self { bar, steps: 0, is_over }
-    }
-
-    fn begin(&mut self, step: String) {
-        self.steps += 1;
-        self.bar.set_prefix(self.steps.to_string());
-        self.bar.set_position(0);
-        self.bar.set_message(step);
-    }
-}
-
-impl TrialObserver for SearchProgress<'_> {
-    fn is_over(&self) -> bool {
-        (self.is_over)()
-    }
-
-    fn note_run(&self, share: f64) {
-        self.bar.inc((share * BAR_FULL) as u64);
     }
 }

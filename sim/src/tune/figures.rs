@@ -1,0 +1,136 @@
+//! What the runs with one interval and timeout gave, and what that proves.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::wishes::{HOURS_PER_MONTH, TuneRequirements, Wish};
+
+/// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
+/// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
+pub(super) const CRASHES_FOR_P99: usize = 300;
+
+/// The slowest crash counts as an outlier, and a further one in this many.
+const CRASHES_PER_OUTLIER: usize = 50;
+
+/// What the runs with one interval and timeout gave.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
+pub(crate) struct TimingFigures {
+    /// For each crash, the milliseconds until all members knew of it, or infinity if they never did.
+    #[serde(skip)]
+    detections_ms: Vec<f64>,
+    pub(crate) crashes: usize,
+    /// `None` if a crash was never known to all, and the same for the next field.
+    pub(crate) detect_mean_ms: Option<f64>,
+    pub(crate) detect_slowest_ms: Option<f64>,
+    pub(crate) ejections: u64,
+    /// The simulated time in which ejections were counted.
+    pub(crate) hours: f64,
+    /// The mean over all members, in the run in which it was highest.
+    pub(crate) bytes_per_s: f64,
+    /// Why a run with these settings did not reach its end.
+    pub(crate) broken: Option<String>,
+}
+
+impl TimingFigures {
+    /// What was seen: the slowest detection, the rate of ejections, or the traffic.
+    pub(crate) fn seen(&self, wish: Wish) -> f64 {
+        match wish {
+            Wish::Detection if self.crashes == 0 => 0.0,
+            Wish::Detection => self.detect_slowest_ms.unwrap_or(f64::INFINITY),
+            Wish::Ejections if self.ejections == 0 => 0.0,
+            Wish::Ejections => self.ejections as f64 / self.hours * HOURS_PER_MONTH,
+            Wish::Traffic => self.bytes_per_s,
+        }
+    }
+
+    /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these
+    /// settings, but says little about others.
+    pub(super) fn detection_without_outliers(&self) -> f64 {
+        let mut slowest_first = self.detections_ms.clone();
+        slowest_first.sort_unstable_by(|one, other| other.total_cmp(one));
+        slowest_first.get(1 + self.crashes / CRASHES_PER_OUTLIER).copied().unwrap_or(0.0)
+    }
+
+    /// Whether there were enough crashes to state the 99th percentile.
+    pub(crate) const fn has_percentile(&self) -> bool {
+        self.crashes >= CRASHES_FOR_P99
+    }
+
+    /// The rate of ejections per month that the true one is below, with 95 % confidence. This is the upper limit for
+    /// the mean of a Poisson distribution, as approximated by Wilson and Hilferty (1931).
+    pub(crate) fn ejections_below(&self) -> f64 {
+        let count = self.ejections as f64 + 1.0;
+        let mean = count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3);
+        mean / self.hours * HOURS_PER_MONTH
+    }
+
+    /// The value that counts against a wish. Ejections count with their upper limit once they are confirmed. Runs
+    /// without any meet every wish, because no simulation is long enough to prove a rate such as one in a month.
+    pub(crate) fn proven(&self, wish: Wish) -> f64 {
+        let is_upper_limit = wish == Wish::Ejections && self.ejections > 0 && self.has_percentile();
+        if is_upper_limit { self.ejections_below() } else { self.seen(wish) }
+    }
+
+    pub(crate) fn meets(&self, wishes: &TuneRequirements) -> bool {
+        self.broken.is_none() && Wish::ALL.iter().all(|wish| self.proven(*wish) <= wishes.limit(*wish))
+    }
+
+    /// Adds the runs of another measurement of the same settings.
+    pub(super) fn merge(&mut self, other: &Self) {
+        self.add_detections_ms(other.detections_ms.iter().copied());
+        self.ejections += other.ejections;
+        self.hours += other.hours;
+        self.bytes_per_s = self.bytes_per_s.max(other.bytes_per_s);
+    }
+
+    pub(super) fn add_detections(&mut self, times: Vec<Option<Duration>>) {
+        let ms = |time: Option<Duration>| time.map_or(f64::INFINITY, |time| time.as_secs_f64() * 1e3);
+        self.add_detections_ms(times.into_iter().map(ms));
+    }
+
+    fn add_detections_ms(&mut self, times: impl Iterator<Item = f64>) {
+        self.detections_ms.extend(times);
+        self.crashes = self.detections_ms.len();
+        let finite = |ms: f64| ms.is_finite().then_some(ms);
+        self.detect_mean_ms = finite(self.detections_ms.iter().sum::<f64>() / self.crashes as f64);
+        self.detect_slowest_ms = finite(self.detections_ms.iter().copied().fold(0.0, f64::max));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_upper_limit_of_a_rate_is_that_of_the_tables() {
+        for (ejections, mean) in [(0, 3.0), (1, 4.74), (10, 16.96)] {
+            let figures = TimingFigures { ejections, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
+            assert!((figures.ejections_below() / mean - 1.0).abs() < 0.02, "{}", figures.ejections_below());
+        }
+    }
+
+    #[test]
+    fn confirmed_ejections_must_meet_the_wish_with_their_upper_limit() {
+        let wishes = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 3.0, bytes_per_s: 1e3 };
+        let mut figures = TimingFigures { ejections: 2, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
+        figures.add_detections(vec![Some(Duration::from_millis(500)); CRASHES_FOR_P99 - 1]);
+        assert!(figures.meets(&wishes) && !figures.has_percentile());
+        figures.add_detections(vec![Some(Duration::from_millis(500))]);
+        assert!(!figures.meets(&wishes) && figures.has_percentile());
+    }
+
+    #[test]
+    fn one_slow_crash_counts_against_its_settings_only() {
+        let mut figures = TimingFigures::default();
+        figures.add_detections([1, 200, 2, 1].map(|secs| Some(Duration::from_secs(secs))).to_vec());
+        assert_eq!((figures.proven(Wish::Detection), figures.detection_without_outliers()), (200e3, 2e3));
+    }
+
+    #[test]
+    fn a_crash_that_is_never_known_meets_no_wish() {
+        let mut figures = TimingFigures::default();
+        figures.add_detections(vec![None, Some(Duration::from_millis(500)), Some(Duration::from_millis(400))]);
+        assert_eq!((figures.detect_mean_ms, figures.seen(Wish::Detection)), (None, f64::INFINITY));
+    }
+}
