@@ -32,7 +32,7 @@ const ENDINGS: [(&[&str], &str); 10] = [
         "arrival canary_off canary_told canary_took detect_first detect_last drain held_cleared_after \
          held_marked_after",
     ),
-    (&["_ms"], "heal joined settled"),
+    (&["_ms"], "avoided_last heal joined settled"),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
     (&["_min"], "faulty_marked_share"),

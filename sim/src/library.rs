@@ -93,6 +93,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("start-on-a-busy-machine", include_str!("../scenarios/start-on-a-busy-machine.toml")),
     ("start-up-split", include_str!("../scenarios/start-up-split.toml")),
     ("steady-loss", include_str!("../scenarios/steady-loss.toml")),
+    ("sudden-loss", include_str!("../scenarios/sudden-loss.toml")),
     ("ten-crashes-of-1000", include_str!("../scenarios/ten-crashes-of-1000.toml")),
     ("third-lossy", include_str!("../scenarios/third-lossy.toml")),
     ("thirds-apart", include_str!("../scenarios/thirds-apart.toml")),

@@ -83,6 +83,12 @@ impl ReachabilityLog {
         others.flat_map(|(_, times)| times).filter(|at| (begin..=end).contains(*at)).count()
     }
 
+    /// For each pair (observer, subject), the last time at which the observer reported the subject as suspect,
+    /// unreachable or down.
+    pub(crate) fn last_avoided(&self) -> impl Iterator<Item = Time> {
+        self.avoided.values().filter_map(|times| times.last().copied())
+    }
+
     /// The largest number of times within a minute that one of `observers` changed whether it counts the same member as
     /// reachable.
     pub fn changes_per_minute_max(&self, observers: &BTreeSet<HostIndex>) -> usize {

@@ -48,6 +48,8 @@ pub(super) struct ScenarioCluster<'a> {
     rng: Xoshiro256PlusPlus,
     groups: BTreeMap<String, Vec<HostIndex>>,
     pub(super) agenda: Queue<PlannedAction>,
+    /// The beginning of the timeline.
+    pub(super) begin: Time,
     /// The end of the timeline.
     pub(super) end: Time,
     /// When the last of the faults ends that are planned so far.
@@ -77,6 +79,7 @@ impl<'a> ScenarioCluster<'a> {
             rng: Xoshiro256PlusPlus::seed_from_u64(seed ^ 0x7363_656e_6172_696f),
             groups: BTreeMap::new(),
             agenda: Queue::new(),
+            begin: Time::ZERO,
             end: Time::ZERO,
             faults_until: Time::ZERO,
             faults: BTreeMap::new(),
@@ -111,7 +114,7 @@ impl<'a> ScenarioCluster<'a> {
     /// Plans the timeline, which begins now.
     pub(super) fn plan_timeline(&mut self) {
         let (begin, span) = (self.world.now(), self.scenario.lasts.0);
-        self.end = begin + span;
+        (self.begin, self.end) = (begin, begin + span);
         for (index, step) in self.scenario.timeline.iter().enumerate() {
             if step.get_ref().goes_on() && step.get_ref().lasts.is_none() {
                 self.faults_until = self.faults_until.max(self.end);

@@ -144,6 +144,14 @@ impl RunMetrics {
         }
     }
 
+    /// Records how many members avoided another one during the timeline or later, and when one last began to do so.
+    /// `begin` is the beginning of the timeline.
+    pub(super) fn record_avoided(&mut self, world: &World, begin: Time) {
+        let times = || world.report_log().reachability_log().last_avoided().filter(|at| *at >= begin);
+        self.record("avoided_pairs", times().count() as f64);
+        self.record_time("avoided_last_ms", times().max().map_or(Duration::ZERO, |at| at.since(begin)));
+    }
+
     /// Records how many healthy and how many stale instances the programs' views list now, over all services. `when`
     /// becomes part of the metric names. Records nothing if no host keeps a view.
     pub(super) fn record_views(&mut self, world: &World, readers: usize, when: &str) {

@@ -381,6 +381,7 @@ impl<'a> Runner<'a> {
             metrics.record("ejections_per_hour", world.report_log().ejections() as f64 / hours);
         }
         metrics.record_members(world);
+        metrics.record_avoided(world, self.cluster.begin);
         metrics.record_reachability(world, &self.cluster.cuts.deaf(world), self.cluster.end);
         metrics.record_views(world, self.scenario.workload.readers, "_after");
         self.views.record(world, metrics);

@@ -228,8 +228,13 @@ impl AnswerRatio {
     /// How many probes must stay unanswered before other members are asked to probe the silent one. On links as lossy
     /// as the recent average, a living member misses that many in a row once in a hundred times.
     pub(super) fn probes_needed(self, least: u8, most: u8) -> u8 {
+        self.lost_in_a_row(0.01, least, most)
+    }
+
+    /// How many probes in a row a living member misses with no more than this chance, within the given limits.
+    pub(super) fn lost_in_a_row(self, chance: f64, least: u8, most: u8) -> u8 {
         let lost = (1.0 - self.0).max(1e-6);
-        let tries = (0.01f64.ln() / lost.ln()).ceil();
+        let tries = (chance.ln() / lost.ln()).ceil();
         if tries.is_finite() && tries > 0.0 { (tries.min(255.0) as u8).clamp(least, most) } else { most }
     }
 }

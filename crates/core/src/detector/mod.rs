@@ -16,12 +16,15 @@
 //!   comparison also the member that suspects it (`indirect_probe`). `evidence` decides when the reports are enough.
 //!   While the suspicion is open, the member probes further successors, even on lossy links. A silence that ends looks
 //!   like packet loss at first, so all helpers are asked once more before a member is reported as lossy.
+//! - A **cut check** (`cut_check`) runs beside a suspicion, and goes on if the helpers reach the suspect. This member
+//!   avoids the suspect on its own only when that check has found the link cut.
 //! - **Recovery probing** (`recovery`) probes an unreachable member that answers again, until it answers as well as
 //!   others.
 
 mod action;
 mod attempts;
 mod connectivity;
+mod cut_check;
 mod detection_time;
 mod doubt_limit;
 mod evidence;
@@ -52,6 +55,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 pub(crate) use action::DetectorAction;
 use attempts::{Attempt, Attempts};
 pub(crate) use connectivity::Connectivity;
+use cut_check::CutChecks;
 pub(crate) use detection_time::{expected_confirmation_time, mean_attempt_probes, quick_check_time, refutation_wait};
 use doubt_limit::DoubtLimit;
 pub use doubt_limit::{DOUBTS_AT_ONCE, DOUBTS_PER_SECOND};
@@ -104,6 +108,7 @@ pub(crate) struct Detector {
     attempts: Attempts,
     quick_checks: QuickChecks,
     suspicions: Suspicions,
+    cut_checks: CutChecks,
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
     reach: ReachCheck,
@@ -125,6 +130,7 @@ impl Detector {
             attempts: Attempts::default(),
             quick_checks: QuickChecks::new(now),
             suspicions: Suspicions::new(zone, now),
+            cut_checks: CutChecks::default(),
             recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
             reach: ReachCheck::default(),
@@ -199,7 +205,7 @@ impl Detector {
 
     /// When [`wake`](Self::wake) must be called next.
     pub(crate) fn next_wake(&self) -> Time {
-        let own = [self.heartbeats.next_at(), self.attempts.next_at(), self.recoveries.next_at()];
+        let own = [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
         own.into_iter().chain(with_others).flatten().fold(self.rounds.next_at, Time::min)
     }
@@ -220,6 +226,7 @@ impl Detector {
         self.step_attempts(now, roster, rng);
         self.step_quick_check(now, roster, rng);
         self.suspicions.step(now, roster, rng, &mut self.prober);
+        self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
         self.indirect_probes.step(now, &mut self.prober);
         self.recoveries.step(now, &mut self.prober);
         self.prober.drop_old_awaited(now);
@@ -246,6 +253,7 @@ impl Detector {
         self.attempts.clear();
         self.indirect_probes.clear();
         self.suspicions.handle_stall(now, stall, &mut self.prober);
+        self.cut_checks.handle_stall(now);
         self.recoveries.clear();
         // The next round comes at once. Members that have suspected this one during the stall say so in their answers.
         self.heartbeats.expect_none();
@@ -328,6 +336,9 @@ impl Detector {
                 self.suspect(now, burst, roster, rng);
             }
             self.suspicions.on_port_closed(now, id);
+            if entry.state == MemberState::Reachable && self.suspicions.suspects.contains(id) {
+                self.prober.act(DetectorAction::Suspect(id));
+            }
         }
     }
 
@@ -415,6 +426,9 @@ impl Detector {
         }
         self.heartbeats.add_missing_to_history(id, &mut self.prober);
         self.prober.add_to_history(id, Observation::Unanswered { probes: attempt.probes, timeout });
+        if entry.state == MemberState::Reachable {
+            self.cut_checks.begin(now, &attempt.burst, &self.prober);
+        }
         self.suspect(now, attempt.burst, roster, rng);
     }
 
@@ -423,9 +437,6 @@ impl Detector {
         let id = burst.peer.id;
         self.quick_checks.forget(id);
         let is_new = self.suspicions.suspects.insert(id);
-        if is_new {
-            self.prober.act(DetectorAction::Suspect(id));
-        }
         self.begin_suspicion(now, burst, false, roster, rng);
         if !is_new {
             return;
@@ -570,6 +581,7 @@ impl Detector {
             ProbePurpose::ReachCheck => self.reach.note_answer(from, &mut self.prober),
             ProbePurpose::Recovery => self.recoveries.note_answer(from, number),
         }
+        self.cut_checks.remove(from);
         if self.suspicions.clear_suspect(now, from) {
             self.prober.add_to_history(from, Observation::Answered { rtt });
             self.prober.act(DetectorAction::Clear(from));
@@ -593,6 +605,7 @@ impl Detector {
         self.attempts.remove(id);
         self.quick_checks.forget(id);
         self.suspicions.forget(id);
+        self.cut_checks.remove(id);
         self.recoveries.remove(id);
     }
 }

@@ -430,7 +430,11 @@ impl Suspicions {
         let Some(suspicion) = self.open.get_mut(&id) else { return };
         suspicion.has_new_evidence = false;
         let result = suspicion.assess(now, suspicion.answer_timeout(prober), prober.answer_ratio, quorum);
-        self.apply_result(now, id, result, prober);
+        // Without helpers, only the cut check tells silence from packet loss.
+        let is_unchecked = quorum == 0 && roster.get(id).is_some_and(|entry| entry.state == MemberState::Reachable);
+        if !(is_unchecked && matches!(result, SuspicionState::Confirmed { is_lossy: false, .. })) {
+            self.apply_result(now, id, result, prober);
+        }
     }
 
     fn apply_result(&mut self, now: Time, id: NodeId, result: SuspicionState, prober: &mut Prober) {

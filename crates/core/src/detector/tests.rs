@@ -140,7 +140,7 @@ fn a_silent_member_is_suspected_and_then_confirmed_by_helpers() {
     let mut bench = DetectorBench::new(20);
     let dead = bench.roster.successors().next().expect("there are others").0;
     let acts = bench.run(after(2_000), |id| id != dead, |_, _| Some((3, 0)));
-    assert!(acts.contains(&DetectorAction::Suspect(dead)));
+    assert_eq!(bench.detector.counters.probes_failed, 1);
     assert_eq!(confirmed_failures(&acts), [(dead, Finding::Silent)]);
     assert!(bench.now <= after(2_000));
 }
@@ -184,6 +184,17 @@ fn a_member_that_others_reach_is_suspected_but_not_reported() {
     assert_eq!(confirmed_failures(&acts), []);
     let acts = bench.run(after(8_000), |_| true, |_, _| None);
     assert!(acts.contains(&DetectorAction::Clear(cut)), "it answers us again");
+}
+
+#[test]
+fn a_member_that_misses_fifteen_probes_in_a_row_is_not_avoided() {
+    let mut bench = DetectorBench::new(20);
+    let lossy = bench.roster.successors().next().expect("there are others").0;
+    let probes = std::cell::Cell::new(0);
+    let answers = |id| id != lossy || probes.replace(probes.get() + 1) >= 15;
+    let acts = bench.run(after(5_000), answers, |_, _| Some((6, 6)));
+    assert_eq!(bench.detector.counters.suspicions_cleared, 1);
+    assert!(!acts.contains(&DetectorAction::Suspect(lossy)));
 }
 
 #[test]
