@@ -88,6 +88,8 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("single-crash", include_str!("../scenarios/single-crash.toml")),
     ("slow-nodes", include_str!("../scenarios/slow-nodes.toml")),
     ("slow-then-dead", include_str!("../scenarios/slow-then-dead.toml")),
+    ("slow-waves", include_str!("../scenarios/slow-waves.toml")),
+    ("slow-waves-then-dead", include_str!("../scenarios/slow-waves-then-dead.toml")),
     ("split-after-two-silences", include_str!("../scenarios/split-after-two-silences.toml")),
     ("split-again", include_str!("../scenarios/split-again.toml")),
     ("start-on-a-busy-machine", include_str!("../scenarios/start-on-a-busy-machine.toml")),

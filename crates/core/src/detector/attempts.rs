@@ -20,11 +20,18 @@ pub(super) struct Attempt {
     pub(super) probes: u8,
     /// The heartbeats that each probe asks for.
     heartbeats: Option<HeartbeatRequest>,
+    /// The attempt does not fail before this time, because of earlier waves of latency. `None` on other links.
+    patient_until: Option<Time>,
 }
 
 impl Attempt {
     pub(super) fn has_probes_left(&self) -> bool {
         self.burst.probes.len() < usize::from(self.probes)
+    }
+
+    /// Whether a probe is unanswered, on a link on which that is unusual.
+    pub(super) const fn has_lost_probe(&self) -> bool {
+        self.burst.probes.len() > 1 && self.patient_until.is_none()
     }
 }
 
@@ -39,7 +46,9 @@ impl Attempts {
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
         let heartbeats = Heartbeats::request(peer.id, prober).filter(|_| is_successor);
-        self.0.insert(peer.id, Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats });
+        let patience = prober.waves.patience(now, peer.id);
+        let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
+        self.0.insert(peer.id, Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats, patient_until });
     }
 
     pub(super) fn get(&self, id: NodeId) -> Option<&Attempt> {
@@ -68,10 +77,11 @@ impl Attempts {
     /// Sends the next probe to a member, if it is due.
     pub(super) fn step(&mut self, now: Time, id: NodeId, prober: &mut Prober) {
         let due = self.0.get_mut(&id).filter(|attempt| attempt.burst.next_at <= now && attempt.has_probes_left());
-        let Some(Attempt { burst, heartbeats, .. }) = due else { return };
+        let Some(Attempt { burst, probes, heartbeats, patient_until }) = due else { return };
         let timeout = if burst.probes.is_empty() { prober.timeout(id) } else { prober.timeout_after_loss(id) };
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(*heartbeats)));
-        burst.next_at = now + timeout;
+        let is_last = burst.probes.len() == usize::from(*probes);
+        burst.next_at = patient_until.filter(|_| is_last).unwrap_or(now).max(now + timeout);
     }
 
     /// Sends all probes that are due, such as the first ones of new attempts.

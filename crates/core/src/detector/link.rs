@@ -163,7 +163,7 @@ impl Links {
 
 /// Late answers of a member that are closer together than this count as one: after a stall, it answers all waiting
 /// probes at once.
-const LATE_ANSWERS_APART: Duration = Duration::from_millis(100);
+pub(super) const LATE_ANSWERS_APART: Duration = Duration::from_millis(100);
 
 /// If a member answers late again within this time after its first late answer, its link counts as slow. Some links are
 /// probed seldom, and two separate stalls of a member must not make its link look slow.

@@ -11,6 +11,8 @@
 //!   round-trip times of the link (`link`). Where nearly all probes are answered, the first unanswered one already
 //!   makes the member probe further successors: four more, and twice as many for each further silent member in a row
 //!   (`successor_run`). So neighbours that fail together are found together.
+//! - A link with earlier **waves** of latency (`waves`) gets more time: its attempts do not fail before an answer as
+//!   slow as those could have come.
 //! - A **quick check** (`quick_check`) runs beside an attempt to reach the successor. It decides only clear cases.
 //! - A **suspicion** (`suspicion`) begins when an attempt has failed. Other members then probe the suspect, and for
 //!   comparison also the member that suspects it (`indirect_probe`). `evidence` decides when the reports are enough.
@@ -44,6 +46,7 @@ mod settings;
 mod successor_run;
 mod suspicion;
 mod suspicion_backoff;
+mod waves;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -205,7 +208,8 @@ impl Detector {
 
     /// When [`wake`](Self::wake) must be called next.
     pub(crate) fn next_wake(&self) -> Time {
-        let own = [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
+        let own =
+            [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
         own.into_iter().chain(with_others).flatten().fold(self.rounds.next_at, Time::min)
     }
@@ -236,6 +240,7 @@ impl Detector {
     pub(crate) fn remove_outdated(&mut self, now: Time, roster: &Roster) {
         let is_present = |id: &NodeId| roster.get(*id).is_some_and(|entry| entry.state.is_present());
         self.prober.links.remove_outdated(roster, is_present);
+        self.prober.waves.remove_outdated(now, is_present);
         self.suspicions.remove_outdated(is_present);
         self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
@@ -361,7 +366,10 @@ impl Detector {
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
             self.attempts.begin(now, entry.peer, entry.state, is_successor, &self.prober);
-            if is_successor && entry.state == MemberState::Reachable {
+            // If the successor was never reported, the waves were probably this member's own. They make a quick check
+            // fail, so it can report nothing wrong.
+            let has_waves = entry.status.incarnation > 0 && !self.prober.waves.patience(now, id).is_zero();
+            if is_successor && entry.state == MemberState::Reachable && !has_waves {
                 self.quick_checks.begin(now, entry.peer, &mut self.prober);
             }
         }

@@ -11,6 +11,7 @@ use super::connectivity::Connectivity;
 use super::health::LocalHealth;
 use super::link::{AnswerRatio, FIRST_TIMEOUT, Links};
 use super::probe_burst::{ProbePurpose, SentProbe};
+use super::waves::Waves;
 use super::{DetectorAction, DetectorSettings};
 use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
@@ -23,7 +24,7 @@ use crate::wire::Probe;
 pub const AWAITED_MAX: usize = 4_096;
 
 /// How long after a probe its answer is still accepted.
-const AWAITED_FOR: Duration = Duration::from_secs(5);
+pub(super) const AWAITED_FOR: Duration = Duration::from_secs(5);
 
 /// If a smaller share of its probes is answered, a member takes itself to be cut off from most of the cluster. It then
 /// probes fewer successors and suspects fewer members at once.
@@ -62,6 +63,7 @@ pub(super) struct AwaitedProbe {
 pub(super) struct Prober {
     pub(super) settings: DetectorSettings,
     pub(super) links: Links,
+    pub(super) waves: Waves,
     pub(super) answer_ratio: AnswerRatio,
     pub(super) health: LocalHealth,
     pub(super) connectivity: Connectivity,
@@ -76,6 +78,7 @@ impl Prober {
     pub(super) fn new(settings: DetectorSettings, now: Time) -> Self {
         Self {
             links: Links::new(settings.probe_timeout, now),
+            waves: Waves::default(),
             answer_ratio: AnswerRatio::new(),
             health: LocalHealth::default(),
             connectivity: Connectivity::new(settings.round_interval(), now),
@@ -182,6 +185,9 @@ impl Prober {
             false => self.health.improve(),
             true if is_late_again => {}
             true => self.health.worsen(1),
+        }
+        if self.links.has_run_since(sent_at) {
+            self.waves.note_answer(now, from, rtt, rtt > self.links.timeout(from));
         }
         if (is_late || !was_unreachable) && self.links.has_run_since(sent_at) {
             self.links.note_rtt(now, from, rtt, is_late);

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
-use super::attempts::Attempts;
+use super::attempts::{Attempt, Attempts};
 use super::probe_rotation::UNREACHABLE_PROBED_MAX;
 use super::prober::Prober;
 use super::successor_run::SuccessorRun;
@@ -81,7 +81,7 @@ impl Successors {
             }
             found.reachable.push(id);
             let is_suspected = suspicions.is_open(id);
-            let is_retried = attempts.get(id).is_some_and(|attempt| attempt.burst.probes.len() > 1);
+            let is_retried = attempts.get(id).is_some_and(Attempt::has_lost_probe);
             // On lossy links, a run of members with one lost probe each could go on without end. So unanswered probes
             // count only on clean links.
             let has_lost_probe = is_retried && prober.has_clean_links() && !suspicions.suspects.contains(id);

@@ -83,6 +83,8 @@ struct Suspicion {
     helpers: BTreeMap<NodeId, HelpRequest>,
     opened: Time,
     until: Time,
+    /// Silence confirms nothing before this time, because the suspect answered as late in earlier waves of latency.
+    patient_until: Time,
     /// Whether new evidence came in. The next wake-up evaluates it, when all datagrams that have arrived are read.
     has_new_evidence: bool,
     /// Whether this is the final check that a member is gone.
@@ -212,14 +214,17 @@ impl Suspicions {
         let helpers = possible_helpers(id, roster).min(prober.settings.indirect_probes);
         let helpers = u32::try_from(helpers).unwrap_or(u32::MAX);
         let timeouts = timeouts + probes.saturating_sub(helpers.saturating_mul(each));
+        let silent_since = burst.probes.first().map_or(now, |probe| probe.sent_at);
+        let patient_until = now.max(silent_since + prober.waves.patience(now, id));
         // The timeout is already stretched by the local health score.
-        let until = now + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
+        let until = patient_until + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
         let suspicion = Suspicion {
             number: prober.next_number(),
             burst: ProbeBurst { next_at: now, ..burst },
             helpers: BTreeMap::new(),
             opened: now,
             until,
+            patient_until,
             has_new_evidence: false,
             is_final,
             is_restarted: false,
@@ -432,7 +437,11 @@ impl Suspicions {
         let result = suspicion.assess(now, suspicion.answer_timeout(prober), prober.answer_ratio, quorum);
         // Without helpers, only the cut check tells silence from packet loss.
         let is_unchecked = quorum == 0 && roster.get(id).is_some_and(|entry| entry.state == MemberState::Reachable);
-        if !(is_unchecked && matches!(result, SuspicionState::Confirmed { is_lossy: false, .. })) {
+        let is_early = match result {
+            SuspicionState::Confirmed { is_lossy, .. } => now < suspicion.patient_until || (is_unchecked && !is_lossy),
+            _ => false,
+        };
+        if !is_early {
             self.apply_result(now, id, result, prober);
         }
     }
