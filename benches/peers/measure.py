@@ -1,5 +1,7 @@
 """Runs the same trials on every system, and writes each sample to results.json. Arguments: DIRECTORY [TRIALS].
 
+With the further arguments PHASES PROGRAM..., it compares builds of the tidings member instead, and prints the figures.
+
 Each system has one thread, and the thread has its own network namespace, which its processes inherit.
 """
 
@@ -9,22 +11,29 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import socket
+import statistics
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-SYSTEMS = ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
+BUILDS = sys.argv[4:]
+SYSTEMS = BUILDS or ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
+ALL_PHASES = ["idle", "lookup", "change", "ends", "freezes", "loss10", "loss30"]
+PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else ALL_PHASES
 MEMBERS = 16
 TIMEOUT_S = 40  # Longer than the 30 s after which serf, memberlist and foca repair a view.
-WARM_S = 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
+WARM_S = 15 if BUILDS else 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
+FRESH_S = 5
 WINDOW_S = 10
 PORT = 7946
 SEED = f"127.0.1.1:{PORT}"
@@ -45,16 +54,17 @@ RULES = """table ip peers {
 }"""
 
 turn = threading.Lock()  # Only one system at a time does work that is measured in milliseconds.
-barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * TRIALS)
+barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1))
 aborted = threading.Event()
 
 
 class Cluster:
     """The processes of one system, and what each member believes."""
 
-    def __init__(self, system):
+    def __init__(self, system, samples):
         self.system = system
-        self.output = open(WORK / f"{system}.log", "ab")
+        self.directory = Path(tempfile.mkdtemp(dir=WORK))
+        self.output = open(self.directory / "members.log", "ab")
         self.log = open(self.output.name)
         self.unread = ""
         self.processes = []
@@ -63,17 +73,25 @@ class Cluster:
         self.started = {}
         self.reports = defaultdict(lambda: ("-", 0))  # (observer, subject): (value, time)
         self.dropped = set()  # (observer, subject)
-        self.samples = defaultdict(list)
+        self.samples = samples
+
+    def close(self):
+        for process in reversed(self.processes):
+            stop(process)
+        self.output.close()
+        self.log.close()
+        shutil.rmtree(self.directory)
 
     def spawn(self, command, **options):
-        self.processes.append(subprocess.Popen(command, cwd=WORK, process_group=0, **options))
+        self.processes.append(subprocess.Popen(command, cwd=self.directory, process_group=0, **options))
         return self.processes[-1]
 
     def add(self):
         name = str(len(self.started) + 1)
         self.started[name] = time.time()
+        program = Path(self.system) if BUILDS else Path("target/release", self.system.lower())
         self.members[name] = self.spawn(
-            [Path("target/release", self.system.lower()).resolve(), name, f"127.0.1.{name}:{PORT}", SEED],
+            [program.resolve(), name, f"127.0.1.{name}:{PORT}", SEED],
             stdin=subprocess.PIPE, stdout=self.output, bufsize=0, group=GROUP_BASE + int(name),
             env={"PATH": os.environ["PATH"], "MEMBERS": str(MEMBERS)},
         )
@@ -135,7 +153,7 @@ class Cluster:
         return {"time": time.time(), "packets": int(packets), "bytes": int(size), "cpu": cpu, "memory": memory}
 
 
-def start(cluster):
+def start(cluster, warm_s=WARM_S):
     if ctypes.CDLL(None).unshare(CLONE_NEWNET):
         raise PermissionError("cannot create a network namespace: run this as root")
     run("ip", "link", "set", "lo", "up", "mtu", "1500")
@@ -147,7 +165,7 @@ def start(cluster):
     for _ in range(MEMBERS):
         cluster.add()
         pause(random.uniform(0.5, 1))
-    pause(WARM_S)
+    pause(warm_s)
 
 
 def idle(cluster):
@@ -198,8 +216,9 @@ def ends(cluster):
         run("nft", "; ".join(f"add rule peers {rule} drop" for rule in rules))
 
     # The period lets the fast systems replace members at about the pace of the slow ones.
-    replace(cluster, "kill", lambda name: os.killpg(cluster.members[name].pid, signal.SIGKILL), 13)
-    replace(cluster, "silence", silence, 13)
+    period_s = 5 if BUILDS else 13
+    replace(cluster, "kill", lambda name: os.killpg(cluster.members[name].pid, signal.SIGKILL), period_s)
+    replace(cluster, "silence", silence, period_s)
     if cluster.system != "chitchat":
         replace(cluster, "leave", lambda name: cluster.tell(name, "leave"), 5)
 
@@ -221,32 +240,36 @@ def freezes(cluster):
         cluster.samples["freeze others"].append(len(subjects) - subjects.count(name))
 
 
-def loss(cluster):
-    for percent in [10, 30]:
-        seen = cluster.pairs() - cluster.missing()
-        run("nft", f"flush chain peers faults; add rule peers faults numgen random mod 100 < {percent} drop")
-        for _ in range(TRIALS):
-            cluster.dropped = cluster.missing()
-            pause(WINDOW_S)
-            cluster.read()
-            cluster.samples[f"loss {percent}"].append(len(cluster.dropped & seen))
-        run("nft", "flush chain peers faults")
-        wait(lambda: not cluster.missing(), WINDOW_S)
+def loss(cluster, percent):
+    """One trial on a new cluster, which has not adapted to any loss or freeze."""
+    start(cluster, FRESH_S)
+    cluster.settle()
+    barrier.wait()
+    cluster.dropped = cluster.missing()
+    seen = cluster.pairs() - cluster.dropped
+    run("nft", f"add rule peers faults numgen random mod 100 < {percent} drop")
+    pause(WINDOW_S)
+    cluster.read()
+    cluster.samples[f"loss {percent}"].append(len(cluster.dropped & seen))
+    barrier.wait()
 
 
 def measure(system):
-    cluster = Cluster(system)
-    try:
-        for phase in [start, idle, lookup, change, ends, freezes, loss]:
-            phase(cluster)
-            cluster.settle()
-            print(f"{time.strftime('%X')} {system}: {phase.__name__} done\n", end="", flush=True)
-            if phase in [start, idle]:
-                barrier.wait()
-        return cluster.samples
-    finally:
-        for process in reversed(cluster.processes):
-            stop(process)
+    samples = defaultdict(list)
+    if phases := [phase for phase in [idle, lookup, change, ends, freezes] if phase.__name__ in PHASES]:
+        with contextlib.closing(Cluster(system, samples)) as cluster:
+            for phase in [start, *phases]:
+                phase(cluster)
+                cluster.settle()
+                print(f"{time.strftime('%X')} {system}: {phase.__name__} done\n", end="", flush=True)
+                if phase in [start, idle, phases[-1]]:
+                    barrier.wait()
+    for percent in [percent for percent in [10, 30] if f"loss{percent}" in PHASES]:
+        for _ in range(TRIALS):
+            with contextlib.closing(Cluster(system, samples)) as cluster:
+                loss(cluster, percent)
+        print(f"{time.strftime('%X')} {system}: loss{percent} done\n", end="", flush=True)
+    return samples
 
 
 def stop(process):
@@ -295,10 +318,21 @@ def circumstances():
     }
 
 
+def compare(samples):
+    for row in samples[BUILDS[0]]:
+        for build in BUILDS:
+            values = sorted(float("inf") if value is None else value for value in samples[build][row])
+            listed = " ".join(f"{value:.3g}" for value in values)
+            print(f"{row:14} {build}: median {statistics.median(values):.3g} of {listed}")
+
+
 def main():
     assert 1 <= TRIALS <= 75, f"trials must be 1 to 75, not {TRIALS}"  # Each new member takes one of 254 addresses.
+    assert set(PHASES) <= set(ALL_PHASES), f"phases must be some of {','.join(ALL_PHASES)}, not {','.join(PHASES)}"
+    assert len(sys.argv) != 4, "name at least one program after the phases"
+    assert len(set(BUILDS)) == len(BUILDS), "a program is named twice: make a copy of it"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    results, began = circumstances(), time.time()
+    results, began = {} if BUILDS else circumstances(), time.time()
     with ThreadPoolExecutor(len(SYSTEMS)) as pool:
         futures = {system: pool.submit(measure, system) for system in SYSTEMS}
         try:
@@ -309,6 +343,9 @@ def main():
             barrier.abort()
     results["duration_s"] = round(time.time() - began)
     results["samples"] = {system: future.result() for system, future in futures.items()}
+    if BUILDS:
+        compare(results["samples"])
+        return
     rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
     # One line for each list of samples.
     Path("results.json").write_text(re.sub(r"\n {4}|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
