@@ -169,6 +169,7 @@ impl WorldFault {
         if hosts.is_some_and(<[HostIndex]>::is_empty) {
             return Err(FaultError::NoHosts { what });
         }
+        hosts.unwrap_or_default().iter().try_for_each(|&host| self.check_host(host, world))?;
         for &host in hosts.unwrap_or_default() {
             self.inject_at(host, world)?;
         }
@@ -206,7 +207,8 @@ impl WorldFault {
         }
     }
 
-    fn inject_at(&self, host: HostIndex, world: &mut World) -> Result<(), FaultError> {
+    /// Checks that the fault is possible at `host`.
+    fn check_host(&self, host: HostIndex, world: &World) -> Result<(), FaultError> {
         let what = self.name();
         if host >= world.host_count() {
             return Err(FaultError::NotRunning { what, host });
@@ -225,6 +227,12 @@ impl WorldFault {
         if matches!(self, Self::Restart(..)) && world.node(host).is_some() {
             return Err(FaultError::Running { what, host });
         }
+        Ok(())
+    }
+
+    fn inject_at(&self, host: HostIndex, world: &mut World) -> Result<(), FaultError> {
+        // A list may name a host twice.
+        self.check_host(host, world)?;
         match self {
             Self::Crash(_) => world.crash(host),
             Self::Kill(_) => world.kill(host),
