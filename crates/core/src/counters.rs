@@ -178,6 +178,12 @@ counters! {
     doubts,
     /// Signs that a member may be dead which caused no probe, because there were too many.
     doubts_limited,
+    /// Messages of SWIM that were received: probes, indirect probes, their answers, and gossip.
+    swim_messages_received,
+    /// Messages of SWIM that were dropped, mostly because their sender is not in this member's group.
+    swim_messages_dropped,
+    /// Confirmations begun because SWIM suspects a member that the view holds as reachable.
+    swim_confirmations,
     /// Heartbeats sent to the member that observes this one.
     heartbeats_sent,
     /// Probes sent, of every kind.

@@ -50,6 +50,7 @@ pub mod rate_limit;
 pub mod recording;
 pub mod records;
 pub mod settings;
+pub mod swim;
 pub mod time;
 pub mod view;
 pub mod wire;

@@ -128,7 +128,7 @@ pub const ALL: &[Experiment] = &[
         about: "no change for 5 min: traffic of a member",
         nodes: 50,
         run: |world, nodes| idle(world, nodes, Duration::from_secs(300)),
-        targets: &[worst("packets_per_s", 2.5), worst("bytes_per_s", 300.0)],
+        targets: &[worst("packets_per_s", 2.9), worst("bytes_per_s", 300.0)],
         is_run_twice: false,
     },
     Experiment {

@@ -49,7 +49,7 @@ impl DetectorSettings {
 impl Default for DetectorSettings {
     fn default() -> Self {
         Self {
-            // This keeps an idle member below 2.5 datagrams a second.
+            // This keeps the ring below 2.5 datagrams a second for each member.
             probe_interval: Duration::from_millis(450),
             probe_timeout: Duration::from_millis(80),
             probe_attempts: 3,

@@ -106,6 +106,24 @@ impl Peer {
     }
 }
 
+/// Lets plain foca run with these identities, as the simulator does for comparison.
+impl foca::Identity for Peer {
+    type Addr = NodeId;
+
+    /// The next generation is the next number, so no clock is needed.
+    fn renew(&self) -> Option<Self> {
+        self.generation.renewed().map(|generation| Self { generation, ..*self })
+    }
+
+    fn addr(&self) -> NodeId {
+        self.id
+    }
+
+    fn win_addr_conflict(&self, adversary: &Self) -> bool {
+        self.rank() > adversary.rank()
+    }
+}
+
 impl fmt::Display for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}@{}#{}", self.id, self.addr, self.generation)

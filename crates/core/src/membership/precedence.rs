@@ -1,122 +1,98 @@
-//! Decides which of two statements about a member wins. The crate `foca` does that by the rules of SWIM (Das, Gupta and
-//! Motivala, DSN 2002, section 4.2):
+//! Decides which of two statements about a member wins, by the rules of SWIM (Das, Gupta and Motivala, DSN 2002,
+//! section 4.2):
 //!
-//! - A newer identity replaces an older one. An identity is one generation of a member.
+//! - A newer identity replaces an older one. An identity is one generation of a member; see [`Peer::rank`].
 //! - Of two statements about the same identity, the one with the higher incarnation wins. If the incarnations are
 //!   equal, *suspect* wins over *alive*.
 //! - *Down* is final. Only a new identity brings the member back.
 //!
-//! The `detector` finds members that fail, `rumors` spreads its findings, and `roster` lists the members. foca could do
-//! all three. But it goes through all members for each change, and through all changes for each datagram: with 1,000
-//! members on two processors, that took a quarter of the processor time while they joined. So foca only compares two
-//! statements here.
+//! [`Peer::rank`]: crate::membership::Peer::rank
 
-use std::num::{NonZeroU32, NonZeroUsize};
-use std::time::Duration;
-
-use bytes::{Buf, BufMut};
-use foca::{Codec, Config, Foca, Header, Identity, Member, Notification, Runtime};
-use rand::SeedableRng;
-use rand::rngs::Xoshiro256PlusPlus;
-
-use crate::membership::{Generation, NodeId, Peer};
-
-/// A statement about a member: its identity, incarnation and state.
-pub(crate) type Statement = Member<Peer>;
-
-/// Whether the statement `said` replaces the statement `known` about the same member.
-pub(crate) fn replaces(known: &Statement, said: &Statement) -> bool {
-    if known == said {
-        return false;
-    }
-    let mut config = Config::new_lan(NonZeroU32::MIN);
-    (config.num_indirect_probes, config.max_packet_size) = (NonZeroUsize::MIN, NonZeroUsize::MIN);
-    // foca needs an identity of its own: one whose id differs from that of the member in question.
-    let Peer { id, addr, .. } = *known.id();
-    let own = Peer { id: NodeId(!id.0), addr, generation: Generation::first(0), nonce: 0 };
-    let mut foca = Foca::new(own, config, Xoshiro256PlusPlus::seed_from_u64(0), ComparisonRuntime);
-    let both = [known, said].into_iter().cloned();
-    foca.apply_many(both, false, ComparisonRuntime).is_ok() && foca.iter_membership_state().any(|winner| winner == said)
+/// A statement about one identity of a member, with its incarnation.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Statement {
+    Alive(u16),
+    Suspect(u16),
+    Down(u16),
 }
 
-impl Identity for Peer {
-    type Addr = NodeId;
-
-    /// The next generation is the next number, so no clock is needed.
-    fn renew(&self) -> Option<Self> {
-        self.generation.renewed().map(|generation| Self { generation, ..*self })
-    }
-
-    fn addr(&self) -> NodeId {
-        self.id
-    }
-
-    fn win_addr_conflict(&self, adversary: &Self) -> bool {
-        self.rank() > adversary.rank()
-    }
-}
-
-/// The runtime and the codec that foca requires. foca only compares statements here, so it sends no message and starts
-/// no timer.
-#[derive(Clone, Copy, Debug)]
-struct ComparisonRuntime;
-
-impl Runtime<Peer> for ComparisonRuntime {
-    fn notify(&mut self, _: Notification<'_, Peer>) {}
-
-    fn send_to(&mut self, _: Peer, _: &[u8]) {}
-
-    fn submit_after(&mut self, _: foca::Timer<Peer>, _: Duration) {}
-}
-
-impl Codec<Peer> for ComparisonRuntime {
-    type Error = std::fmt::Error;
-
-    fn encode_header(&mut self, _: &Header<Peer>, _: impl BufMut) -> Result<(), Self::Error> {
-        Err(std::fmt::Error)
-    }
-
-    fn decode_header(&mut self, _: impl Buf) -> Result<Header<Peer>, Self::Error> {
-        Err(std::fmt::Error)
-    }
-
-    fn encode_member(&mut self, _: &Member<Peer>, _: impl BufMut) -> Result<(), Self::Error> {
-        Err(std::fmt::Error)
-    }
-
-    fn decode_member(&mut self, _: impl Buf) -> Result<Member<Peer>, Self::Error> {
-        Err(std::fmt::Error)
+impl Statement {
+    /// Whether this statement replaces `known`, which is about the same identity.
+    pub(crate) const fn replaces(self, known: Self) -> bool {
+        match (self, known) {
+            (_, Self::Down(_)) => false,
+            (Self::Down(_), _) => true,
+            (Self::Suspect(said), Self::Alive(known)) => said >= known,
+            (Self::Alive(said) | Self::Suspect(said), Self::Alive(known) | Self::Suspect(known)) => said > known,
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use foca::State;
+    use std::num::NonZeroU32;
+
+    use foca::{AccumulatingRuntime, Config, Foca, Member, State};
+    use rand::SeedableRng;
+    use rand::rngs::Xoshiro256PlusPlus;
 
     use super::*;
+    use crate::membership::{Generation, MemberState, NodeId, Peer, roster::Roster};
+    use crate::time::Time;
+    use crate::wire::{SwimCodec, SwimId};
+
+    /// Only the order of two incarnations matters, so these stand for all.
+    const INCARNATIONS: [u16; 5] = [0, 1, 2, u16::MAX - 1, u16::MAX];
+
+    fn statements() -> Vec<Statement> {
+        INCARNATIONS
+            .iter()
+            .flat_map(|at| [Statement::Alive, Statement::Suspect, Statement::Down].map(|it| it(*at)))
+            .collect()
+    }
+
+    fn for_foca(generation: Generation, statement: Statement) -> Member<SwimId> {
+        let id = SwimId { id: NodeId(1), epoch: generation.epoch(), renewals: generation.renewals().into() };
+        match statement {
+            Statement::Alive(incarnation) => Member::new(id, incarnation, State::Alive),
+            Statement::Suspect(incarnation) => Member::new(id, incarnation, State::Suspect),
+            Statement::Down(incarnation) => Member::new(id, incarnation, State::Down),
+        }
+    }
+
+    fn foca_replaces(known: &Member<SwimId>, said: &Member<SwimId>) -> bool {
+        let (me, rng) = (SwimId { id: NodeId(2), epoch: 1, renewals: 0 }, Xoshiro256PlusPlus::seed_from_u64(0));
+        let mut foca = Foca::new(me, Config::new_lan(NonZeroU32::MIN), rng, SwimCodec);
+        foca.apply_many([known, said].into_iter().cloned(), false, AccumulatingRuntime::new()).unwrap();
+        foca.iter_membership_state().all(|winner| winner != known)
+    }
 
     #[test]
-    fn a_new_identity_wins_then_the_incarnation_then_suspicion_and_down_is_final() {
-        let life = |generation, nonce| Peer {
-            id: NodeId(1),
-            addr: "10.0.0.1:7900".parse().expect("an address"),
-            generation,
-            nonce,
-        };
-        let (first, next) = (life(Generation::new(7, 0), 3), life(Generation::new(7, 1), 3));
-        let in_order = [
-            Member::new(first, 0, State::Alive),
-            Member::new(first, 0, State::Suspect),
-            Member::new(first, 1, State::Alive),
-            Member::new(first, 1, State::Suspect),
-            Member::new(first, 0, State::Down),
-            Member::new(next, 0, State::Alive),
-            Member::new(life(Generation::new(7, 1), 4), 0, State::Alive),
-            Member::new(life(Generation::new(8, 0), 1), 0, State::Alive),
+    fn foca_decides_the_same_for_all_pairs_of_statements_about_one_identity() {
+        let generation = Generation::first(7);
+        for known in statements() {
+            for said in statements() {
+                let expected = foca_replaces(&for_foca(generation, known), &for_foca(generation, said));
+                assert_eq!(said.replaces(known), expected, "{said:?} after {known:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn foca_decides_the_same_for_all_pairs_of_identities() {
+        let generations = [(7, 0), (7, 1), (7, u16::MAX), (8, 0)].map(|(epoch, bump)| Generation::new(epoch, bump));
+        let peer = |generation| Peer { id: NodeId(1), addr: ([10, 0, 0, 1], 7900).into(), generation, nonce: 3 };
+        let states = [
+            (MemberState::Reachable, Statement::Alive(0)),
+            (MemberState::Unreachable, Statement::Suspect(0)),
+            (MemberState::Down, Statement::Down(0)),
         ];
-        for (at, known) in in_order.iter().enumerate() {
-            for (other, said) in in_order.iter().enumerate() {
-                assert_eq!(replaces(known, said), other > at, "{known:?} and {said:?}");
+        for (known, (state, statement)) in generations.iter().flat_map(|known| states.map(|state| (*known, state))) {
+            let mut roster = Roster::new(NodeId(2));
+            roster.insert(peer(known), state, Time::ZERO);
+            for said in generations {
+                let expected = foca_replaces(&for_foca(known, statement), &for_foca(said, Statement::Alive(0)));
+                assert_eq!(roster.is_replaced_by(&peer(said)), expected, "{said} after {known}, {state}");
             }
         }
     }

@@ -3,14 +3,13 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use foca::State;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::id_map::{IdMap, grow};
-use crate::membership::precedence::{Statement, replaces};
 pub(crate) use crate::membership::roster_entry::RosterEntry;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::tombstones::MemberTombstones;
@@ -149,9 +148,9 @@ impl Roster {
         self.absent.iter().map(|id| (*id, &self.entries[*id]))
     }
 
-    /// A number that grows whenever a member is added, replaced or removed, or a status update about it is applied. As
-    /// long as it is the same, the same members are present, at the same addresses. It does not grow when a member
-    /// becomes suspected, or is no longer suspected.
+    /// A number that grows whenever a member is added, replaced or removed, or its own record or a status update about
+    /// it is applied. As long as it is the same, the same members are present, at the same addresses. It does not grow
+    /// when a member becomes suspected, or is no longer suspected.
     pub(crate) const fn revision(&self) -> u64 {
         self.revision
     }
@@ -207,13 +206,7 @@ impl Roster {
 
     /// Whether a generation of a member replaces the known one.
     pub(crate) fn is_replaced_by(&self, peer: &Peer) -> bool {
-        let Some(entry) = self.entries.get(peer.id) else { return true };
-        let state = match entry.state {
-            MemberState::Reachable | MemberState::Suspect => State::Alive,
-            MemberState::Unreachable => State::Suspect,
-            MemberState::Down | MemberState::Left => State::Down,
-        };
-        replaces(&Statement::new(entry.peer, 0, state), &Statement::alive(*peer))
+        self.entries.get(peer.id).is_none_or(|entry| peer.rank() > entry.peer.rank())
     }
 
     /// Applies a status update about a member's present generation, if it is newer. Returns whether it was.
@@ -310,6 +303,7 @@ impl Roster {
     pub(crate) fn set_reported(&mut self, id: NodeId, record: Arc<MemberRecord>) -> Option<Arc<Member>> {
         let entry = self.entries.get_mut(id)?;
         entry.set_reported(record);
+        self.revision += 1;
         entry.reported_member()
     }
 
@@ -391,6 +385,15 @@ impl Roster {
     /// below [`reachable_len`](Self::reachable_len).
     pub(crate) fn nth_reachable(&self, index: usize) -> Option<NodeId> {
         self.reachable_ring.get(index).map(|&(_, id)| id)
+    }
+
+    /// The reachable and the suspected members in a part of the ring.
+    pub(crate) fn reachable_in(&self, part: RangeInclusive<u64>) -> impl Iterator<Item = &RosterEntry> {
+        let first = self.reachable_ring.partition_point(|(at, _)| at < part.start());
+        self.reachable_ring[first..]
+            .iter()
+            .take_while(move |(at, _)| at <= part.end())
+            .map(|&(_, id)| &self.entries[id])
     }
 
     /// Chooses the members that pass gossip on for this one, in the part of the ring from this member to `until`.

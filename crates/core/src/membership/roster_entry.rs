@@ -74,6 +74,12 @@ impl RosterEntry {
         self.reported.as_ref().map(|reported| &*reported.record)
     }
 
+    /// The newest wire version that the member reads. What an earlier start of the member said does not count, because
+    /// an older program may have replaced it.
+    pub(crate) fn wire_newest(&self) -> u8 {
+        self.reported_record().filter(|said| said.nonce == self.peer.nonce).map_or(0, |said| said.wire.1)
+    }
+
     /// The member as the program last saw it. This value is built on demand. If it were stored for each pair of
     /// members, it would take a quarter of the memory for them.
     pub(crate) fn reported_member(&self) -> Option<Arc<Member>> {

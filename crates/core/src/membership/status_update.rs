@@ -6,15 +6,13 @@
 //! of SWIM. The rules of SWIM decide between two updates, and the order in which they arrive does not matter (see
 //! `precedence`). In the end, all members know the same status.
 
-use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU64;
 use std::time::Duration;
 
-use foca::State;
 use serde::{Deserialize, Serialize};
 
-use crate::membership::precedence::{Statement, replaces};
-use crate::membership::{Generation, NodeId, Peer};
+use crate::membership::precedence::Statement;
+use crate::membership::{Generation, NodeId};
 use crate::time::Time;
 
 /// Half-life of the penalty for becoming unreachable too often, which works as for flapping routes (RFC 2439). Each
@@ -36,8 +34,6 @@ const REFUTED_AT_ONCE_WITHIN: Duration = Duration::from_secs(1);
 /// The largest incarnation in one generation. It is even, so it says that the member is reachable. No member changes
 /// its status that often, so an update with a larger number is forged.
 pub const INCARNATION_MAX: u32 = 2 * u16::MAX as u32;
-
-const UNSPECIFIED_ADDR: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::UNSPECIFIED), 0);
 
 /// What a status update says about a member.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -124,14 +120,12 @@ impl StatusUpdate {
 
     /// The same statement in the terms of SWIM.
     fn swim_statement(&self) -> Statement {
-        let state = match self.finding {
-            Finding::Clear => State::Alive,
-            Finding::Silent | Finding::Refused | Finding::Lossy => State::Suspect,
-            Finding::Down | Finding::Forgotten => State::Down,
-        };
-        // Both statements are about the same generation, so the address plays no part.
-        let life = Peer { id: self.subject, addr: UNSPECIFIED_ADDR, generation: self.generation, nonce: 0 };
-        Statement::new(life, u16::try_from(self.turn / 2).unwrap_or(u16::MAX), state)
+        let incarnation = u16::try_from(self.turn / 2).unwrap_or(u16::MAX);
+        match self.finding {
+            Finding::Clear => Statement::Alive(incarnation),
+            Finding::Silent | Finding::Refused | Finding::Lossy => Statement::Suspect(incarnation),
+            Finding::Down | Finding::Forgotten => Statement::Down(incarnation),
+        }
     }
 
     /// Whether the fields fit together. In an update from the network they may not.
@@ -213,7 +207,7 @@ impl MemberStatus {
     pub fn is_replaced_by(&self, verdict: &StatusUpdate) -> bool {
         let known = self.as_update(verdict.subject, verdict.generation).swim_statement();
         let said = verdict.swim_statement();
-        replaces(&known, &said) || (known == said && verdict.finding > self.finding)
+        said.replaces(known) || (known == said && verdict.finding > self.finding)
     }
 
     /// Applies an update if it replaces this status. Returns whether it did.

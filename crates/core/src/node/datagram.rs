@@ -137,6 +137,10 @@ impl Node {
                 self.on_probe(now, sender, probe, out);
                 Ok(())
             }
+            Section::Swim(message) => {
+                self.on_swim_message(now, &sender, message, out);
+                Ok(())
+            }
             Section::StatusUpdates { until, updates: verdicts } => {
                 self.handle_updates(now, &verdicts, until, sender, out);
                 Ok(())
@@ -361,12 +365,10 @@ impl Node {
         DatagramBuilder::new(&Header { version, ..self.identity.next_header(DatagramKind::Gossip) })
     }
 
-    /// The newest wire version that a member reads and this one writes. What an earlier start of the member said does
-    /// not count, because an older program may have replaced it.
+    /// The newest wire version that a member reads and this one writes.
     pub(super) fn common_wire_version(&self, to: &Peer) -> u8 {
-        let said =
-            self.roster.get(to.id).and_then(|entry| entry.reported_record()).filter(|said| said.nonce == to.nonce);
-        said.map_or(WIRE_OLDEST, |said| said.wire.1.clamp(WIRE_OLDEST, self.config.tuning.wire_newest))
+        let entry = self.roster.get(to.id).filter(|entry| entry.peer.nonce == to.nonce);
+        entry.map_or(WIRE_OLDEST, |entry| entry.wire_newest().clamp(WIRE_OLDEST, self.config.tuning.wire_newest))
     }
 
     /// Sends a gossip datagram. It holds what `fill` adds, this member's fingerprints, and as many repeated rumors as

@@ -8,6 +8,7 @@
 //!   work
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
 //! - `status_updates`: publishing and checking status updates; `partition`: recognising network partitions
+//! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive
 //! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
@@ -45,6 +46,9 @@ mod responder;
 mod status_update_tests;
 mod status_updates;
 mod survey;
+mod swim;
+#[cfg(test)]
+mod swim_tests;
 #[cfg(test)]
 mod tag_tests;
 
@@ -65,6 +69,7 @@ use crate::records::anti_entropy::AntiEntropy;
 use crate::records::interner::Interner;
 use crate::records::table::{RecordTable, TOMBSTONE_KEPT};
 use crate::records::{Key, Owner, Version};
+use crate::swim::Swim;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
@@ -152,6 +157,7 @@ pub struct Node {
     contacts: Contacts,
     roster: Roster,
     detector: Detector,
+    swim: Swim,
     partition: SuspectedPartition,
     forgetting: Forgetting,
     history: History,
@@ -183,6 +189,7 @@ impl Node {
         // Do not swap the next two lines. Both draw from `rng`, so another order would change what follows from a seed.
         let detector = Detector::new(config.tuning.detector.clone(), config.zone.clone(), now, &mut rng);
         let sync = AntiEntropy::new(now, &mut rng);
+        let swim = Swim::new(&me, config.seed, now);
         Self {
             config,
             clock: NodeClock::new(now),
@@ -198,6 +205,7 @@ impl Node {
             contacts,
             roster: Roster::new(me.id),
             detector,
+            swim,
             partition: SuspectedPartition::default(),
             forgetting: Forgetting::default(),
             history: History::default(),
@@ -502,6 +510,7 @@ impl Node {
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
         self.check_long_unreachable(now);
+        self.tick_swim(now, out);
         self.run_detector_actions(now, out);
         self.check_partition(now, out);
         let faster = self.config.tuning.forget_faster;

@@ -10,10 +10,14 @@ use crate::detector::{
 };
 use crate::membership::{Generation, NodeId, Peer};
 use crate::node::Tuning;
+use crate::swim;
 use crate::wire::{DatagramBuilder, DatagramKind, Fingerprints, HEADER_BYTES, Header, Probe, SEAL_BYTES};
 
 /// Delay that is not caused by the network: timers, processors, and gossip that waits to travel together.
 const PROCESSING_DELAY: Duration = Duration::from_millis(5);
+
+/// The size of a sealed probe of SWIM, or of its answer, without updates. The section has 22 bytes.
+const SWIM_DATAGRAM_BYTES: f64 = (HEADER_BYTES + 22 + SEAL_BYTES) as f64;
 
 /// The state of the network that an estimate is made for.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -67,13 +71,15 @@ impl Estimate {
         let probes = (intervals - heartbeats * reached) * mean_attempt_probes(watch, answered) * (1.0 + reached);
         // Use a probe number that a member reaches after some hours, because larger numbers take more bytes.
         let ping = Probe::Ping { number: u32::from(u16::MAX), suspicion: None, heartbeats: None };
+        let swim = if members < 2 { 0.0 } else { swim::datagrams_per_s(reached) };
         Self {
             detect_p50: after(0.5, usual),
             detect_p99: after(0.99, slow),
             detect_worst: after(1.0, slow),
-            packets_per_s: heartbeats + probes,
+            packets_per_s: heartbeats + probes + swim,
             bytes_per_s: heartbeats * datagram_bytes(&Probe::Heartbeat { is_last: false })
-                + probes * datagram_bytes(&ping),
+                + probes * datagram_bytes(&ping)
+                + swim * SWIM_DATAGRAM_BYTES,
         }
     }
 }
@@ -112,7 +118,7 @@ mod tests {
         assert!((300..350).contains(&ms(promise.detect_p50)), "{promise}");
         assert!((950..1_050).contains(&ms(promise.detect_worst)), "{promise}");
         assert!(
-            (2.4..2.5).contains(&promise.packets_per_s) && (160.0..190.0).contains(&promise.bytes_per_s),
+            (2.8..2.9).contains(&promise.packets_per_s) && (190.0..220.0).contains(&promise.bytes_per_s),
             "{promise}"
         );
     }

@@ -6,8 +6,9 @@ use super::header::{HEADER_BYTES, Header};
 use super::probe::Probe;
 use super::section::{
     CanaryMessage, DatagramRefusal, Fingerprints, Hello, SECTION_HEAD_BYTES, TAG_CANARY, TAG_FINGERPRINTS, TAG_HELLO,
-    TAG_MEMBERS, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RUMORS, TAG_STATUS_UPDATES,
+    TAG_MEMBERS, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RUMORS, TAG_STATUS_UPDATES, TAG_SWIM,
 };
+use super::swim::SwimMessage;
 use super::{WireError, put};
 use crate::membership::Peer;
 use crate::membership::status_update::StatusUpdate;
@@ -82,6 +83,10 @@ impl DatagramBuilder {
 
     pub(crate) fn probe(&mut self, probe: &Probe) -> Result<(), WireError> {
         self.section(TAG_PROBE, |into| put(into, probe))
+    }
+
+    pub(crate) fn swim(&mut self, message: &SwimMessage) -> Result<(), WireError> {
+        self.section(TAG_SWIM, |into| put(into, message))
     }
 
     pub(crate) fn status_updates<'v>(

@@ -1,5 +1,5 @@
-//! Tests that fix wire version 1 byte by byte: every section, request, response and kind of record, with every field
-//! set. A change of these bytes is a new wire version. Once version 1 is released, they never change.
+//! Tests that fix the wire versions byte by byte: every section, request, response and kind of record, with every field
+//! set. A change of these bytes is a new wire version. Once a version is released, they never change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
@@ -85,6 +85,30 @@ fn note_section(vectors: &mut Vectors, what: &str, section: &Section, fill: impl
     let body = body_of(fill);
     vectors.note(what, &body);
     assert_eq!(Sections::new(&body).collect::<Vec<_>>(), [Ok(section.clone())], "{what}");
+}
+
+#[test]
+fn the_sections_that_version_2_adds_are_these_bytes() {
+    use foca::{Member, Message, State};
+    let mut vectors = Vectors::default();
+    let (sender, third) = (SwimId { renewals: 300, ..SwimId::first(&peer()) }, SwimId::first(&other()));
+    let probe_number = 200;
+    let kinds = [
+        Message::Ping(probe_number),
+        Message::Ack(probe_number),
+        Message::PingReq { target: third, probe_number },
+        Message::IndirectPing { origin: third, probe_number },
+        Message::IndirectAck { target: third, probe_number },
+        Message::ForwardedAck { origin: third, probe_number },
+        Message::Gossip,
+    ];
+    for kind in kinds {
+        let what = format!("swim {}", name(&kind));
+        let updates = [State::Alive, State::Suspect, State::Down].map(|state| Member::new(third, 301, state)).to_vec();
+        let message = SwimMessage { sender, incarnation: 302, kind, updates };
+        note_section(&mut vectors, &what, &Section::Swim(message.clone()), |into| into.swim(&message).unwrap());
+    }
+    vectors.check("sections-2.txt", include_str!("golden/sections-2.txt"));
 }
 
 #[test]

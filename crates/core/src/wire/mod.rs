@@ -26,6 +26,7 @@ mod record_content;
 mod recording;
 mod section;
 mod story;
+mod swim;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -56,13 +57,16 @@ pub(crate) use recording::{
 };
 pub(crate) use section::{CanaryMessage, DatagramRefusal, Fingerprints, Hello, RefusalReason, Section, Sections};
 pub use story::{Story, StoryStep, StorySubject};
+pub(crate) use swim::{SwimCodec, SwimId, SwimMessage};
 
 /// The oldest wire version that this program reads. Messages to members whose versions are not known yet are written in
 /// this version.
 pub const WIRE_OLDEST: u8 = 1;
 /// The newest wire version that this program reads. Only messages to members that have announced that they read this
 /// version are written in it. So members can be upgraded and downgraded one by one.
-pub const WIRE_NEWEST: u8 = 1;
+pub const WIRE_NEWEST: u8 = 2;
+/// The first wire version that has foca's messages. In all else it equals version 1.
+pub(crate) const WIRE_WITH_SWIM: u8 = 2;
 
 /// Why bytes could not be decoded, or a value could not be encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::header::Header;
 use super::probe::Probe;
 use super::record::Record;
+use super::swim::SwimMessage;
 use super::{WireError, split, take, take_all};
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::{Epoch, Generation, NodeId, Peer};
@@ -24,7 +25,8 @@ pub(super) const TAG_NOTICE: u8 = 9;
 pub(super) const TAG_RECEIPT: u8 = 10;
 pub(super) const TAG_CANARY: u8 = 11;
 pub(super) const TAG_MEMBERS: u8 = 12;
-// Tag 5 is reserved for signatures. Tag 1 was used for foca's gossip.
+pub(super) const TAG_SWIM: u8 = 13;
+// Tag 5 is reserved for signatures. Tag 1 had another meaning in 948440e.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -112,6 +114,7 @@ pub(crate) enum Section {
     Canary(CanaryMessage),
     /// Some members, for a receiver that knows no other member to ask.
     Members(Vec<Peer>),
+    Swim(SwimMessage),
     /// A section with an unknown tag.
     Unknown(u8),
 }
@@ -162,6 +165,7 @@ impl<'a> Sections<'a> {
             TAG_RECEIPT => read_receipt(bytes),
             TAG_CANARY => take_all(bytes, "canary").map(Section::Canary),
             TAG_MEMBERS => read_members(bytes),
+            TAG_SWIM => take_all(bytes, "message of foca").map(Section::Swim),
             // A Hello ends with padding, so that its answer is never larger than the Hello; see
             // `DatagramBuilder::hello`.
             TAG_HELLO => take(&mut { bytes }, "hello").map(Section::Hello),

@@ -1,0 +1,46 @@
+//! Connects SWIM with the rest of the node: sends its messages, and lets the detector confirm its doubts.
+
+use super::Node;
+use crate::effect::{Datagram, Outbox};
+use crate::membership::{NodeId, Peer};
+use crate::swim::SwimActions;
+use crate::time::Time;
+use crate::wire::{SwimMessage, WIRE_WITH_SWIM};
+
+impl Node {
+    /// The other members with which this one runs SWIM.
+    pub fn swim_group(&self) -> impl Iterator<Item = NodeId> {
+        self.swim.group().map(|member| member.id)
+    }
+
+    pub(super) fn tick_swim(&mut self, now: Time, out: &mut Outbox) {
+        if self.config.tuning.wire_newest >= WIRE_WITH_SWIM {
+            let actions = self.swim.tick(now, &self.identity.me(), &self.roster);
+            self.run_swim_actions(now, actions, out);
+        }
+    }
+
+    pub(super) fn on_swim_message(&mut self, now: Time, from: &Peer, message: SwimMessage, out: &mut Outbox) {
+        self.counters.swim_messages_received += 1;
+        match self.swim.receive(now, from, message, &self.roster) {
+            Some(actions) => self.run_swim_actions(now, actions, out),
+            None => self.counters.swim_messages_dropped += 1,
+        }
+    }
+
+    fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {
+        for (id, message) in actions.messages {
+            let Some(to) = self.roster.get(id).map(|entry| entry.peer) else { continue };
+            // The member may have started again with an older program since the group was formed.
+            if self.common_wire_version(&to) >= WIRE_WITH_SWIM {
+                let mut filling = self.begin_datagram_to(&to);
+                filling.swim(&message).expect("a message of foca fits a datagram");
+                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: filling.finish() });
+            }
+        }
+        for id in actions.to_confirm {
+            self.counters.swim_confirmations += 1;
+            self.detector.probe_now(now, id, &self.roster);
+        }
+    }
+}
