@@ -69,7 +69,8 @@ pub enum FaultKind {
     LossAt,
     /// Processes freeze.
     Freeze,
-    /// One process freezes for a short time, several times.
+    /// One process freezes for a short time, several times. Or many processes are throttled for long, and another one
+    /// dies meanwhile.
     Pauses,
     /// Two groups cannot reach each other, once or repeatedly, while all other members reach both.
     Apart,
@@ -293,6 +294,7 @@ fn steps(kind: FaultKind, secs: u64, nodes: usize, network: Preset, rng: &mut Xo
             Step { loss_at: hosts(few).map(|hosts| LossAt { hosts, share }), ..step }
         }
         FaultKind::Freeze => Step { freeze: hosts(few), ..step },
+        FaultKind::Pauses if rng.random_bool(0.5) => return throttle_and_death(secs, nodes, rng),
         FaultKind::Pauses => {
             let host = hosts(rng.random_range(0..nodes).to_string());
             let lasts = Some(Span::from_millis(rng.random_range(200..4_000)));
@@ -345,6 +347,25 @@ fn steps(kind: FaultKind, secs: u64, nodes: usize, network: Preset, rng: &mut Xo
             Step { register, ..at_once }
         }
     }]
+}
+
+/// Up to two thirds of the processes stand still for a part of each period for up to two minutes, as under a processor
+/// quota. Soon after that begins, another host falls silent.
+fn throttle_and_death(secs: u64, nodes: usize, rng: &mut Xoshiro256PlusPlus) -> Vec<Step> {
+    let hosts = |text: String| Some(HostSelector::try_from(text).expect("these choices are well formed"));
+    let first = rng.random_range(nodes.div_ceil(3)..nodes);
+    let at_ms = rng.random_range(0..secs * 250);
+    let every_ms = rng.random_range(200..1_000);
+    let throttle = Step {
+        at: Span::from_millis(at_ms),
+        freeze: hosts(format!("{first}-{}", nodes - 1)),
+        lasts: Some(Span::from_millis(rng.random_range(every_ms / 5..every_ms * 4 / 5))),
+        every: Some(Span::from_millis(every_ms)),
+        times: Some(rng.random_range(30_000..120_000) / every_ms as u32),
+        ..Step::default()
+    };
+    let at = Span::from_millis(at_ms + rng.random_range(0..10_000));
+    vec![throttle, Step { at, crash: hosts(rng.random_range(0..first).to_string()), ..Step::default() }]
 }
 
 /// Reduces a scenario as long as it still fails with this seed, and returns the smallest scenario that fails, with its

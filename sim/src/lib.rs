@@ -39,6 +39,7 @@ pub mod check;
 pub mod compare;
 #[doc(hidden)]
 pub mod compat;
+mod dead_members;
 pub mod event_view;
 pub mod experiment;
 pub mod fault;

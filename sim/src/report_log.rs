@@ -36,6 +36,7 @@ pub struct ProcessCrash {
     /// When the last of the other members reported the crash to its program. Members that stopped before they noticed
     /// it do not count. `None` while at least one member has not reported the crash.
     pub last: Option<Time>,
+    start: StartKey,
     waiting: BTreeSet<HostIndex>,
 }
 
@@ -230,7 +231,7 @@ impl ReportLog {
         }
         let waiting: BTreeSet<HostIndex> = self.running.keys().copied().collect();
         self.open.insert(start, self.losses.len());
-        let mut crash = ProcessCrash { host, at: now, first: None, last: None, waiting };
+        let mut crash = ProcessCrash { host, at: now, first: None, last: None, start, waiting };
         // Members that count it as unreachable already have nothing more to report.
         for &observer in self.counted_unreachable.get(&start).into_iter().flatten() {
             crash.observe(now, observer, true);
@@ -372,6 +373,11 @@ impl ReportLog {
 }
 
 impl ProcessCrash {
+    /// The start of the member that ended.
+    pub(crate) const fn start(&self) -> StartKey {
+        self.start
+    }
+
     /// Time from the end of the process to the first report of the crash. `None` if no member has reported it yet.
     pub fn first_after(&self) -> Option<Duration> {
         Some(self.first?.since(self.at))

@@ -322,9 +322,10 @@ impl<'a> Runner<'a> {
         self.views.check_watermarks(&self.cluster.world)
     }
 
-    /// In a random scenario, a healthy member that is missing from a view for too long is an error. Other scenarios set
-    /// a limit in `expect` if they need one.
+    /// A dead member that stays in a view for too long is an error. In a random scenario, so is a healthy member that
+    /// is missing from a view for too long. Other scenarios set a limit for that in `expect` if they need one.
     fn check_outages(&mut self) -> Result<(), String> {
+        self.views.check_dead(&self.cluster.world)?;
         let checked = self.views.check_outages(&self.cluster.world);
         if self.scenario.drawn { checked } else { Ok(()) }
     }

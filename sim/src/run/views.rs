@@ -6,6 +6,7 @@ use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
 use crate::check;
+use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
 use crate::world::World;
 
@@ -20,6 +21,7 @@ pub(super) struct ViewSampler {
     /// Sum over all members of the seconds for which they ran.
     node_s: f64,
     outages: Outages,
+    dead: DeadMembers,
     /// Number of view changes when watermarks were last checked. They are checked again only after a further change.
     watermarks_checked_at: Option<u64>,
     /// When the network last had a cut that may have kept a forged record from its owner.
@@ -46,6 +48,14 @@ impl ViewSampler {
     /// The error names a member that is missing for too long.
     pub(super) fn check_outages(&mut self, world: &World) -> Result<(), String> {
         self.outages.check_views(world).map_err(|what| format!("at {:?}: {what}", world.now()))
+    }
+
+    /// Checks whether dead members are noticed in time.
+    ///
+    /// # Errors
+    /// The error names a dead member that stays in a view for too long.
+    pub(super) fn check_dead(&mut self, world: &World) -> Result<(), String> {
+        self.dead.check(world).map_err(|what| format!("at {:?}: {what}", world.now()))
     }
 
     /// Checks the watermarks of all members, unless views hold forged statements.

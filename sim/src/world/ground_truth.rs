@@ -52,6 +52,18 @@ impl<'a> GroundTruth<'a> {
         !self.link.is_whole()
     }
 
+    /// Whether all links lose so many datagrams that no member counts as healthy.
+    pub(crate) fn has_heavy_loss(self) -> bool {
+        self.link.loss() >= LOSSY_MIN
+    }
+
+    /// Whether the member on `host` joined at least `span` ago, and its host has had no fault of its own since then.
+    pub(crate) fn has_run_freely_for(self, host: HostIndex, span: Duration) -> bool {
+        let host = &self.hosts[host];
+        let is_long_ago = |at: Option<Time>| at.is_some_and(|at| self.now.since(at) >= span);
+        is_long_ago(host.ready_at) && (host.faults_began.is_empty() || is_long_ago(host.recovered_at))
+    }
+
     /// When the first datagram arrived at `host` after its last process had ended. `None` if none arrived.
     pub fn undelivered_at(self, host: HostIndex) -> Option<Time> {
         self.hosts[host].undelivered_at
