@@ -47,6 +47,11 @@ impl<'a> GroundTruth<'a> {
         host.node.is_some() && !host.is_leaving && !host.refuses && matches!(host.hold, ProcessPause::Running)
     }
 
+    /// Whether `host` would answer a call from `caller` now, if no packet were lost by chance.
+    pub(crate) fn answers(self, host: HostIndex, caller: HostIndex) -> bool {
+        self.runs_normally(host) && self.link.is_open_both_ways(caller, host)
+    }
+
     /// Whether any link is cut.
     pub fn has_cut(self) -> bool {
         !self.link.is_whole()
