@@ -39,6 +39,13 @@ fn a_restart_begins_a_later_generation_whatever_the_clock_says() {
 }
 
 #[test]
+fn members_that_pause_again_and_again_are_back_soon() {
+    must_hold("sole-instance-pauses");
+    must_hold("pauses-together");
+    must_hold("whole-service-pauses");
+}
+
+#[test]
 fn canaries_measure_how_long_gossip_takes() {
     must_hold("canary");
 }

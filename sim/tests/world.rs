@@ -284,7 +284,7 @@ fn is_instance((_, key, _): &(tidings_core::records::Owner, Key, u64)) -> bool {
 }
 
 #[test]
-fn a_flapping_link_changes_the_state_eight_times_at_most_and_then_three_times_a_minute() {
+fn a_member_behind_a_flapping_link_returns_once_and_then_stays_unreachable() {
     let mut world = world(SEED, 20);
     let id = world.node(7).expect("it runs").peer().id;
     let mut changes_until = vec![0];
@@ -294,6 +294,5 @@ fn a_flapping_link_changes_the_state_eight_times_at_most_and_then_three_times_a_
         let seen = world.node(0).and_then(|node| node.as_tidings()?.reachability(id)).expect("it is listed");
         changes_until.push(seen.status.incarnation);
     }
-    assert!((1..=8).contains(&changes_until[120]), "{changes_until:?}");
-    assert!(changes_until[120..].windows(61).all(|minute| minute[60] - minute[0] <= 3), "{changes_until:?}");
+    assert!(changes_until[20..].iter().all(|changes| *changes == 3), "{changes_until:?}");
 }

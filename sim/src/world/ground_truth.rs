@@ -92,6 +92,11 @@ impl<'a> GroundTruth<'a> {
         self.hosts[host].faults_began.iter().filter(|at| **at > since).count()
     }
 
+    /// Whether `host` had a fault of its own that began after `since`, or a cut from most others that ended after it.
+    pub(crate) fn had_fault_after(self, host: HostIndex, since: Time) -> bool {
+        self.faults_since(host, since) > 0 || self.hosts[host].cut_ended_at.is_some_and(|at| at > since)
+    }
+
     /// Every freeze or block that has ended: host, beginning and end.
     pub fn holds(self) -> impl Iterator<Item = (HostIndex, Time, Time)> {
         let hosts = self.hosts.iter().enumerate();

@@ -24,8 +24,8 @@ pub(crate) enum DetectorAction {
     CutOff(bool),
     /// The final check did not confirm that a member is gone. `by` is a member that reaches it, if one is known.
     NotGone { id: NodeId, by: Option<NodeId> },
-    /// Most of the members that were asked whether they reach this one have answered.
-    ReachedByOthers,
+    /// Enough probes of the reach check are answered. `is_loss_low` if they are enough for a lossy member, too.
+    ReachedByOthers { is_loss_low: bool },
     /// Add an event to the history of a member.
     AddToHistory { subject: NodeId, seen: Observation },
 }

@@ -1,49 +1,43 @@
-//! Tracks whether other members answer this one steadily, answered it lately, or do not answer it at all.
+//! Tracks whether other members answer this one steadily, with breaks, or not at all.
 
 use std::time::Duration;
 
-use crate::membership::status_update::DAMPED_MAX;
+use super::{DetectorSettings, STALL_MIN};
 use crate::time::Time;
 
-/// A member whose probes were answered steadily for this long knows that a report of its silence is wrong.
-const STEADY_FOR: Duration = Duration::from_secs(5);
+/// A member is answered steadily if there was no break for this long.
+const STEADY_FOR: Duration = Duration::from_secs(3);
 
-/// A member gets no penalty if it is reported for a shorter stall. Otherwise a few pauses for garbage collection could
-/// keep it unreachable for a minute.
-const LONG_STALL: Duration = Duration::from_millis(500);
+/// A time without answers counts as a break if it is longer than this, and than one and a half heartbeat intervals.
+/// One lost heartbeat makes no break, because a probe follows at once.
+const BREAK_MIN: Duration = Duration::from_millis(700);
 
-/// A link flaps if its outages are less than this apart.
-const FLAPS_WITHIN: Duration = Duration::from_secs(30);
+/// A shorter stall of this process is no break. A member at its processor limit is slow, but it serves its calls.
+const LONG_STALL: Duration = Duration::from_secs(1);
 
 /// When this member last heard from others, and whether it is cut off from them.
 #[derive(Debug)]
 pub(crate) struct Connectivity {
     round_interval: Duration,
+    /// A longer time without answers is a break.
+    break_after: Duration,
     last_message_at: Time,
-    last_answer_at: Option<Time>,
-    /// When this process last stalled for long, or got an answer after a pause without answers.
-    last_trouble_at: Option<Time>,
-    /// When an answer to the present check of this member's own link is due.
-    answer_due_at: Option<Time>,
-    /// When the link of this member last came back after an outage.
-    last_outage_at: Option<Time>,
-    /// Whether that outage ended within [`FLAPS_WITHIN`] after the one before it.
-    is_outage_repeated: bool,
+    last_answer_at: Time,
+    /// When the last break ended.
+    answered_since: Time,
     is_cut_off: bool,
     /// Whether this member was cut off until a message arrived. If so, the next round probes all suspects.
     was_cut_off: bool,
 }
 
 impl Connectivity {
-    pub(super) const fn new(round_interval: Duration, now: Time) -> Self {
+    pub(super) fn new(settings: &DetectorSettings, now: Time) -> Self {
         Self {
-            round_interval,
+            round_interval: settings.round_interval(),
+            break_after: BREAK_MIN.max(settings.probe_interval * 3 / 2),
             last_message_at: now,
-            last_answer_at: None,
-            last_trouble_at: None,
-            answer_due_at: None,
-            last_outage_at: None,
-            is_outage_repeated: false,
+            last_answer_at: now,
+            answered_since: now,
             is_cut_off: false,
             was_cut_off: false,
         }
@@ -87,73 +81,37 @@ impl Connectivity {
 
     /// Notes that another member answered this one, or sent a heartbeat that this one asked for.
     pub(super) fn note_answer(&mut self, now: Time) {
-        // The time before the first answer does not count as a pause.
-        if self.last_answer_at.is_some() && self.has_no_recent_answer(now) {
-            self.last_trouble_at = Some(now);
+        if self.is_in_break(now) {
+            self.answered_since = now;
         }
-        if self.answer_due_at.take().is_some_and(|due| now > due) {
-            self.is_outage_repeated = self.had_outage_within(now, FLAPS_WITHIN);
-            self.last_outage_at = Some(now);
-        }
-        self.last_answer_at = Some(now);
+        self.last_answer_at = now;
     }
 
-    /// Whether the last answer or heartbeat is older than two rounds.
-    pub(crate) fn has_no_recent_answer(&self, now: Time) -> bool {
-        self.last_answer_at.is_none_or(|at| now.since(at) > self.round_interval * 2)
+    /// Whether others have answered this member without a break for [`STEADY_FOR`].
+    pub(crate) fn is_steady(&self, now: Time) -> bool {
+        !self.is_in_break(now) && now.since(self.answered_since) >= STEADY_FOR
     }
 
-    /// Whether others have answered for a while without a pause.
-    pub(super) fn is_steady(&self, now: Time) -> bool {
-        self.last_trouble_at.is_none_or(|at| now.since(at) >= STEADY_FOR) && !self.has_no_recent_answer(now)
+    /// Whether half of the time that makes a break has passed without an answer, but not all of it.
+    pub(super) fn is_break_near(&self, now: Time) -> bool {
+        now.since(self.last_answer_at) > self.break_after / 2 && !self.is_in_break(now)
     }
 
-    /// Whether a check of this member's own link may begin. If other links lose packets, it is worth its probes only
-    /// after an earlier outage.
-    pub(super) fn may_check_link(&self, now: Time, has_clean_links: bool) -> bool {
-        self.answer_due_at.is_none() && (has_clean_links || self.had_outage_within(now, DAMPED_MAX))
-    }
-
-    /// Notes that many members were probed. If none has answered at the time `due`, the link of this member is down.
-    pub(super) const fn expect_answer(&mut self, due: Time) {
-        self.answer_due_at = Some(due);
-    }
-
-    /// Whether the link of this member was down for a moment lately. Others can report even an outage that is too short
-    /// for [`is_steady`](Self::is_steady) to notice.
-    pub(crate) fn had_outage(&self, now: Time) -> bool {
-        self.had_outage_within(now, STEADY_FOR)
-    }
-
-    /// Whether the link of this member had several outages in a row, and the next one is to be expected.
-    pub(crate) fn is_flapping(&self, now: Time) -> bool {
-        self.is_outage_repeated && self.had_outage_within(now, FLAPS_WITHIN)
-    }
-
-    /// Whether the link of this member is down, or came back less than `span` ago.
-    pub(crate) fn had_outage_within(&self, now: Time, span: Duration) -> bool {
-        self.answer_due_at.is_some_and(|due| now > due) || self.last_outage_at.is_some_and(|at| now.since(at) < span)
-    }
-
-    /// Whether this member had an outage, a long stall or a pause without answers that lasted beyond `time`.
-    pub(crate) fn had_trouble_after(&self, now: Time, time: Time) -> bool {
-        self.last_trouble_at.max(self.last_outage_at) > Some(time)
-            || self.answer_due_at.is_some_and(|due| now > due)
-            || self.has_no_recent_answer(now)
-    }
-
-    /// Notes that this process did not run for a while. Others may have sent messages during that time, so they do not
-    /// count as silent.
-    pub(super) fn note_stall(&mut self, now: Time, stall: Duration) {
-        self.answer_due_at = None;
-        if stall >= LONG_STALL {
-            self.last_trouble_at = Some(now);
-        }
+    /// Notes that no message could arrive until now: this process did not run, or there was no other member. So the
+    /// others do not count as silent.
+    pub(super) const fn excuse_silence(&mut self, now: Time) {
         self.last_message_at = now;
     }
 
-    /// Notes that there is no other member that could send a message.
-    pub(super) const fn note_alone(&mut self, now: Time) {
-        self.last_message_at = now;
+    /// Notes that this process should have run at the time `due`, and did not until now. The answers that it has missed
+    /// in a short stall make no break.
+    pub(super) fn excuse_short_stall(&mut self, now: Time, due: Time) {
+        if (STALL_MIN..LONG_STALL).contains(&now.since(due)) && !self.is_in_break(due) {
+            self.last_answer_at = now;
+        }
+    }
+
+    fn is_in_break(&self, now: Time) -> bool {
+        now.since(self.last_answer_at) > self.break_after
     }
 }

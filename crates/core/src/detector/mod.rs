@@ -22,6 +22,7 @@
 //!   avoids the suspect on its own only when that check has found the link cut.
 //! - **Recovery probing** (`recovery`) probes an unreachable member that answers again, until it answers as well as
 //!   others.
+//! - A **reach check** (`reach_check`) probes random members while this one waits to refute a report about itself.
 
 mod action;
 mod attempts;
@@ -114,7 +115,7 @@ pub(crate) struct Detector {
     cut_checks: CutChecks,
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
-    reach: ReachCheck,
+    reach_check: Option<ReachCheck>,
     /// Counters of the detector.
     pub(crate) counters: Counters,
     /// Round-trip times of the answered probes, except probes that were under way while this process stalled.
@@ -136,7 +137,7 @@ impl Detector {
             cut_checks: CutChecks::default(),
             recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
-            reach: ReachCheck::default(),
+            reach_check: None,
             counters: Counters::default(),
             answered_rtts: Histogram::default(),
         }
@@ -157,12 +158,6 @@ impl Detector {
     /// Whether actions wait to be done.
     pub(crate) const fn has_actions(&self) -> bool {
         self.prober.has_actions()
-    }
-
-    /// Whether this member's probes were answered steadily and its process had no long stall. If so, a report that it
-    /// is silent is wrong.
-    pub(crate) fn is_steady(&self, now: Time) -> bool {
-        self.prober.connectivity.is_steady(now) && !self.prober.is_mostly_unanswered()
     }
 
     /// Whether other members answer this one.
@@ -211,7 +206,8 @@ impl Detector {
         let own =
             [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
-        own.into_iter().chain(with_others).flatten().fold(self.rounds.next_at, Time::min)
+        let reach_check = self.reach_check.as_ref().map(|check| check.next_at);
+        own.into_iter().chain(with_others).chain([reach_check]).flatten().fold(self.rounds.next_at, Time::min)
     }
 
     /// Sends the probes that are due, and ends the attempts and suspicions that have timed out.
@@ -233,6 +229,9 @@ impl Detector {
         self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
         self.indirect_probes.step(now, &mut self.prober);
         self.recoveries.step(now, &mut self.prober);
+        if let Some(check) = &mut self.reach_check {
+            check.step(now, roster, rng, &mut self.prober);
+        }
         self.prober.drop_old_awaited(now);
     }
 
@@ -250,7 +249,8 @@ impl Detector {
     /// Handles a stall: this process did not run for the time `stall`, so probes without an answer prove nothing.
     pub(crate) fn handle_stall(&mut self, now: Time, stall: Duration) {
         self.counters.stalls += 1;
-        self.prober.note_stall(now, stall);
+        self.prober.connectivity.excuse_short_stall(now, self.next_wake());
+        self.prober.note_stall(now);
         self.quick_checks.suspend(now);
         // The next round starts again what is still needed. Repeating everything would add work to an overloaded
         // machine: 600 members on one processor stalled every few seconds, probed each other for suspicions that never
@@ -299,7 +299,8 @@ impl Detector {
     /// Postpones the next round while there is no other member to probe.
     pub(crate) fn postpone_round(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
         self.rounds.next_at = now + self.prober.settings.probe_interval.mul_f64(rng.random_range(0.0..1.0));
-        self.prober.connectivity.note_alone(now);
+        self.prober.connectivity.excuse_silence(now);
+        self.reach_check = None;
         self.heartbeats = Heartbeats::default();
     }
 
@@ -385,9 +386,6 @@ impl Detector {
             } else if let Some(attempt) = self.attempts.remove(id) {
                 self.handle_failed_attempt(now, attempt, roster, rng);
             }
-        }
-        if is_retry {
-            self.prober.check_own_link(now, roster, rng);
         }
         if is_retry && self.prober.has_clean_links() {
             self.probe_successors(now, roster);
@@ -498,10 +496,17 @@ impl Detector {
         self.suspicions.is_open(id)
     }
 
-    /// Probes a few random members, reachable or not, to find out whether they reach this one.
-    /// [`DetectorAction::ReachedByOthers`] follows when three fifths of them have answered.
-    pub(crate) fn begin_reach_check(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
-        self.reach = ReachCheck::begin(now, roster, rng, &mut self.prober);
+    /// Begins to probe random members, unless that is under way. [`DetectorAction::ReachedByOthers`] follows again and
+    /// again while enough of them answer. Returns whether the check is new.
+    pub(crate) fn begin_reach_check(&mut self, now: Time) -> bool {
+        let is_new = self.reach_check.is_none();
+        self.reach_check.get_or_insert_with(|| ReachCheck::new(now));
+        is_new
+    }
+
+    /// Ends the probes of [`begin_reach_check`](Self::begin_reach_check).
+    pub(crate) fn end_reach_check(&mut self) {
+        self.reach_check = None;
     }
 
     /// Notes that a message of another member arrived, so this one is not cut off.
@@ -529,6 +534,8 @@ impl Detector {
 
     /// Handles a probe message from another member.
     pub(crate) fn receive(&mut self, now: Time, from: Peer, probe: Probe, roster: &Roster) {
+        // After a stall, the datagrams that have waited arrive before the wake-up.
+        self.prober.connectivity.excuse_short_stall(now, self.next_wake());
         match probe {
             Probe::Ping { number, heartbeats, .. } => {
                 if let Some(request) = heartbeats {
@@ -586,7 +593,11 @@ impl Detector {
             ProbePurpose::HelpRequester(requester, suspicion) => {
                 self.indirect_probes.note_requester_answer((requester, suspicion), number);
             }
-            ProbePurpose::ReachCheck => self.reach.note_answer(from, &mut self.prober),
+            ProbePurpose::ReachCheck => {
+                if let Some(check) = &mut self.reach_check {
+                    check.note_answer(number, &mut self.prober);
+                }
+            }
             ProbePurpose::Recovery => self.recoveries.note_answer(from, number),
         }
         self.cut_checks.remove(from);

@@ -4,9 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rand::rngs::Xoshiro256PlusPlus;
-use rand::seq::index::sample;
-
 use super::connectivity::Connectivity;
 use super::health::LocalHealth;
 use super::link::{AnswerRatio, FIRST_TIMEOUT, Links};
@@ -29,10 +26,6 @@ pub(super) const AWAITED_FOR: Duration = Duration::from_secs(5);
 /// If a smaller share of its probes is answered, a member takes itself to be cut off from most of the cluster. It then
 /// probes fewer successors and suspects fewer members at once.
 const CUT_OFF_RATIO: f64 = 1.0 / 3.0;
-
-/// How many random members must be silent for a member to take its own link to be down. If a partial partition hides
-/// two fifths of the cluster, one check in 1,500 is wrong.
-const LINK_CHECK_MEMBERS: usize = 8;
 
 /// Links count as clean while at least this share of this member's probes is answered. The first unanswered probe then
 /// already makes it probe further successors.
@@ -81,7 +74,7 @@ impl Prober {
             waves: Waves::default(),
             answer_ratio: AnswerRatio::new(),
             health: LocalHealth::default(),
-            connectivity: Connectivity::new(settings.round_interval(), now),
+            connectivity: Connectivity::new(&settings, now),
             last_number: 0,
             awaited: BTreeMap::new(),
             failure_limit: TokenBucket::new(FAILURE_DATAGRAMS_PER_SECOND, FAILURE_DATAGRAMS_AT_ONCE, now),
@@ -197,25 +190,11 @@ impl Prober {
         }
     }
 
-    /// Probes random members after a lost probe, to see whether the link of this member is down. If so, reports of its
-    /// silence are right, and count towards its penalty.
-    pub(super) fn check_own_link(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
-        let is_overloaded = self.health.is_poor() || self.is_failure_limit_reached(now);
-        if is_overloaded || !self.connectivity.may_check_link(now, self.has_clean_links()) {
-            return;
-        }
-        let drawn = sample(rng, roster.reachable_len(), LINK_CHECK_MEMBERS.min(roster.reachable_len()));
-        for entry in drawn.into_iter().filter_map(|index| roster.get(roster.nth_reachable(index)?)) {
-            self.send_ping(now, entry.peer, ProbePurpose::Suspicion);
-            self.connectivity.expect_answer(now + self.timeout(entry.peer.id));
-        }
-    }
-
     /// Notes that this process did not run for a while.
-    pub(super) fn note_stall(&mut self, now: Time, stall: Duration) {
+    pub(super) fn note_stall(&mut self, now: Time) {
         self.health.worsen(1);
         self.links.note_stall(now);
-        self.connectivity.note_stall(now, stall);
+        self.connectivity.excuse_silence(now);
     }
 
     /// Whether nearly all probes are answered (see [`CLEAN_LINKS_RATIO`]).

@@ -1,53 +1,89 @@
-//! Checks whether most other members reach this one. A member that is reported as unreachable again and again must
-//! check this before it refutes the next report.
+//! Checks whether other members reach this one. A member runs this check while it waits to refute a report that it is
+//! unreachable.
 
-use std::collections::BTreeSet;
+use std::collections::VecDeque;
+use std::time::Duration;
 
+use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
-use rand::seq::IteratorRandom;
 
 use super::DetectorAction;
-use super::probe_burst::ProbePurpose;
+use super::probe_burst::{ProbePurpose, SentProbe};
 use super::prober::Prober;
+use super::recovery::RECOVERED_SHARE;
+use crate::membership::Peer;
 use crate::membership::roster::Roster;
-use crate::membership::{NodeId, Peer};
 use crate::time::Time;
 
-/// How many other members are asked whether they reach this one.
-const REACH_CHECK_MEMBERS: usize = 9;
-/// How many probes are sent to each member that is asked. One probe is not enough, because its packet may be lost.
-const REACH_CHECK_PROBES: usize = 3;
+/// Time between two steps of the check. It is short enough for every outage that others can report to show as a break.
+const STEP_EVERY: Duration = Duration::from_millis(200);
 
-/// How many members were asked, and which of them have not answered yet.
-#[derive(Default, Debug)]
+/// How many random members each step probes.
+const PROBES_PER_STEP: usize = 4;
+
+/// How many members a step probes if a break is near, so that packet loss is not taken for one.
+const PROBES_BEFORE_BREAK: usize = 12;
+
+/// How many of the latest probes count: those of three seconds.
+const PROBES_JUDGED: usize = 60;
+
+/// This member is reached if one in so many probes is answered. With fewer answers, others report it as lossy.
+const ANSWERED_ONE_IN: usize = 4;
+
+/// A check that is under way.
+#[derive(Debug)]
 pub(super) struct ReachCheck {
-    asked_count: usize,
-    unanswered: BTreeSet<NodeId>,
+    /// When the next step is due.
+    pub(super) next_at: Time,
+    /// The latest probes, oldest first.
+    probes: VecDeque<SentProbe>,
+    /// Whether [`DetectorAction::ReachedByOthers`] was asked for since the last step.
+    has_passed_in_step: bool,
 }
 
 impl ReachCheck {
-    /// Begins the check: sends probes to a few random members, even to unreachable ones. A member that answers reaches
-    /// this one.
-    pub(super) fn begin(now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) -> Self {
-        let asked: Vec<Peer> = roster.present().map(|entry| entry.peer).sample(rng, REACH_CHECK_MEMBERS);
-        for peer in asked.iter().flat_map(|peer| [peer; REACH_CHECK_PROBES]) {
-            prober.send_ping(now, *peer, ProbePurpose::ReachCheck);
-        }
-        Self { asked_count: asked.len(), unanswered: asked.iter().map(|peer| peer.id).collect() }
+    /// A check whose first step is due at once.
+    pub(super) const fn new(now: Time) -> Self {
+        Self { next_at: now, probes: VecDeque::new(), has_passed_in_step: false }
     }
 
-    /// Notes that a member answered. [`DetectorAction::ReachedByOthers`] follows when three fifths of the members that
-    /// were asked have answered.
-    pub(super) fn note_answer(&mut self, from: NodeId, prober: &mut Prober) {
-        let was_passed = self.is_passed();
-        self.unanswered.remove(&from);
-        if self.is_passed() && !was_passed {
-            prober.act(DetectorAction::ReachedByOthers);
+    /// Sends the probes that are due, unless the rate limit on failure traffic is used up.
+    pub(super) fn step(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) {
+        if now < self.next_at {
+            return;
         }
+        (self.next_at, self.has_passed_in_step) = (now + STEP_EVERY, false);
+        if prober.is_failure_limit_reached(now) {
+            return;
+        }
+        let count = if prober.connectivity.is_break_near(now) { PROBES_BEFORE_BREAK } else { PROBES_PER_STEP };
+        for peer in (0..count).filter_map(|_| random_member(roster, rng)) {
+            self.probes.push_back(prober.send_ping(now, peer, ProbePurpose::ReachCheck));
+        }
+        self.probes.drain(..self.probes.len().saturating_sub(PROBES_JUDGED));
     }
 
-    /// Whether three fifths of the members that were asked have answered.
-    fn is_passed(&self) -> bool {
-        self.asked_count > 0 && self.unanswered.len() * 5 <= self.asked_count * 2
+    /// Notes that a probe was answered. If enough of them are, [`DetectorAction::ReachedByOthers`] follows, once in
+    /// each step.
+    pub(super) fn note_answer(&mut self, number: u32, prober: &mut Prober) {
+        let Some(probe) = self.probes.iter_mut().find(|probe| probe.number == number) else { return };
+        probe.was_answered = true;
+        let answered = self.probes.iter().filter(|probe| probe.was_answered).count();
+        if answered * ANSWERED_ONE_IN >= self.probes.len() && !self.has_passed_in_step {
+            self.has_passed_in_step = true;
+            let is_loss_low =
+                self.probes.len() == PROBES_JUDGED && answered as f64 >= RECOVERED_SHARE * PROBES_JUDGED as f64;
+            prober.act(DetectorAction::ReachedByOthers { is_loss_low });
+        }
     }
+}
+
+/// A random reachable member, or an unreachable one if there is no other. Most unreachable members are dead, and their
+/// silence says nothing about this member.
+fn random_member(roster: &Roster, rng: &mut Xoshiro256PlusPlus) -> Option<Peer> {
+    let id = match roster.reachable_len() {
+        0 => roster.nth_unreachable(rng.random_range(0..roster.present_len().max(1)))?,
+        reachable => roster.nth_reachable(rng.random_range(0..reachable))?,
+    };
+    roster.get(id).map(|entry| entry.peer)
 }

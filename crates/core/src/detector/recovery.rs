@@ -16,7 +16,7 @@ const RECOVERY_PROBES: u8 = 16;
 const RECOVERY_PROBE_EVERY: Duration = Duration::from_millis(150);
 /// A member has recovered if it answers at least this part of the usual share of probes. Behind 30 % loss each
 /// way it answers half of them. That does not make a member unreachable, so it must not keep one unreachable either.
-const RECOVERED_SHARE: f64 = 0.35;
+pub(super) const RECOVERED_SHARE: f64 = 0.35;
 
 /// The unreachable members that answer again, and their probes.
 #[derive(Default, Debug)]

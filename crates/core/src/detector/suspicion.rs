@@ -252,7 +252,7 @@ impl Suspicions {
         self.reported.retain(|id| roster.get(*id).is_some_and(|entry| entry.state == MemberState::Unreachable));
         members.extend(self.reported.next_few());
         // If the link to its successor is cut, this member needs answers from another one. Without any answers it would
-        // believe wrong reports that it was silent, and take a penalty for them.
+        // believe wrong reports that it was silent, and wait before it refutes them.
         if roster.successor().is_some_and(|id| self.suspects.contains(id)) {
             members.extend(self.last_helper);
         }

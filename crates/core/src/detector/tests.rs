@@ -269,8 +269,6 @@ fn on_clean_links_the_first_lost_probe_makes_a_member_probe_further() {
     for (ratio, looked_at) in [(0.99, 5), (0.8, 1)] {
         let mut bench = DetectorBench::new(40);
         bench.detector.prober.answer_ratio = AnswerRatio::with_ratio(ratio);
-        // A check of the member's own link is under way already, so no random members are probed.
-        bench.detector.prober.connectivity.expect_answer(after(10_000));
         let dead = bench.roster.successors().next().expect("there are others").0;
         let begin = bench.detector.next_wake();
         let acts = bench.run(begin + Duration::from_millis(200), |id| id != dead, |_, _| None);
@@ -417,14 +415,14 @@ fn a_reported_member_is_probed_again_each_period() {
 }
 
 #[test]
-fn a_member_is_reached_if_two_thirds_of_those_that_it_asks_answer() {
+fn a_member_is_reached_only_if_a_quarter_of_its_probes_is_answered() {
     let is_reached = |answering: u64| {
-        let mut bench = DetectorBench::new(9);
-        bench.detector.begin_reach_check(bench.now, &bench.roster, &mut bench.rng);
-        let acts = bench.run(after(1_000), |id| id.0 <= answering, |_, _| None);
-        acts.iter().filter(|act| matches!(act, DetectorAction::ReachedByOthers)).count()
+        let mut bench = DetectorBench::new(40);
+        bench.detector.begin_reach_check(bench.now);
+        let [_, late] = [3_000, 4_000].map(|ms| bench.run(after(ms), |id| id.0 <= answering, |_, _| Some((4, 4))));
+        late.iter().any(|act| matches!(act, DetectorAction::ReachedByOthers { .. }))
     };
-    assert_eq!([is_reached(5), is_reached(6), is_reached(9)], [0, 1, 1]);
+    assert_eq!([0, 4, 20, 40].map(is_reached), [false, false, true, true]);
 }
 
 #[test]

@@ -109,7 +109,7 @@ pub enum Observation {
         incarnation: u32,
     },
     /// This member was itself reported as unreachable and did not refute that: too few of its answers reach the others,
-    /// or it was unreachable too often lately.
+    /// or it has only just returned and waits until it is answered steadily.
     NotRefuted {
         /// What the report says about this member.
         finding: Finding,
@@ -186,7 +186,7 @@ impl Observation {
                 format!("{me} was reported for lost packets, and waits until others reach it well")
             }
             Self::NotRefuted { .. } => {
-                format!("{me} was unreachable too often lately, and stays out for up to two minutes")
+                format!("{me} was reported again just after its return, and waits until it is answered steadily")
             }
             Self::ForgetRequested => format!("an operator declared it gone, and {me} checks that"),
             Self::CutOff => format!("no member answers {me}, so {me} is probably cut off and reports nobody"),

@@ -219,10 +219,6 @@ impl Roster {
         if !standing.apply(verdict, now) {
             return false;
         }
-        if entry.status.is_refuted_at_once(verdict, now) {
-            // The report was probably wrong. Only the subject can tell, and it keeps a penalty of its own.
-            standing.penalty = entry.status.penalty;
-        }
         self.remove_from_indices(id);
         let entry = self.entries.get_mut(id).expect("just looked at");
         entry.status = standing;
@@ -437,7 +433,6 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::membership::status_update::Finding;
 
     fn peer(id: u64) -> Peer {
         let addr = SocketAddr::from(([10, 0, (id >> 8) as u8, id as u8], 7900));
@@ -450,23 +445,6 @@ mod tests {
             roster.insert(peer(id), MemberState::Reachable, Time::ZERO);
         }
         roster
-    }
-
-    #[test]
-    fn reports_that_are_refuted_at_once_cost_no_penalty() {
-        for (every_ms, is_damped) in [(10, false), (2_000, true)] {
-            let (mut roster, mut now) = (roster(1, [2]), Time::ZERO);
-            let (subject, generation) = (NodeId(2), Generation::first(1));
-            for turn in 1..=8 {
-                let (finding, by) =
-                    if turn % 2 == 1 { (Finding::Silent, NodeId(3)) } else { (Finding::Clear, subject) };
-                now = now + Duration::from_millis(every_ms);
-                assert!(
-                    roster.apply_update(&StatusUpdate { subject, generation, turn, finding, by, witnesses: 3 }, now)
-                );
-            }
-            assert_eq!(roster.get(subject).expect("it is listed").status.is_damped(now), is_damped);
-        }
     }
 
     /// Follows the gossip tree from `me`, as if all members had the same list, and counts how often each member is

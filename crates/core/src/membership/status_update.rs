@@ -6,7 +6,6 @@
 //! of SWIM. The rules of SWIM decide between two updates, and the order in which they arrive does not matter (see
 //! `precedence`). In the end, all members know the same status.
 
-use std::num::NonZeroU64;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -15,21 +14,8 @@ use crate::membership::precedence::Statement;
 use crate::membership::{Generation, NodeId};
 use crate::time::Time;
 
-/// Half-life of the penalty for becoming unreachable too often, which works as for flapping routes (RFC 2439). Each
-/// time that a member becomes reachable again, its penalty grows by one. While the penalty is above two, the member
-/// stays unreachable. So a member is reachable again at once the first three times, and always if it becomes
-/// unreachable only once a minute. Two times would be too few, because one burst of loss can cause several reports.
-const PENALTY_HALF_LIFE: Duration = Duration::from_secs(92);
-
-/// Limit on the penalty.
-const PENALTY_MAX: f64 = 3.0;
-
-/// The longest time for which the penalty keeps a member unreachable: in this time, it decays from its limit to two.
-/// The value is one minute, less the time that it takes to notice that a member answers again.
-pub const DAMPED_MAX: Duration = Duration::from_secs(54);
-
-/// A refutation within this time after the report counts as immediate.
-const REFUTED_AT_ONCE_WITHIN: Duration = Duration::from_secs(1);
+/// A member has a **relapse** if it is reported as unreachable within this time after it became reachable again.
+const RELAPSE_WITHIN: Duration = Duration::from_secs(10);
 
 /// The largest incarnation in one generation. It is even, so it says that the member is reachable. No member changes
 /// its status that often, so an update with a larger number is forged.
@@ -134,31 +120,6 @@ impl StatusUpdate {
     }
 }
 
-/// The penalty of a member for becoming unreachable too often. It halves every `PENALTY_HALF_LIFE`. One number is
-/// enough to store it: the time at which it is exactly one. It is kept small, because there is a penalty for each pair
-/// of members.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct Penalty(Option<NonZeroU64>);
-
-impl Penalty {
-    /// Whether the penalty is above two.
-    fn is_high(self, now: Time) -> bool {
-        self.0.is_some_and(|one_at| one_at.get() > (now + PENALTY_HALF_LIFE).as_nanos())
-    }
-
-    /// Adds one to the penalty.
-    pub(crate) fn raised(self, now: Time) -> Self {
-        let halved = PENALTY_HALF_LIFE.as_secs_f64();
-        let left = self.0.map_or(0.0, |one_at| {
-            let to_come = Time::from_nanos(one_at.get()).since(now).as_secs_f64();
-            let gone = now.since(Time::from_nanos(one_at.get())).as_secs_f64();
-            ((to_come - gone) / halved).exp2()
-        });
-        let one_at = now + Duration::from_secs_f64(halved * (left + 1.0).min(PENALTY_MAX).log2());
-        Self(NonZeroU64::new(one_at.as_nanos().max(1)))
-    }
-}
-
 /// The status of a member (the subject), as known at the member that runs this code. Other members may know an older or
 /// a newer status.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -174,14 +135,14 @@ pub struct MemberStatus {
     pub confirmations: u8,
     /// Since when the subject is known to be reachable, or to be unreachable.
     pub since: Time,
-    /// The subject's penalty for having been unreachable too often.
-    pub(crate) penalty: Penalty,
+    /// Whether the subject is unreachable, and was reported within [`RELAPSE_WITHIN`] after its last return.
+    pub(crate) is_relapse: bool,
 }
 
 impl MemberStatus {
     /// The status of a member `id` that was never reported as unreachable.
     pub const fn never_unreachable(id: NodeId, now: Time) -> Self {
-        Self { incarnation: 0, finding: Finding::Clear, by: id, confirmations: 0, since: now, penalty: Penalty(None) }
+        Self { incarnation: 0, finding: Finding::Clear, by: id, confirmations: 0, since: now, is_relapse: false }
     }
 
     /// The incarnation if the member is unreachable, otherwise 0. Members compare it in their fingerprints.
@@ -195,11 +156,9 @@ impl MemberStatus {
         StatusUpdate { subject, generation, turn, finding, by, witnesses }
     }
 
-    /// The status in the next generation of the same start: reachable. If the member was unreachable before, that adds
-    /// to its penalty.
-    pub fn in_next_generation(&self, now: Time) -> Self {
-        let penalty = if self.finding.is_failure() { self.penalty.raised(now) } else { self.penalty };
-        Self { penalty, ..Self::never_unreachable(self.by, now) }
+    /// The status in the next generation of the same start: reachable.
+    pub const fn in_next_generation(&self, now: Time) -> Self {
+        Self::never_unreachable(self.by, now)
     }
 
     /// Whether an update about the same generation replaces this status. If the rules of SWIM treat both as equal, the
@@ -219,25 +178,24 @@ impl MemberStatus {
         // that were missed.
         let is_later = verdict.turn >= self.incarnation + 2;
         if verdict.finding.is_failure() != self.finding.is_failure() || is_later {
+            let has_missed_return = is_later && self.finding.is_failure();
+            self.is_relapse = verdict.finding.is_failure() && (has_missed_return || self.has_returned_lately(now));
             self.since = now;
-        }
-        if !verdict.finding.is_failure() || (is_later && self.incarnation > 0) {
-            self.penalty = self.penalty.raised(now);
         }
         (self.incarnation, self.finding) = (verdict.turn, verdict.finding);
         (self.by, self.confirmations) = (verdict.by, verdict.witnesses);
         true
     }
 
-    /// Whether an update is a refutation that arrives just after the report, or without it.
-    pub(crate) fn is_refuted_at_once(&self, update: &StatusUpdate, now: Time) -> bool {
-        let is_refutation = update.finding == Finding::Clear && update.by == update.subject;
-        is_refutation && (!self.finding.is_failure() || now.since(self.since) < REFUTED_AT_ONCE_WITHIN)
+    /// Whether the subject became reachable again so lately that a report now would be a relapse.
+    pub(crate) fn has_returned_lately(&self, now: Time) -> bool {
+        !self.finding.is_failure() && self.incarnation > 0 && now.since(self.since) < RELAPSE_WITHIN
     }
 
-    /// Whether the subject became reachable again too often lately, so that it must stay unreachable for a while.
-    pub fn is_damped(&self, now: Time) -> bool {
-        self.penalty.is_high(now)
+    /// Whether the subject is unreachable, and was reported within ten seconds after its last return. It may then stay
+    /// unreachable until it has answered steadily for three seconds.
+    pub const fn is_damped(&self, _now: Time) -> bool {
+        self.is_relapse
     }
 }
 
@@ -276,28 +234,19 @@ mod tests {
     }
 
     #[test]
-    fn a_member_that_was_cleared_three_times_stays_unreachable_the_fourth_time() {
+    fn a_report_is_a_relapse_only_shortly_after_a_return() {
         let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
-        for turn in [1, 3, 5] {
-            standing.apply(&verdict(turn, Finding::Silent), at(turn.into()));
-            assert!(!standing.is_damped(at(turn.into())), "turn {turn}: it comes back at once");
-            standing.apply(&verdict(turn + 1, Finding::Clear), at(turn.into()));
-        }
-        standing.apply(&verdict(7, Finding::Silent), at(7));
-        assert!(standing.is_damped(at(55)) && !standing.is_damped(at(5) + DAMPED_MAX));
-        standing.apply(&verdict(9, Finding::Silent), at(62));
-        assert!(standing.is_damped(at(65)), "it was cleared by incarnation 8, which was missed");
-        assert!(standing.in_next_generation(at(119)).is_damped(at(121)), "a new generation keeps the penalty");
-    }
-
-    #[test]
-    fn a_member_in_trouble_once_a_minute_always_comes_back_at_once() {
-        let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
-        for minute in 0..30 {
-            assert!(!standing.is_damped(at(60 * minute)), "minute {minute}");
-            standing.apply(&verdict(2 * minute as u32 + 1, Finding::Silent), at(60 * minute));
-            standing.apply(&verdict(2 * minute as u32 + 2, Finding::Clear), at(60 * minute));
-        }
+        let mut is_relapse = |turn, finding, seconds| {
+            assert!(standing.apply(&verdict(turn, finding), at(seconds)));
+            standing.is_damped(at(seconds))
+        };
+        assert!(!is_relapse(1, Finding::Silent, 1), "a start is no return");
+        assert!(!is_relapse(2, Finding::Clear, 30));
+        assert!(is_relapse(3, Finding::Silent, 39));
+        assert!(is_relapse(3, Finding::Lossy, 60), "it is still the same absence");
+        assert!(!is_relapse(4, Finding::Clear, 70));
+        assert!(!is_relapse(5, Finding::Silent, 80), "it was well for ten seconds");
+        assert!(is_relapse(7, Finding::Silent, 99), "it was cleared by incarnation 6, which was missed");
     }
 
     #[test]

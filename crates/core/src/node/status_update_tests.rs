@@ -6,8 +6,9 @@ use std::time::Duration;
 use super::Config;
 use super::tests::{TestNodes, addr, config};
 use crate::effect::{Event, Input};
-use crate::membership::status_update::{Finding, StatusUpdate};
+use crate::membership::status_update::{Finding, INCARNATION_MAX, StatusUpdate};
 use crate::membership::{Generation, MemberState, NodeId, Peer};
+use crate::records::{Instance, InstanceStatus};
 use crate::wire::{DatagramBuilder, DatagramKind, Header, Probe, SuspicionNotice, cluster_tag};
 
 fn update(subject: Peer, turn: u32, finding: Finding, witnesses: u8) -> StatusUpdate {
@@ -74,14 +75,13 @@ fn a_confirmed_report_is_refuted_by_its_subject_at_once() {
 }
 
 #[test]
-fn a_lossy_report_that_no_member_holds_is_refuted_in_the_end() {
+fn a_lossy_report_is_refuted_after_three_seconds_of_answers() {
     let mut nodes = TestNodes::joined(6);
-    nodes.run(Duration::from_secs(2));
+    nodes.run(Duration::from_secs(5));
     send_update_to(3, &mut nodes, 1, Finding::Lossy, 0);
-    assert!(nodes.node(3).own_status().finding.is_failure(), "it may not refute that itself");
-    nodes.run(Duration::from_secs(15));
-    assert_eq!(state(&nodes, 1, 3), Some(MemberState::Reachable), "the others reach it");
-    nodes.run(Duration::from_secs(10));
+    nodes.run(Duration::from_secs(2));
+    assert!(nodes.node(3).own_status().finding.is_failure(), "a few answers prove nothing");
+    nodes.run(Duration::from_millis(1_500));
     for n in 1..=6 {
         assert_eq!(nodes.node(n).unreachable_incarnations().count(), 0, "at {n}");
     }
@@ -192,58 +192,69 @@ fn a_suspected_partition_names_both_sides() {
     assert_eq!((last.zones["east"], last.zones["west"]), ((last.unreachable, 4 - last.unreachable), (0, 3)), "{last}");
 }
 
-/// Makes node 3 stall for a moment, and then reports it as silent. Returns whether it refutes the report within two
-/// seconds.
-fn refutes_after_a_stall(nodes: &mut TestNodes) -> bool {
-    let now = nodes.now();
-    nodes.node_mut(3).detector.handle_stall(now, Duration::from_secs(2));
-    let turn = nodes.node(3).own_status().incarnation + 1;
-    send_update_to(3, nodes, turn, Finding::Silent, 3);
-    nodes.run(Duration::from_secs(2));
-    !nodes.node(3).own_status().finding.is_failure()
+/// Pauses node 3 until it is reported. Returns after how many seconds, rounded, node 1 has it back.
+fn seconds_out_after_a_pause(nodes: &mut TestNodes) -> Option<usize> {
+    nodes.pause(3, Duration::from_secs(2));
+    assert_eq!(state(nodes, 1, 3), Some(MemberState::Unreachable));
+    (0..10).position(|second| {
+        nodes.run(Duration::from_millis(if second == 0 { 500 } else { 1_000 }));
+        state(nodes, 1, 3) == Some(MemberState::Reachable)
+    })
 }
 
 #[test]
-fn a_member_that_keeps_stalling_is_back_at_once_three_times() {
+fn a_member_waits_three_seconds_after_each_relapse_and_no_longer() {
     let mut nodes = TestNodes::joined(6);
     nodes.run(Duration::from_secs(10));
-    assert_eq!([(); 4].map(|()| refutes_after_a_stall(&mut nodes)), [true, true, true, false]);
-    nodes.run(Duration::from_secs(60));
-    assert!(!nodes.node(3).own_status().finding.is_failure(), "and once it was well for a minute");
+    assert_eq!([(); 6].map(|()| seconds_out_after_a_pause(&mut nodes)), [0, 3, 3, 3, 3, 3].map(Some));
+    nodes.run(Duration::from_secs(10));
+    assert_eq!(seconds_out_after_a_pause(&mut nodes), Some(0), "it was well for ten seconds");
 }
 
 #[test]
-fn a_steady_member_refutes_every_report_without_a_penalty() {
-    let mut nodes = TestNodes::joined(6);
-    nodes.run(Duration::from_secs(10));
-    for turn in (1..20).step_by(2) {
-        send_update_to(3, &mut nodes, turn, Finding::Silent, 3);
-        assert!(!nodes.node(3).own_status().finding.is_failure(), "turn {turn}");
+fn a_member_waits_only_if_each_of_its_services_has_another_healthy_instance() {
+    let db = || Instance::new("db", addr(80)).expect("valid");
+    for (own, other, wait) in [
+        (db(), db(), 3),
+        (db(), db().with_status(InstanceStatus::Critical), 0),
+        (db(), db().with_namespace("test"), 0),
+        (db().with_group("vip"), db(), 0),
+        (db().with_status(InstanceStatus::Draining), db().with_namespace("test"), 3),
+    ] {
+        let case = format!("{own:?} beside {other:?}");
+        let mut nodes = TestNodes::joined(6);
+        let web = || Instance::new("web", addr(81)).expect("valid");
+        for (n, id, instance) in [(3, "a", own), (4, "b", other), (3, "c", web()), (5, "d", web())] {
+            nodes.handle_input(addr(n), Input::Register(instance.with_id(id).into())).expect("it is valid");
+        }
+        nodes.run(Duration::from_secs(10));
+        assert_eq!([(); 2].map(|()| seconds_out_after_a_pause(&mut nodes)), [Some(0), Some(wait)], "{case}");
     }
-    assert!((0..3).all(|_| refutes_after_a_stall(&mut nodes)), "it may still be in trouble three times");
 }
 
 #[test]
-fn a_late_report_about_the_third_silence_is_no_fourth_silence() {
-    let mut nodes = TestNodes::joined(6);
-    nodes.run(Duration::from_secs(10));
-    assert!((0..3).all(|_| refutes_after_a_stall(&mut nodes)));
-    send_update_to(3, &mut nodes, 7, Finding::Silent, 3);
-    nodes.run(Duration::from_secs(2));
-    assert_eq!(nodes.node(3).own_status().incarnation, 8);
-}
-
-#[test]
-fn short_stalls_cost_no_penalty() {
+fn a_steady_member_refutes_every_report_within_a_round_trip() {
     let mut nodes = TestNodes::joined(6);
     nodes.run(Duration::from_secs(10));
     for turn in (1..20).step_by(2) {
-        let now = nodes.now();
-        nodes.node_mut(3).detector.handle_stall(now, Duration::from_millis(300));
+        nodes.pause(3, Duration::from_millis(100));
         send_update_to(3, &mut nodes, turn, Finding::Silent, 3);
-        assert!(!nodes.node(3).own_status().finding.is_failure(), "turn {turn}");
+        nodes.run(Duration::from_millis(1));
+        assert_eq!(nodes.node(3).own_status().incarnation, turn + 1);
         nodes.run(Duration::from_secs(1));
     }
+}
+
+#[test]
+fn a_member_that_has_used_up_its_incarnations_begins_a_new_generation() {
+    let mut nodes = TestNodes::joined(6);
+    nodes.run(Duration::from_secs(10));
+    send_update(&mut nodes, INCARNATION_MAX - 1, Finding::Silent, 3);
+    nodes.run(Duration::from_secs(5));
+    assert_eq!((state(&nodes, 1, 3), nodes.node(3).counters().renewals), (Some(MemberState::Reachable), 1));
+    nodes.stop(3);
+    nodes.run(Duration::from_secs(3));
+    assert_eq!(state(&nodes, 1, 3), Some(MemberState::Unreachable), "its crash can still be published");
 }
 
 #[test]

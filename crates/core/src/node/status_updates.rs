@@ -145,7 +145,7 @@ impl Node {
                 self.report_partition(out);
             }
             DetectorAction::NotGone { id, by } => self.on_not_gone(id, by, out),
-            DetectorAction::ReachedByOthers => self.on_reached_by_others(now, out),
+            DetectorAction::ReachedByOthers { is_loss_low } => self.on_reached_by_others(now, is_loss_low, out),
             DetectorAction::AddToHistory { subject, seen } => self.history.add(now, subject, seen),
         }
     }
@@ -176,9 +176,7 @@ impl Node {
         if let Probe::Ping { suspicion: Some(suspicion), .. } | Probe::Pong { suspicion: Some(suspicion), .. } = probe
             && suspicion.is_about(&self.peer())
         {
-            // A ping with number 0 only passes on what another member reported.
-            let is_forwarded = matches!(probe, Probe::Ping { number: 0, .. });
-            self.on_suspicion(now, from, suspicion, is_forwarded, out);
+            self.on_suspicion(now, from, suspicion, out);
         }
         self.run_detector_actions(now, out);
     }
@@ -225,7 +223,7 @@ impl Node {
         let standing = entry.status;
         // Only a lossy member is cleared here. A silent one may answer this member while most others do not reach it.
         // It refutes the report itself once it reaches them.
-        if entry.state != MemberState::Unreachable || standing.finding != Finding::Lossy || standing.is_damped(now) {
+        if entry.state != MemberState::Unreachable || standing.finding != Finding::Lossy {
             return;
         }
         self.history.add(now, peer.id, Observation::RecoveryPublished { sent, answered });

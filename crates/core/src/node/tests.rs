@@ -144,6 +144,13 @@ impl TestNodes {
         self.nodes.remove(&addr(n));
     }
 
+    /// Lets time pass while a process stands still. Datagrams to it are lost.
+    pub(super) fn pause(&mut self, n: u16, span: Duration) {
+        let node = self.nodes.remove(&addr(n)).expect("a node");
+        self.run(span);
+        self.nodes.insert(addr(n), node);
+    }
+
     /// Lets time pass, with every wake-up on time.
     pub(super) fn run(&mut self, span: Duration) {
         let end = self.now + span;
