@@ -69,6 +69,11 @@ impl RosterEntry {
         Self { peer, state, since: now, status, reported, is_report_outdated, ..self }
     }
 
+    /// Whether the program was last told that the member is present, in this start or an earlier one.
+    pub(crate) fn is_reported_present(&self) -> bool {
+        self.reported.is_some() && self.reported_state.is_present()
+    }
+
     /// The member's own record, as the program last saw it.
     pub(crate) fn reported_record(&self) -> Option<&MemberRecord> {
         self.reported.as_ref().map(|reported| &*reported.record)

@@ -45,7 +45,7 @@ pub(super) struct Joining {
     pulls_from_joining: u32,
     /// Whether this member has joined. It is also ready, unless a member with the same name may still answer.
     is_joined: bool,
-    is_ready: bool,
+    ready_at: Option<Time>,
     /// Members with the same name as this one, and whether they had it when this one joined.
     namesakes: BTreeMap<NodeId, bool>,
     /// Whether the operator was warned that no seed answers.
@@ -60,14 +60,19 @@ impl Joining {
             pull_candidates: Vec::new(),
             pulls_from_joining: 0,
             is_joined: false,
-            is_ready: false,
+            ready_at: None,
             namesakes: BTreeMap::new(),
             has_warned: false,
         }
     }
 
     pub(super) const fn is_ready(&self) -> bool {
-        self.is_ready
+        self.ready_at.is_some()
+    }
+
+    /// When this member became ready; `None` while it is joining.
+    pub(super) const fn ready_at(&self) -> Option<Time> {
+        self.ready_at
     }
 
     /// Whether this member must still fetch all records from another one.
@@ -87,7 +92,7 @@ impl Joining {
 
     /// Notes that another member has the name of this one.
     pub(super) fn add_namesake(&mut self, id: NodeId) {
-        self.namesakes.entry(id).or_insert(!self.is_ready);
+        self.namesakes.entry(id).or_insert(self.ready_at.is_none());
     }
 
     /// Notes that another member is gone, or does not have the name of this one.
@@ -97,8 +102,8 @@ impl Joining {
 
     /// Becomes ready. From now on, a member with the same name that answers only causes a warning, and does not stop
     /// this one.
-    fn become_ready(&mut self) {
-        self.is_ready = true;
+    fn become_ready(&mut self, now: Time) {
+        self.ready_at = Some(now);
         self.namesakes.values_mut().for_each(|was_first| *was_first = false);
     }
 }
@@ -205,7 +210,7 @@ impl Node {
     /// Makes this member the first of its cluster, if there is no member to join and the configuration allows it. Warns
     /// the operator if no seed answers.
     pub(super) fn become_first(&mut self, now: Time, out: &mut Outbox) {
-        if self.joining.is_ready || self.roster.present_len() > 0 {
+        if self.joining.is_ready() || self.roster.present_len() > 0 {
             return;
         }
         let (seeds, tries) = (self.contacts.seeds().count(), self.contacts.seed_rounds);
@@ -238,8 +243,8 @@ impl Node {
     pub(super) fn become_ready(&mut self, out: &mut Outbox) {
         let may_answer =
             |id: &NodeId| self.roster.get(*id).is_some_and(|entry| self.contacts.is_asking(entry.peer.addr));
-        if self.joining.is_joined && !self.joining.is_ready && !self.joining.namesakes.keys().any(may_answer) {
-            self.joining.become_ready();
+        if self.joining.is_joined && !self.joining.is_ready() && !self.joining.namesakes.keys().any(may_answer) {
+            self.joining.become_ready(self.clock.now());
             out.events.push(Event::Ready);
         }
     }

@@ -93,13 +93,15 @@ impl Node {
         }
     }
 
-    /// Whether a member is not present, or was away until a short while ago.
+    /// Whether a member is not present, or was away until a short while ago. A member that this one found when it
+    /// joined is new only to this one.
     pub(super) fn was_away(&self, now: Time, id: NodeId) -> bool {
         let ours = self.peer().epoch().saturating_add(self.clock.uptime(now).as_secs());
         let is_here = |entry: &RosterEntry| {
             let (known_for, age) = (now.since(entry.since), ours.saturating_sub(entry.peer.epoch()));
             let had_just_started = age <= (known_for + JUST_STARTED).as_secs();
-            entry.state.is_present() && (known_for >= AWAY_REPORTS_DOUBTED_FOR || had_just_started)
+            let was_here_first = self.joining.ready_at().is_some_and(|at| entry.since <= at);
+            entry.state.is_present() && (known_for >= AWAY_REPORTS_DOUBTED_FOR || had_just_started || was_here_first)
         };
         !self.roster.get(id).is_some_and(is_here)
     }
@@ -160,11 +162,10 @@ impl Node {
         if self.table.epoch(peer.id).is_some_and(|epoch| epoch < owner.epoch) {
             self.drop_records(peer.id, GoneReason::OwnerRestarted, out);
         }
-        let was_present = known.is_some_and(|(_, state)| state.is_present());
         self.roster.insert(peer, MemberState::Reachable, now);
         self.table.begin(owner);
         self.table.set_counted(peer.id, true);
-        self.report_member(now, peer.id, !was_present, out);
+        self.report_member(now, peer.id, out);
         self.store_orphans(now, owner, out);
         if self.roster.get(peer.id).is_some_and(|entry| entry.evidence.last().is_none()) {
             // No message from the member has arrived yet, but its silence must be counted from some time.
@@ -183,7 +184,7 @@ impl Node {
         self.roster.insert(peer, MemberState::Down, now);
         self.table.set_counted(peer.id, false);
         self.contacts.remember(peer.addr);
-        if let Some(shown) = self.roster.set_reported_state(peer.id, MemberState::Down) {
+        if let Some(shown) = self.report_state(peer.id, MemberState::Down) {
             out.events.push(Event::MemberDown(shown));
             self.report_services_down(peer.id, GoneReason::OwnerDown, out);
         }
@@ -235,7 +236,7 @@ impl Node {
         let Some(entry) = self.roster.get(id) else { return };
         if entry.state.is_present() {
             self.counters.members_down += 1;
-            if let Some(shown) = self.roster.set_reported_state(id, MemberState::Down) {
+            if let Some(shown) = self.report_state(id, MemberState::Down) {
                 out.events.push(Event::MemberDown(shown));
             }
         }

@@ -40,6 +40,8 @@ mod own_status;
 mod partition;
 mod queue_lengths;
 mod records;
+#[cfg(test)]
+mod report_tests;
 mod reports;
 mod responder;
 #[cfg(test)]
@@ -512,7 +514,7 @@ impl Node {
         self.check_long_unreachable(now);
         self.tick_swim(now, out);
         self.run_detector_actions(now, out);
-        self.check_partition(now, out);
+        self.review_partition(now, out);
         let faster = self.config.tuning.forget_faster;
         self.table.forget_tombstones(now, TOMBSTONE_KEPT / faster);
         self.roster.remove_old_tombstones(now, MEMBER_TOMBSTONE_KEPT / faster);

@@ -1,13 +1,14 @@
 //! Network partitions: recognises when so many members are unreachable at once that the network is the likely cause,
 //! and tells the program. How each member was found to be unreachable does not matter here.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Node;
+use super::{Config, Node};
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
 
@@ -20,6 +21,11 @@ const PARTITION_SHARE: usize = 4;
 /// Members count as lost together if each becomes unreachable within this time after the previous one. Crashes in a
 /// small cluster are mostly further apart.
 const LOST_TOGETHER_WITHIN: Duration = Duration::from_secs(5);
+
+/// Each member measures [`LOST_TOGETHER_WITHIN`] by the arrival of the reports, so members can disagree. If a silent
+/// member is still not down this long after `evict_after`, its observer suspects a partition. All these members count
+/// as lost together. Otherwise one member that got a report late would declare the other side down for all.
+const OVERDUE_AFTER: Duration = Duration::from_secs(15);
 
 /// How long members that became unreachable together are not declared down.
 pub const PARTITION_HOLD: Duration = Duration::from_secs(72 * 3_600);
@@ -56,9 +62,9 @@ impl SuspectedPartition {
     }
 
     /// Checks whether a partition is suspected now. If a partition that the program was told about is over, returns the
-    /// event that says so. `own_zone` is the zone of this member.
-    fn check(&mut self, now: Time, roster: &Roster, own_zone: &str, is_cut_off: bool) -> Option<Event> {
-        self.lost_together = find_lost_together(roster, own_zone);
+    /// event that says so.
+    fn check(&mut self, now: Time, roster: &Roster, config: &Config, is_cut_off: bool) -> Option<Event> {
+        self.lost_together = find_lost_together(now, roster, config);
         if is_cut_off || !self.lost_together.is_empty() {
             self.since.get_or_insert(now);
             return None;
@@ -99,7 +105,16 @@ impl Node {
     /// Checks whether a network partition is suspected now, and tells the program when that is over.
     pub(super) fn check_partition(&mut self, now: Time, out: &mut Outbox) {
         let is_cut_off = self.is_cut_off();
-        out.events.extend(self.partition.check(now, &self.roster, &self.config.zone, is_cut_off));
+        out.events.extend(self.partition.check(now, &self.roster, &self.config, is_cut_off));
+    }
+
+    /// Checks for a partition that only the passing of time shows. While changed states wait to be reported, the
+    /// partition is reported with them.
+    pub(super) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
+        self.check_partition(now, out);
+        if self.reports.next_states().is_none() {
+            self.report_partition(out);
+        }
     }
 
     /// Tells the program that a partition is suspected, if there is anything new to tell.
@@ -109,18 +124,18 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(roster: &Roster, own_zone: &str) -> BTreeSet<NodeId> {
+fn find_lost_together(now: Time, roster: &Roster, config: &Config) -> BTreeSet<NodeId> {
     let present = roster.present_len();
     if present - roster.reachable_len() < PARTITION_MEMBERS_MIN {
         return BTreeSet::new();
     }
-    let mut zones = BTreeMap::<&str, Option<Vec<(Time, NodeId)>>>::new();
+    let mut zones = BTreeMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
     let mut lost = Vec::new();
     for entry in roster.present() {
         let zone = entry.reported_record().map_or("", |record| &*record.zone);
         let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
-            let one = (entry.status.since, entry.peer.id);
+            let one = (lost_for(now, entry, config), entry.peer.id);
             lost.push(one);
             all.iter_mut().for_each(|all| all.push(one));
         } else {
@@ -129,7 +144,7 @@ fn find_lost_together(roster: &Roster, own_zone: &str) -> BTreeSet<NodeId> {
     }
     zones.remove("");
     // The zone of this member is not lost, because this member is in it.
-    zones.remove(own_zone);
+    zones.remove(&*config.zone);
     let of_zones =
         zones.into_values().flatten().map(largest_together).filter(|together| together.len() >= PARTITION_MEMBERS_MIN);
     let mut found: BTreeSet<NodeId> = of_zones.flatten().collect();
@@ -138,6 +153,15 @@ fn find_lost_together(roster: &Roster, own_zone: &str) -> BTreeSet<NodeId> {
         found.extend(together);
     }
     found
+}
+
+/// For how long a member has been unreachable. The time is the same for all that are overdue: see [`OVERDUE_AFTER`].
+fn lost_for(now: Time, entry: &RosterEntry, config: &Config) -> Duration {
+    let overdue = config.tuning.detector.evict_after + OVERDUE_AFTER;
+    let lost_for = now.since(entry.status.since);
+    // A member from which messages arrive now and then is not declared down in any case.
+    let is_silent = entry.evidence.last().is_none_or(|heard| now.since(heard) >= overdue);
+    if is_silent { lost_for.min(overdue) } else { lost_for }
 }
 
 /// The members on each side of the partition, as this member sees them.
@@ -177,22 +201,57 @@ fn sides(roster: &Roster, own_zone: &Arc<str>) -> Partition {
 /// The largest group in which each member became unreachable within [`LOST_TOGETHER_WITHIN`] of the previous one. The
 /// whole group may take longer: a few members that are cut off notice one after another that they do not reach the
 /// others, which takes up to half a minute over long distances.
-fn largest_together(mut lost: Vec<(Time, NodeId)>) -> Vec<NodeId> {
-    lost.sort_unstable();
-    let groups = lost.chunk_by(|before, next| next.0.since(before.0) <= LOST_TOGETHER_WITHIN);
+fn largest_together(mut lost: Vec<(Duration, NodeId)>) -> Vec<NodeId> {
+    lost.sort_unstable_by_key(|(lost_for, id)| (Reverse(*lost_for), *id));
+    let groups = lost.chunk_by(|before, next| before.0 - next.0 <= LOST_TOGETHER_WITHIN);
     groups.max_by_key(|group| group.len()).unwrap_or_default().iter().map(|(_, id)| *id).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::tests::TestNodes;
     use super::*;
 
     #[test]
     fn members_lost_within_seconds_of_each_other_form_a_group() {
-        let at = |seconds| Time::ZERO + Duration::from_secs(seconds);
+        let at = |seconds: u64| Duration::from_secs(60 - seconds);
         let lost = [0, 4, 8, 12, 30, 34, 60].iter().zip(1..).map(|(seconds, id)| (at(*seconds), NodeId(id)));
         let together: Vec<_> = largest_together(lost.collect()).iter().map(|id| id.0).collect();
         assert_eq!(together, [1, 2, 3, 4]);
         assert_eq!(largest_together(Vec::new()), []);
+    }
+
+    /// Five of 16 members are lost together. Each of the others in turn gets two of the reports late.
+    #[test]
+    fn a_member_that_got_reports_late_comes_to_suspect_the_partition_too() {
+        let lost = 12..=16;
+        for late in 1..=11 {
+            let mut nodes = TestNodes::joined(16);
+            nodes.run(Duration::from_secs(2));
+            lost.clone().for_each(|n| nodes.stop(n));
+            nodes.run(Duration::from_secs(12));
+            let now = nodes.now();
+            let roster = &mut nodes.node_mut(late).roster;
+            if roster.successors().next().is_some_and(|(_, state)| state == MemberState::Unreachable) {
+                // An observer that suspects no partition declares the member down, and all others follow.
+                continue;
+            }
+            for id in [NodeId(15), NodeId(16)] {
+                let entry = roster.get(id).expect("it is listed");
+                let mut update = entry.status.as_update(id, entry.peer.generation);
+                let peer = roster.remove(id).expect("it is listed").peer;
+                roster.insert(peer, MemberState::Reachable, now);
+                update.witnesses = 3;
+                assert!(roster.apply_update(&update, now));
+            }
+            nodes.run(Duration::from_secs(2));
+            assert_eq!(nodes.node(late).partition_since(), None, "three and two are too few");
+            nodes.run(Duration::from_secs(45));
+            let last =
+                nodes.events_of(late).filter(|e| matches!(e, Event::PartitionOver | Event::PartitionSuspected(_)));
+            assert!(matches!(last.last(), Some(Event::PartitionSuspected(_))), "at {late}");
+            nodes.run(Duration::from_secs(150));
+            assert_eq!(nodes.node(1).digest().live_members, 16, "member {late} declared the other side down");
+        }
     }
 }

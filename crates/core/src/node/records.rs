@@ -147,7 +147,7 @@ impl Node {
         self.report_change(&record, merge, out);
         self.gossip_record(now, &record, until);
         if record.key.is_member() {
-            self.report_member(now, record.owner.id, false, out);
+            self.report_member(now, record.owner.id, out);
         }
         self.ask_down_member(now, record.owner.id);
         StoreResult::Stored

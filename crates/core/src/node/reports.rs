@@ -1,4 +1,7 @@
 //! What the program is told about members and their instances, and when.
+//!
+//! The program holds every instance of the table that is not in `unreported_instances`. It holds them as up exactly if
+//! it was last told that their owner is present. Each event follows from these two facts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,7 +24,8 @@ const REPORT_STATES_EVERY: Duration = Duration::from_millis(350);
 pub(super) struct Reports {
     /// This member as the program last saw it.
     own: Option<Arc<Member>>,
-    /// Instances that arrived while their owner was down. The program learns of them when the owner is back.
+    /// Instances that arrived while their owner was down, or before the owner's own record. The program learns of them
+    /// together with the owner.
     unreported_instances: BTreeSet<(NodeId, Key)>,
     /// Members whose state changed, and from when on the program may learn of it.
     changed_states: BTreeMap<NodeId, Time>,
@@ -76,9 +80,14 @@ impl Reports {
         out.events.extend(self.own.take().map(Event::MemberForgotten));
     }
 
-    /// Whether an instance arrived while its owner was down, so that the program has yet to be told about it.
+    /// Whether the program has yet to be told about an instance.
     fn is_unreported(&self, owner: NodeId, key: &Key) -> bool {
         !self.unreported_instances.is_empty() && self.unreported_instances.contains(&(owner, key.clone()))
+    }
+
+    /// Like [`is_unreported`](Self::is_unreported), for an instance that is reported or deleted now.
+    fn take_unreported(&mut self, owner: NodeId, key: &Key) -> bool {
+        !self.unreported_instances.is_empty() && self.unreported_instances.remove(&(owner, key.clone()))
     }
 
     /// Schedules a report to the program that a member's state has changed. The program learns of it at `due` if the
@@ -110,16 +119,10 @@ impl Reports {
 }
 
 impl Node {
-    /// Whether the program was told about the present start of a member.
+    /// Whether the program takes the present start of a member to be present.
     fn is_start_reported(&self, id: NodeId) -> bool {
         id == self.config.id
-            || self.roster.get(id).is_some_and(|entry| entry.reported.is_some() && !entry.is_report_outdated)
-    }
-
-    /// Whether the program was told about the present start of a member, and the member is present.
-    fn is_reported_and_present(&self, id: NodeId) -> bool {
-        let is_present = || self.roster.get(id).is_some_and(|entry| entry.state.is_present());
-        self.is_start_reported(id) && (id == self.config.id || is_present())
+            || self.roster.get(id).is_some_and(|entry| entry.is_reported_present() && !entry.is_report_outdated)
     }
 
     /// The content of a member's own record, if it is known.
@@ -130,12 +133,12 @@ impl Node {
         }
     }
 
-    /// Tells the program about a present member once the member's own record is known. If the member is new, also about
-    /// its instances.
-    pub(super) fn report_member(&mut self, now: Time, id: NodeId, is_new: bool, out: &mut Outbox) {
+    /// Tells the program about a present member once the member's own record is known, and about those of its
+    /// instances that the program does not hold as up.
+    pub(super) fn report_member(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
         let Some(record) = self.member_record(id) else { return };
         let Some(entry) = self.roster.get(id).filter(|entry| entry.state.is_present()) else { return };
-        let is_new = is_new || entry.reported.is_none() || entry.is_report_outdated;
+        let (was_present, is_new) = (entry.is_reported_present(), !self.is_start_reported(id));
         if record.name == self.config.name {
             self.joining.add_namesake(id);
             self.contacts.ask(entry.peer.addr, now, &mut self.rng);
@@ -143,17 +146,21 @@ impl Node {
             self.joining.remove_namesake(id);
         }
         let Some(member) = self.roster.set_reported(id, record) else { return };
-        if !is_new {
-            out.events.push(Event::MemberChanged(member));
-            return;
-        }
-        out.events.push(Event::MemberUp(member));
-        self.reports.unreported_instances.retain(|(owner, _)| *owner != id);
-        for (_, _, content) in self.table.live(id) {
-            if let RecordContent::Instance(instance) = content {
+        out.events.push(if is_new { Event::MemberUp(member) } else { Event::MemberChanged(member) });
+        for (key, _, content) in self.table.live(id) {
+            if let RecordContent::Instance(instance) = content
+                && (self.reports.take_unreported(id, key) || !was_present)
+            {
                 out.events.push(Event::ServiceUp { owner: id, instance: instance.clone() });
             }
         }
+    }
+
+    /// Notes that the program is told about a member in another state, and returns the member for the event. `None` if
+    /// the program does not take the member to be present: only [`report_member`](Self::report_member) brings it back.
+    pub(super) fn report_state(&mut self, id: NodeId, state: MemberState) -> Option<Arc<Member>> {
+        self.roster.get(id).filter(|entry| entry.is_reported_present())?;
+        self.roster.set_reported_state(id, state)
     }
 
     /// Tells the program about members whose state has changed, if that is due.
@@ -174,7 +181,7 @@ impl Node {
             self.report_partition(out);
         }
         for (id, state) in news {
-            if let Some(member) = self.roster.set_reported_state(id, state) {
+            if let Some(member) = self.report_state(id, state) {
                 // A report that a member is suspect must not delay the next report, which may say what other members
                 // found about it.
                 if state != MemberState::Suspect {
@@ -191,9 +198,6 @@ impl Node {
     pub(super) fn report_change(&mut self, record: &Record, merge: MergeResult, out: &mut Outbox) {
         let MergeResult::New { before, after } = merge else { return };
         let owner = record.owner.id;
-        if !self.is_start_reported(owner) {
-            return;
-        }
         let instance = |content| match content {
             Some(RecordContent::Instance(instance)) => Some(instance),
             _ => None,
@@ -201,12 +205,12 @@ impl Node {
         let (before, after) = (instance(before), instance(after));
         if before.is_some() && self.reports.is_unreported(owner, &record.key) {
             if after.is_none() {
-                self.reports.unreported_instances.remove(&(owner, record.key.clone()));
+                self.reports.take_unreported(owner, &record.key);
             }
             return;
         }
         let event = match (before, after) {
-            (None, Some(instance)) if self.is_reported_and_present(owner) => Event::ServiceUp { owner, instance },
+            (None, Some(instance)) if self.is_start_reported(owner) => Event::ServiceUp { owner, instance },
             (None, Some(_)) => {
                 self.reports.unreported_instances.insert((owner, record.key.clone()));
                 return;
@@ -231,8 +235,8 @@ impl Node {
 
     /// Tells the program that an instance was withdrawn, which this member learned only now.
     pub(super) fn report_withdrawn(&mut self, id: NodeId, content: RecordContent, out: &mut Outbox) {
-        if let (RecordContent::Instance(instance), true) = (content, self.is_start_reported(id))
-            && !self.reports.unreported_instances.remove(&(id, instance.id.clone()))
+        if let RecordContent::Instance(instance) = content
+            && !self.reports.take_unreported(id, &instance.id)
         {
             out.events.push(Event::ServiceDown { owner: id, instance, reason: GoneReason::Withdrawn });
         }
@@ -240,10 +244,9 @@ impl Node {
 
     /// Deletes the records of a member, and tells the program if it knew of them.
     pub(super) fn drop_records(&mut self, id: NodeId, reason: GoneReason, out: &mut Outbox) {
-        let was_reported = self.is_start_reported(id);
         for (key, content) in self.table.remove(id) {
-            if let (RecordContent::Instance(instance), true) = (content, was_reported)
-                && !self.reports.unreported_instances.remove(&(id, key))
+            if let RecordContent::Instance(instance) = content
+                && !self.reports.take_unreported(id, &key)
             {
                 out.events.push(Event::ServiceDown { owner: id, instance, reason });
             }

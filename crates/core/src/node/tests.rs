@@ -614,3 +614,19 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_late_joiner_believes_the_members_that_it_found_but_not_one_that_returns() {
+    let mut nodes = TestNodes::joined(5);
+    nodes.run(Duration::from_secs(200));
+    nodes.start(config(6, 200, &[1]));
+    nodes.run(Duration::from_secs(1));
+    let was_away = |nodes: &TestNodes, id| nodes.node(6).was_away(nodes.now(), NodeId(id));
+    assert!((1..=5).all(|id| !was_away(&nodes, id)), "what they list would need a Hello, which may be lost");
+    let away = nodes.nodes.remove(&addr(3)).expect("a node");
+    nodes.run(Duration::from_secs(10));
+    nodes.nodes.insert(addr(3), away);
+    nodes.run(Duration::from_secs(10));
+    assert_eq!(nodes.node(6).live_members().len(), 6);
+    assert!(was_away(&nodes, 3));
+}
