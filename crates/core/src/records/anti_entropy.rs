@@ -34,7 +34,7 @@ pub(crate) const GAP_MAX: Duration = Duration::from_secs(1);
 
 /// Average time between two exchanges that begin although no difference was seen. Each exchange uses a new salt, in
 /// case the fingerprints of different records are equal by chance.
-const BACKSTOP_EVERY: Duration = Duration::from_secs(300);
+pub(crate) const BACKSTOP_EVERY: Duration = Duration::from_secs(300);
 
 /// The most bytes of records in one request or response. The limit of a frame leaves room for everything else.
 pub(crate) const DELTA_BYTES_MAX: usize = 1024 * 1024;

@@ -6,10 +6,13 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use crate::detector::{
-    Rtt, expected_confirmation_time, heartbeats_per_probe, mean_attempt_probes, quick_check_time, refutation_wait,
+    DetectorSettings, Rtt, expected_confirmation_time, heartbeats_per_probe, mean_attempt_probes, quick_check_time,
+    refutation_wait,
 };
 use crate::membership::{Generation, NodeId, Peer};
 use crate::node::Tuning;
+use crate::records::anti_entropy::BACKSTOP_EVERY;
+use crate::records::table::BUCKETS;
 use crate::swim;
 use crate::wire::{DatagramBuilder, DatagramKind, Fingerprints, HEADER_BYTES, Header, Probe, SEAL_BYTES};
 
@@ -18,6 +21,11 @@ const PROCESSING_DELAY: Duration = Duration::from_millis(5);
 
 /// The size of a sealed probe of SWIM, or of its answer, without updates. The section has 22 bytes.
 const SWIM_DATAGRAM_BYTES: f64 = (HEADER_BYTES + 22 + SEAL_BYTES) as f64;
+
+/// What both sides of a comparison of records send beside the sums, estimated: a QUIC handshake with padded first
+/// packets and certificates (4 packets and 3,000 bytes each), a request and a response. The comparisons of an idle
+/// member are so rare that each needs a new connection.
+const COMPARISON: Traffic = Traffic { packets: 10.0, bytes: 6_150.0 };
 
 /// The state of the network that an estimate is made for.
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -43,7 +51,7 @@ pub struct Estimate {
     /// Every crash is known to every member after this time, even if it came just after a heartbeat and the quick
     /// check did not decide.
     pub detect_worst: Duration,
-    /// Datagrams that a member sends in a second while nothing happens.
+    /// UDP packets that a member sends in a second while nothing happens, on average over some minutes.
     pub packets_per_s: f64,
     /// UDP payload that a member sends while nothing happens, sealed, in bytes per second.
     pub bytes_per_s: f64,
@@ -63,23 +71,14 @@ impl Estimate {
         let slow = expected_confirmation_time(watch, rtt, answered);
         let usual = quick_check_time(watch, members, rtt, answered).unwrap_or(slow);
         let after = |share: f64, confirmation| watch.probe_interval.mul_f64(share) + confirmation + spread;
-        // In each interval a member sends a heartbeat, or is probed instead. It is also probed after a lost heartbeat.
-        // It probes its own successor as often, and answers each probe that reaches it.
-        let reached = answered.clamp(0.0, 1.0).sqrt();
-        let intervals = if members < 2 { 0.0 } else { 1.0 / watch.probe_interval.as_secs_f64().max(1e-3) };
-        let heartbeats = intervals * (1.0 - 1.0 / (1.0 + f64::from(heartbeats_per_probe(watch, answered))));
-        let probes = (intervals - heartbeats * reached) * mean_attempt_probes(watch, answered) * (1.0 + reached);
-        // Use a probe number that a member reaches after some hours, because larger numbers take more bytes.
-        let ping = Probe::Ping { number: u32::from(u16::MAX), suspicion: None, heartbeats: None };
-        let swim = if members < 2 { 0.0 } else { swim::datagrams_per_s(reached) };
+        let parts = [ring_traffic(watch, answered), swim_traffic(answered), comparison_traffic(members)];
+        let idle = if members < 2 { &[] } else { &parts[..] };
         Self {
             detect_p50: after(0.5, usual),
             detect_p99: after(0.99, slow),
             detect_worst: after(1.0, slow),
-            packets_per_s: heartbeats + probes + swim,
-            bytes_per_s: heartbeats * datagram_bytes(&Probe::Heartbeat { is_last: false })
-                + probes * datagram_bytes(&ping)
-                + swim * SWIM_DATAGRAM_BYTES,
+            packets_per_s: idle.iter().fold(0.0, |sum, part| sum + part.packets),
+            bytes_per_s: idle.iter().fold(0.0, |sum, part| sum + part.bytes),
         }
     }
 }
@@ -90,6 +89,44 @@ impl fmt::Display for Estimate {
         write!(f, "a crash is known to everybody after {p50:.2} s (p50), {p99:.2} s (p99), {worst:.2} s (worst); ")?;
         write!(f, "an idle member sends {:.1} packets and {:.0} bytes a second", self.packets_per_s, self.bytes_per_s)
     }
+}
+
+/// An amount of UDP packets, and their payload.
+struct Traffic {
+    packets: f64,
+    bytes: f64,
+}
+
+/// What a member sends in a second to observe its successor on the ring, and to be observed.
+fn ring_traffic(watch: &DetectorSettings, answered: f64) -> Traffic {
+    // In each interval a member sends a heartbeat, or is probed instead. It is also probed after a lost heartbeat.
+    // It probes its own successor as often, and answers each probe that reaches it.
+    let reached = answered.clamp(0.0, 1.0).sqrt();
+    let intervals = 1.0 / watch.probe_interval.as_secs_f64().max(1e-3);
+    let heartbeats = intervals * (1.0 - 1.0 / (1.0 + f64::from(heartbeats_per_probe(watch, answered))));
+    let probes = (intervals - heartbeats * reached) * mean_attempt_probes(watch, answered) * (1.0 + reached);
+    // Use a probe number that a member reaches after some hours, because larger numbers take more bytes.
+    let ping = Probe::Ping { number: u32::from(u16::MAX), suspicion: None, heartbeats: None };
+    Traffic {
+        packets: heartbeats + probes,
+        bytes: heartbeats * datagram_bytes(&Probe::Heartbeat { is_last: false }) + probes * datagram_bytes(&ping),
+    }
+}
+
+/// What a member sends in a second for the probes of SWIM.
+fn swim_traffic(answered: f64) -> Traffic {
+    let packets = swim::datagrams_per_s(answered.clamp(0.0, 1.0).sqrt());
+    Traffic { packets, bytes: packets * SWIM_DATAGRAM_BYTES }
+}
+
+/// What a member sends in a second for the comparisons of records that begin although no difference was seen. On
+/// average it answers as many as it begins.
+fn comparison_traffic(members: usize) -> Traffic {
+    // The request has a sum for each bucket of owners: one byte if the bucket is empty, otherwise nine.
+    let buckets = BUCKETS as f64;
+    let used = buckets * (1.0 - (1.0 - 1.0 / buckets).powf(members as f64));
+    let every = BACKSTOP_EVERY.as_secs_f64();
+    Traffic { packets: COMPARISON.packets / every, bytes: (COMPARISON.bytes + buckets + 8.0 * used) / every }
 }
 
 /// The size of a datagram on the wire, with the fingerprints that every datagram carries.
@@ -118,9 +155,19 @@ mod tests {
         assert!((300..350).contains(&ms(promise.detect_p50)), "{promise}");
         assert!((950..1_050).contains(&ms(promise.detect_worst)), "{promise}");
         assert!(
-            (2.8..2.9).contains(&promise.packets_per_s) && (190.0..220.0).contains(&promise.bytes_per_s),
+            (2.8..2.9).contains(&promise.packets_per_s) && (220.0..245.0).contains(&promise.bytes_per_s),
             "{promise}"
         );
+    }
+
+    #[test]
+    fn comparisons_of_records_are_counted_however_rare_heartbeats_are() {
+        let mut tuning = Tuning::default();
+        tuning.detector.probe_interval = Duration::from_secs(3_600);
+        let estimate = |members| Estimate::of(&tuning, &Conditions { members, ..Profile::Lan.conditions() });
+        let bytes = |members| estimate(members).bytes_per_s - swim_traffic(1.0).bytes;
+        assert!((21.0..22.0).contains(&bytes(2)), "{}", bytes(2));
+        assert!((28.0..29.0).contains(&bytes(10_000)), "{}", bytes(10_000));
     }
 
     #[test]
