@@ -21,6 +21,7 @@ pub mod machine;
 pub mod name_counters;
 mod neighbours;
 pub mod panics;
+mod places;
 pub(crate) mod random;
 pub mod recorder;
 pub mod rotate;

@@ -5,9 +5,12 @@
 //! blocked. Each member connects to those that [`Node::neighbours`](tidings_core::node::Node::neighbours) names, at the
 //! port number of their gossip. Each side sends one [`Introduction`]; afterwards the connection is silent. A side
 //! that no longer needs it sends one byte before it closes it.
+//!
+//! Any process can connect. So a connection gets one of the places for members only after its introduction.
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,10 +27,15 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::counter::AtomicCounter;
 use super::driver::SharedDriverState;
 use super::keys::{ClusterKey, Keyring};
+use super::places::Places;
 use super::random::salt;
 
 /// Limit on connections that other members have opened to this one. Usually there are two.
-const INBOUND_MAX: usize = 6;
+const NEIGHBOURS_ACCEPTED_MAX: usize = 6;
+
+/// Limit on accepted connections whose introduction has not arrived yet. A member sends it at once, so its connection
+/// is closed only if this many others arrive between two of its packets.
+const INTRODUCTIONS_AWAITED_MAX: usize = 32;
 
 /// Average time between two new connections of a member. When many members start or change at once, they do not all
 /// connect at the same moment.
@@ -86,7 +94,8 @@ impl NeighbourConnections {
         if let Err(error) = &listener {
             tracing::debug!(target: super::NODE_LOG, %error, "no connections from neighbours: cannot listen on TCP");
         }
-        let mut inbound = JoinSet::new();
+        let (mut introductions, mut awaited) = (JoinSet::new(), Places::new(INTRODUCTIONS_AWAITED_MAX));
+        let (mut inbound, mut members) = (JoinSet::new(), Places::new(NEIGHBOURS_ACCEPTED_MAX));
         let mut outbound = JoinSet::new();
         let mut closers: BTreeMap<NodeId, oneshot::Sender<()>> = BTreeMap::new();
         let mut next = Instant::now();
@@ -94,15 +103,23 @@ impl NeighbourConnections {
             tokio::select! {
                 // The driver holds the receiver until the member ends.
                 () = self.doubts.closed() => return,
-                Some(stream) = accept(&listener), if inbound.len() < INBOUND_MAX => {
-                    inbound.spawn(accepted(stream, Arc::clone(&self.shared), self.cluster));
+                Some((stream, from)) = accept(&listener) => {
+                    introductions.spawn(introduce(stream, Arc::clone(&self.shared), self.cluster, awaited.take(from)));
+                    // Let the introductions that have arrived be read, before further connections take their places.
+                    tokio::task::yield_now().await;
+                }
+                Some(introduced) = introductions.join_next() => {
+                    if let Ok(Some((id, mut stream))) = introduced {
+                        let is_displaced = members.take(id);
+                        inbound.spawn(async move { (id, hold(&mut stream, is_displaced).await) });
+                    }
                 }
                 Some(ended) = inbound.join_next() => self.note_end(ended),
                 Some(ended) = outbound.join_next() => {
                     if let Ok((id, _)) = &ended {
                         closers.remove(id);
                     }
-                    self.note_end(ended.map(|(id, end)| (Some(id), end)));
+                    self.note_end(ended);
                 }
                 () = sleep_until(next) => {
                     next = Instant::now() + CONNECT_EVERY / 2 + CONNECT_EVERY * (salt() % 1024) / 1024;
@@ -122,8 +139,8 @@ impl NeighbourConnections {
         }
     }
 
-    fn note_end(&self, ended: Result<(Option<NodeId>, End), tokio::task::JoinError>) {
-        if let Ok((Some(id), End::Lost)) = ended {
+    fn note_end(&self, ended: Result<(NodeId, End), tokio::task::JoinError>) {
+        if let Ok((id, End::Lost)) = ended {
             // If the queue is full, many connections were closed at once, and enough members are probed.
             let _ = self.doubts.try_send(id);
         }
@@ -131,15 +148,21 @@ impl NeighbourConnections {
 }
 
 /// Accepts a connection. Never returns if this member does not listen.
-async fn accept(listener: &std::io::Result<TcpListener>) -> Option<TcpStream> {
+async fn accept(listener: &std::io::Result<TcpListener>) -> Option<(TcpStream, SocketAddr)> {
     match listener {
-        Ok(listener) => listener.accept().await.ok().map(|(stream, _)| stream),
+        Ok(listener) => listener.accept().await.ok(),
         Err(_) => std::future::pending().await,
     }
 }
 
-/// Holds a connection that another member has opened.
-async fn accepted(mut stream: TcpStream, shared: Arc<SharedDriverState>, cluster: u32) -> (Option<NodeId>, End) {
+/// Exchanges introductions on an accepted connection, and returns the member that opened it. Closes the connection if
+/// no member introduces itself in time, or before `is_displaced` completes.
+async fn introduce(
+    mut stream: TcpStream,
+    shared: Arc<SharedDriverState>,
+    cluster: u32,
+    is_displaced: oneshot::Receiver<()>,
+) -> Option<(NodeId, TcpStream)> {
     let introduced = timeout(INTRODUCED_WITHIN, async {
         let (ring, me) = (shared.keyring.borrow().clone(), shared.peer());
         let theirs = Introduction::read(&mut stream).await?;
@@ -148,13 +171,15 @@ async fn accepted(mut stream: TcpStream, shared: Arc<SharedDriverState>, cluster
         stream.write_all(&answer.0).await.ok()?;
         Some(sender.0)
     });
-    match introduced.await {
-        Ok(Some(id)) => (Some(id), hold(&mut stream, std::future::pending::<()>()).await),
-        _ => {
-            shared.neighbours.refused.add(1);
-            (None, End::Closed)
-        }
+    let sender = tokio::select! {
+        biased;
+        sender = introduced => sender.ok().flatten(),
+        _ = is_displaced => None,
+    };
+    if sender.is_none() {
+        shared.neighbours.refused.add(1);
     }
+    Some((sender?, stream))
 }
 
 /// Connects to a neighbour, and holds the connection until it ends or the sender of `is_unneeded` is dropped.
@@ -258,12 +283,13 @@ fn code_key(cluster: u32, key: Option<&ClusterKey>) -> hmac::Key {
 
 #[cfg(test)]
 mod tests {
-    use std::net::{Ipv4Addr, SocketAddr};
+    use std::net::Ipv4Addr;
 
     use tidings_core::membership::Generation;
+    use tidings_core::wire::cluster_tag;
 
     use super::*;
-    use crate::registry::fixture::{cluster, eventually, poll, reserve};
+    use crate::registry::fixture::{cluster, eventually, poll, reserve, soon};
 
     fn peer(id: u64) -> Peer {
         let addr = SocketAddr::from((Ipv4Addr::LOCALHOST, 7900));
@@ -282,6 +308,80 @@ mod tests {
         assert_eq!(member.stats().await.expect("it runs").driver.neighbours_refused, 1);
         member.leave().await.expect("it leaves");
         eventually("the port is free", async || TcpListener::bind(addr).await.is_ok()).await;
+    }
+
+    /// A member without a key, to which a test opens connections.
+    struct Listening {
+        member: crate::Registry,
+        me: Peer,
+        cluster: u32,
+    }
+
+    impl Listening {
+        async fn at(addr: SocketAddr) -> Self {
+            let name = cluster();
+            let cluster = cluster_tag(name);
+            let member = crate::Registry::builder(name, "a").bind(addr).start().await.expect("it starts");
+            let me = member.members().iter().next().expect("it lists itself").peer;
+            Self { member, me, cluster }
+        }
+
+        async fn connect(&self) -> TcpStream {
+            poll(async || TcpStream::connect(self.me.addr).await.map_err(|error| error.to_string())).await
+        }
+
+        /// Connects as the member with this id does, and gives up as soon.
+        async fn connect_as(&self, id: u64) -> TcpStream {
+            let (mut stream, sender) = (self.connect().await, peer(id));
+            let introduction = Introduction::new(self.cluster, None, &sender, self.me.nonce);
+            stream.write_all(&introduction.0).await.expect("the connection is open");
+            let answer = timeout(INTRODUCED_WITHIN, Introduction::read(&mut stream)).await;
+            let answer = answer.expect("it answers in time").expect("it answers");
+            assert_eq!(answer.verified_sender(self.cluster, None, &sender), Some((self.me.id, self.me.nonce)));
+            stream
+        }
+    }
+
+    fn is_held(stream: &TcpStream) -> bool {
+        stream.try_read(&mut [0]).is_err_and(|error| error.kind() == std::io::ErrorKind::WouldBlock)
+    }
+
+    #[tokio::test]
+    async fn idle_strangers_neither_keep_neighbours_out_nor_displace_them() {
+        let port = reserve();
+        let listening = Listening::at(port.addr).await;
+        let (mut strangers, mut neighbours) = (Vec::new(), Vec::new());
+        for id in 1..=NEIGHBOURS_ACCEPTED_MAX as u64 {
+            for _ in 0..INTRODUCTIONS_AWAITED_MAX {
+                strangers.push(listening.connect().await);
+            }
+            neighbours.push(listening.connect_as(id).await);
+        }
+        for stranger in &mut strangers {
+            assert_eq!(soon(stranger.read(&mut [0])).await.ok(), Some(0));
+        }
+        let refused = listening.member.stats().await.expect("it runs").driver.neighbours_refused;
+        assert_eq!(refused, strangers.len() as u64);
+        assert!(neighbours.iter().all(is_held));
+    }
+
+    #[tokio::test]
+    async fn a_repeated_introduction_holds_one_place_and_a_seventh_member_gets_the_oldest() {
+        let port = reserve();
+        let listening = Listening::at(port.addr).await;
+        let mut oldest = listening.connect_as(1).await;
+        let mut latest = listening.connect_as(2).await;
+        for _ in 0..NEIGHBOURS_ACCEPTED_MAX {
+            let mut earlier = std::mem::replace(&mut latest, listening.connect_as(2).await);
+            assert_eq!(soon(earlier.read(&mut [1])).await.ok(), Some(1), "the byte says that the process goes on");
+        }
+        assert!(is_held(&oldest));
+        let mut held = vec![latest];
+        for id in 3..=NEIGHBOURS_ACCEPTED_MAX as u64 + 1 {
+            held.push(listening.connect_as(id).await);
+        }
+        assert_eq!(soon(oldest.read(&mut [1])).await.ok(), Some(1));
+        assert!(held.iter().all(is_held));
     }
 
     #[test]
