@@ -12,7 +12,7 @@ use tidings_core::membership::join::CONTACTS_MAX;
 use tidings_core::membership::roster::fingerprint_of;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::exchange::CONVERSATIONS_MAX;
-use tidings_core::node::{Node, ORPHANS_MAX, QueueLengths};
+use tidings_core::node::{ORPHANS_MAX, QueueLengths};
 use tidings_core::records::rumors::RUMORS_MAX;
 use tidings_core::records::{Key, Owner, Version};
 
@@ -338,17 +338,13 @@ pub fn running_members_are_listed(world: &World) -> Result<(), String> {
 /// Convergence condition: no running node lists a member that does not run.
 ///
 /// A node that suspects a partition may keep stopped members as unreachable, because they could still run on the other
-/// side of the partition. So may the last running node, because no other member can confirm that they are down. If
-/// that node reports that it is cut off, it keeps its view: see `is_last_and_cut_off`.
+/// side of the partition. So may the last running node, because no other member can confirm that they are down.
 ///
 /// # Errors
 /// The error names the first host that lists such members, and those members.
 pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
     let members = running_starts(world);
     for (host, node) in nodes_to_compare(world) {
-        if is_last_and_cut_off(world, node) {
-            continue;
-        }
         let what = format!("host {host}: members in the view that do not run");
         fail_if_any(&what, listed_starts(node).difference(&members).map(start_in_words))?;
         if members.len() > 1 && node.as_tidings().is_some_and(|node| node.partition_since().is_none()) {
@@ -356,12 +352,6 @@ pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
         }
     }
     Ok(())
-}
-
-/// Whether `node` is the only one that runs, and has told its program that it is cut off. It receives exactly what a
-/// member receives whose own link is down, and that member must keep its view.
-fn is_last_and_cut_off(world: &World, node: &Process) -> bool {
-    node.as_tidings().is_some_and(Node::is_cut_off) && world.running().count() == 1
 }
 
 /// The largest number of members that a running node still counts as present although their processes have ended.
@@ -391,8 +381,7 @@ pub fn registered_records_are_listed(world: &World) -> Result<(), String> {
     Ok(())
 }
 
-/// Convergence condition: no running node lists an instance that is not registered at a running node. The last
-/// running node keeps the instances of others while it is cut off.
+/// Convergence condition: no running node lists an instance that is not registered at a running node.
 ///
 /// # Errors
 /// The error names the first host that lists such instances, and those instances.
@@ -402,10 +391,7 @@ pub fn nothing_else_is_listed(world: &World) -> Result<(), String> {
         if lists_exactly_instances(node, &records) {
             continue;
         }
-        let mut seen = listed_instances(node);
-        if is_last_and_cut_off(world, node) {
-            seen.retain(|(owner, _)| owner.id == node.peer().id);
-        }
+        let seen = listed_instances(node);
         let what = format!("host {host}: listed, but not registered");
         fail_if_any(&what, seen.difference(&records).map(|(owner, key)| named(*owner, key)))?;
     }
