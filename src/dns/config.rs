@@ -129,7 +129,7 @@ pub enum TtlsError {
     #[error("{0:?} is not SERVICE=TIME, such as web=5s, web-*=5s or *=1s")]
     Shape(String),
     /// The time of the rule is malformed or too long.
-    #[error("{0:?} is not a time of whole seconds up to a day, such as 5s or 10m")]
+    #[error("a TTL must be whole seconds and at most one day, such as 5s or 10m, not {0:?}")]
     Time(String),
     /// There are too many rules.
     #[error("more than {TTL_RULES} rules")]

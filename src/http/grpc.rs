@@ -85,7 +85,7 @@ async fn run_stream(http: &HttpState, serving: impl Future<Output = Result<(), S
     let mut closing = http.closing.clone();
     tokio::select! {
         biased;
-        _ = closing.wait_for(|is_closing| *is_closing) => Err(Status::unavailable("the agent is ending")),
+        _ = closing.wait_for(|is_closing| *is_closing) => Err(Status::unavailable("the agent is shutting down")),
         result = serving => result,
     }
 }

@@ -55,7 +55,7 @@ async fn read(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorRespon
                 let text = format!("the body has more than {BODY_BYTES_MAX} bytes");
                 ErrorResponse::new(StatusCode::PAYLOAD_TOO_LARGE, text).closing_connection()
             }
-            false => ErrorResponse::bad_request(format!("the body broke off: {error}")),
+            false => ErrorResponse::bad_request(format!("cannot read the request body: {error}")),
         })?;
         let Some(data) = frame.data_ref() else { continue };
         if !held.add(data.len() as u64) {

@@ -101,7 +101,7 @@ pub enum LocalServiceError {
     #[error(transparent)]
     SavedFileUnreadable(DataDirError),
     /// The runtime of the agent ended during the operation.
-    #[error("the agent is ending")]
+    #[error("the agent is shutting down")]
     Stopped,
 }
 
