@@ -211,12 +211,15 @@ fn no_test_writes_out_the_name_of_its_cluster() {
 fn nothing_points_out_of_the_repository() {
     let mut breaches = Vec::new();
     let endings = [".rs", ".md", ".toml", ".yml", ".yaml", ".txt", ".sh", "run"];
+    // A checkout right below the root of the file system, as in a container, has a name that texts use for other things.
+    let checkout = root().to_str().filter(|path| path.matches('/').count() > 1);
     for file in endings.iter().flat_map(|ending| files("", ending)).filter(|file| file.name != "tests/tidy.rs") {
         for (line, text) in file.lines() {
-            for place in ["../shared", "/work", "/home/", "/root/", "/Users/"] {
-                if points_to(text, place) {
-                    breaches.push(file.breach(line, format!("{place} is not part of the repository")));
-                }
+            if checkout.is_some_and(|path| text.contains(path)) {
+                breaches.push(file.breach(line, "this is the path of one checkout: write a relative one"));
+            }
+            if levels_up(text) > file.name.matches('/').count() {
+                breaches.push(file.breach(line, "this path leads above the root of the repository"));
             }
         }
     }
@@ -311,7 +314,7 @@ fn comments_and_literals_are_not_read_as_code() {
     assert_eq!(code_of("fn f<'a>(x: &'a str) {"), "fn f<'a>(x: &'a str) {");
     assert!(names("let x: HashMap<", "HashMap") && !names("let x: MyHashMap<", "HashMap"));
     assert!(names("std::thread::spawn", "thread::") && !names("Instants", "Instant"));
-    assert!(points_to("see /work/x", "/work") && !points_to("sim/workspace", "/work"));
+    assert_eq!(["see ../../a and ../b", "$here/../../a", "1../2", "../tidings/crates"].map(levels_up), [2, 0, 0, 0]);
 }
 
 /// Whether `code` contains `word` as a whole word.
@@ -324,12 +327,10 @@ fn names(code: &str, word: &str) -> bool {
     })
 }
 
-/// Whether `text` contains the path `place`, and not only a longer name that begins with it.
-fn points_to(text: &str, place: &str) -> bool {
-    text.match_indices(place).any(|(at, _)| {
-        let before = text[..at].chars().next_back();
-        let after = text[at + place.len()..].chars().next();
-        let is_root = place.starts_with("..") || !before.is_some_and(|c| c.is_alphanumeric() || "._-}".contains(c));
-        is_root && (place.ends_with('/') || !after.is_some_and(|c| c.is_alphanumeric() || c == '_' || c == '-'))
-    })
+/// The most directories that a relative path in `text` goes up at its start.
+fn levels_up(text: &str) -> usize {
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"._-/}".contains(c));
+    // This is how a user's project names a checkout beside it.
+    let paths = words.filter(|word| !word.starts_with("../tidings/"));
+    paths.map(|path| (path.len() - path.trim_start_matches("../").len()) / "../".len()).max().unwrap_or(0)
 }
