@@ -12,10 +12,10 @@ root=$(cd "$here/.." && pwd)
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
 readonly NO_KUBERNETES="there is no Kubernetes here; tests/kubernetes.sh runs the pods without it"
 not_run=(
-    "README: Install 1 = tests/install_from_source.sh runs it"
-    "README: Install 2 = .ci/run runs all tests, and the demo is one of them"
-    "README: On one screen 1 = tests/docs.rs runs it"
-    "README: On one screen 2 = tests/docs.rs runs it, except open, which needs a browser"
+    "README: Run and test 1 = .ci/run runs all tests, and the demo is one of them"
+    "README: Run and test 3 = tests/install_from_source.sh runs it"
+    "README: As a node 1 = tests/docs.rs runs it"
+    "README: As a node 3 = tests/docs.rs runs it, except open, which needs a browser"
     "README: In the simulator 1 = sim/tests/tune.rs asks the same with fewer members, and .ci/full as it stands"
     "install: Installing tidings 1 = tests/install.sh runs contrib/release.sh"
     "install: From source 1 = tests/install_from_source.sh runs it"
