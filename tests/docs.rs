@@ -1,7 +1,9 @@
-//! Checks the documentation: its links, its example programs, and the arguments of its commands. Commands that ask an
-//! agent are also run.
+//! Checks the documentation: its links, its example programs, the arguments of its commands, and the names in its
+//! inline code. Commands that ask an agent are also run.
 #![cfg(unix)]
 
+#[path = "docs/inline_names.rs"]
+mod inline_names;
 pub mod support;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -245,7 +247,7 @@ fn the_agent_of_the_readme_answers_the_commands_of_the_docs() {
     }
     let documents = files("", ".md");
     let readme = documents.iter().find(|file| file.name == "README.md").expect("it is there");
-    let (_, section) = readme.text.split_once("\n## On one screen\n").expect("there is this section");
+    let (_, section) = readme.text.split_once("\n## As a node\n").expect("there is this section");
     let start = section.split("```sh\n").nth(1).and_then(|rest| rest.split("```").next()).expect("it has commands");
     let servers = DocumentedServers::start(start);
     let mut asked = 0;
