@@ -211,7 +211,7 @@ fn no_test_writes_out_the_name_of_its_cluster() {
 fn nothing_points_out_of_the_repository() {
     let mut breaches = Vec::new();
     let endings = [".rs", ".md", ".toml", ".yml", ".yaml", ".txt", ".sh", "run"];
-    // A checkout right below the root of the file system, as in a container, has a name that texts use for other things.
+    // A checkout with a short path, as in a container, has a name that texts use for other things.
     let checkout = root().to_str().filter(|path| path.matches('/').count() > 1);
     for file in endings.iter().flat_map(|ending| files("", ending)).filter(|file| file.name != "tests/tidy.rs") {
         for (line, text) in file.lines() {
