@@ -106,6 +106,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("three-two-split", include_str!("../scenarios/three-two-split.toml")),
     ("three-way-split", include_str!("../scenarios/three-way-split.toml")),
     ("throttled", include_str!("../scenarios/throttled.toml")),
+    ("throttled-after-deaths", include_str!("../scenarios/throttled-after-deaths.toml")),
     ("throttled-observers", include_str!("../scenarios/throttled-observers.toml")),
     ("two-members", include_str!("../scenarios/two-members.toml")),
     ("two-of-seven", include_str!("../scenarios/two-of-seven.toml")),

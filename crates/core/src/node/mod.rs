@@ -7,7 +7,7 @@
 //! - `own_records`: publishing the records of this member; `drain`: telling every member that this one takes no more
 //!   work
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
-//! - `status_updates`: publishing and checking status updates; `partition`: recognising network partitions
+//! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive
@@ -35,6 +35,7 @@ mod limits;
 mod measurement;
 mod members;
 mod open_requests;
+mod overdue;
 mod own_records;
 mod own_status;
 mod partition;

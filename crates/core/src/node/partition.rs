@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Config, Node};
+use super::Node;
+use super::overdue::OverdueMembers;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
-use crate::membership::roster::{Roster, RosterEntry};
+use crate::membership::roster::Roster;
 use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
 
@@ -21,11 +22,6 @@ const PARTITION_SHARE: usize = 4;
 /// Members count as lost together if each becomes unreachable within this time after the previous one. Crashes in a
 /// small cluster are mostly further apart.
 const LOST_TOGETHER_WITHIN: Duration = Duration::from_secs(5);
-
-/// Each member measures [`LOST_TOGETHER_WITHIN`] by the arrival of the reports, so members can disagree. If a silent
-/// member is still not down this long after `evict_after`, its observer suspects a partition. All these members count
-/// as lost together. Otherwise one member that got a report late would declare the other side down for all.
-const OVERDUE_AFTER: Duration = Duration::from_secs(15);
 
 /// How long members that became unreachable together are not declared down.
 pub const PARTITION_HOLD: Duration = Duration::from_secs(72 * 3_600);
@@ -40,6 +36,7 @@ pub(super) struct SuspectedPartition {
     since: Option<Time>,
     /// Members that became unreachable together, so that a partition may be the cause.
     lost_together: BTreeSet<NodeId>,
+    overdue: OverdueMembers,
     /// How many members were unreachable when the program was last told about the partition.
     reported_len: usize,
 }
@@ -62,9 +59,9 @@ impl SuspectedPartition {
     }
 
     /// Checks whether a partition is suspected now. If a partition that the program was told about is over, returns the
-    /// event that says so.
-    fn check(&mut self, now: Time, roster: &Roster, config: &Config, is_cut_off: bool) -> Option<Event> {
-        self.lost_together = find_lost_together(now, roster, config);
+    /// event that says so. `own_zone` is the zone of this member.
+    fn check(&mut self, now: Time, roster: &Roster, own_zone: &str, is_cut_off: bool) -> Option<Event> {
+        self.lost_together = find_lost_together(now, roster, own_zone, &self.overdue);
         if is_cut_off || !self.lost_together.is_empty() {
             self.since.get_or_insert(now);
             return None;
@@ -105,12 +102,15 @@ impl Node {
     /// Checks whether a network partition is suspected now, and tells the program when that is over.
     pub(super) fn check_partition(&mut self, now: Time, out: &mut Outbox) {
         let is_cut_off = self.is_cut_off();
-        out.events.extend(self.partition.check(now, &self.roster, &self.config, is_cut_off));
+        out.events.extend(self.partition.check(now, &self.roster, &self.config.zone, is_cut_off));
     }
 
     /// Checks for a partition that only the passing of time shows. While changed states wait to be reported, the
     /// partition is reported with them.
     pub(super) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
+        let is_alone = self.is_cut_off() || self.roster.reachable_len() == 0;
+        self.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
+        self.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
         self.check_partition(now, out);
         if self.reports.next_states().is_none() {
             self.report_partition(out);
@@ -124,7 +124,7 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(now: Time, roster: &Roster, config: &Config) -> BTreeSet<NodeId> {
+fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
     let present = roster.present_len();
     if present - roster.reachable_len() < PARTITION_MEMBERS_MIN {
         return BTreeSet::new();
@@ -135,7 +135,7 @@ fn find_lost_together(now: Time, roster: &Roster, config: &Config) -> BTreeSet<N
         let zone = entry.reported_record().map_or("", |record| &*record.zone);
         let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
-            let one = (lost_for(now, entry, config), entry.peer.id);
+            let one = (overdue.lost_for(now, entry), entry.peer.id);
             lost.push(one);
             all.iter_mut().for_each(|all| all.push(one));
         } else {
@@ -144,7 +144,7 @@ fn find_lost_together(now: Time, roster: &Roster, config: &Config) -> BTreeSet<N
     }
     zones.remove("");
     // The zone of this member is not lost, because this member is in it.
-    zones.remove(&*config.zone);
+    zones.remove(own_zone);
     let of_zones =
         zones.into_values().flatten().map(largest_together).filter(|together| together.len() >= PARTITION_MEMBERS_MIN);
     let mut found: BTreeSet<NodeId> = of_zones.flatten().collect();
@@ -153,15 +153,6 @@ fn find_lost_together(now: Time, roster: &Roster, config: &Config) -> BTreeSet<N
         found.extend(together);
     }
     found
-}
-
-/// For how long a member has been unreachable. The time is the same for all that are overdue: see [`OVERDUE_AFTER`].
-fn lost_for(now: Time, entry: &RosterEntry, config: &Config) -> Duration {
-    let overdue = config.tuning.detector.evict_after + OVERDUE_AFTER;
-    let lost_for = now.since(entry.status.since);
-    // A member from which messages arrive now and then is not declared down in any case.
-    let is_silent = entry.evidence.last().is_none_or(|heard| now.since(heard) >= overdue);
-    if is_silent { lost_for.min(overdue) } else { lost_for }
 }
 
 /// The members on each side of the partition, as this member sees them.
