@@ -165,6 +165,11 @@ impl Detector {
         &self.prober.connectivity
     }
 
+    /// Whether a link of this member has a wave of latency, or had one that is remembered.
+    pub(crate) fn has_waves(&self) -> bool {
+        !self.prober.waves.is_empty()
+    }
+
     /// The local health score.
     pub(crate) const fn health(&self) -> LocalHealth {
         self.prober.health

@@ -91,6 +91,10 @@ impl Waves {
         self.learned(now, id).map_or(Duration::ZERO, |wave| (wave.slowest * 3 / 2).min(AWAITED_FOR))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Drops old waves, and those of members that are no longer present.
     pub(super) fn remove_outdated(&mut self, now: Time, is_present: impl Fn(&NodeId) -> bool) {
         self.0.retain(|id, link| is_present(id) && (!link.latest.is_over(now) || link.learned(now).is_some()));

@@ -15,7 +15,7 @@ impl Node {
 
     pub(super) fn tick_swim(&mut self, now: Time, out: &mut Outbox) {
         if self.config.tuning.wire_newest >= WIRE_WITH_SWIM {
-            let actions = self.swim.tick(now, &self.identity.me(), &self.roster);
+            let actions = self.swim.tick(now, &self.identity.me(), &self.roster, self.detector.has_waves());
             self.run_swim_actions(now, actions, out);
         }
     }

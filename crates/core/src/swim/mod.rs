@@ -28,7 +28,7 @@ use runtime::SwimRuntime;
 pub const PERIOD: Duration = Duration::from_secs(5);
 
 /// The time within which all members that run freely know of a dead one. It escapes the probes of ten periods less than
-/// once in 20,000 times, and the rest is for the confirmation and one repeat.
+/// once in 20,000 times, and the rest is for judging the probe and for the confirmation.
 pub const NOTICED_WITHIN: Duration = Duration::from_secs(60);
 
 /// How long foca waits for the answer to a probe, and then for the answers to its indirect probes.
@@ -95,13 +95,23 @@ impl Swim {
     }
 
     /// Follows the view, and fires foca's timers. Call it once a second: no timer needs to be more exact.
-    pub(crate) fn tick(&mut self, now: Time, me: &Peer, roster: &Roster) -> SwimActions {
+    /// `has_waves` if answers to this member came late in the last minutes.
+    pub(crate) fn tick(&mut self, now: Time, me: &Peer, roster: &Roster, has_waves: bool) -> SwimActions {
         self.runtime.now = now;
         self.follow_view(me, roster);
         let mut may_have_doubts = !self.doubts.is_empty();
         while let Some(timer) = self.runtime.take_due_timer() {
             may_have_doubts = true;
+            let is_judged_early = match &timer {
+                Timer::SendIndirectProbe { probed_id, .. } => !has_waves && !was_reported(roster, probed_id.id),
+                _ => false,
+            };
+            let sent = self.runtime.messages.len();
             self.fire(timer);
+            if is_judged_early && self.runtime.messages.len() > sent {
+                // foca has sent indirect probes. It judges them only when the period ends.
+                self.runtime.end_period_after(ANSWER_WAIT);
+            }
         }
         // This member may be unable to finish a confirmation, so others must learn of the doubt at once. If every doubt
         // were spread like this, packet loss would keep the whole group busy.
@@ -172,13 +182,8 @@ impl Swim {
     }
 
     fn fire(&mut self, timer: Timer<SwimId>) {
-        let (is_probe_timeout, sent) = (matches!(timer, Timer::SendIndirectProbe { .. }), self.runtime.messages.len());
         // An error says that a timer was outdated or out of order. foca has then put itself right.
         self.foca.handle_timer(timer, &mut self.runtime).ok();
-        if is_probe_timeout && self.runtime.messages.len() > sent {
-            // foca has sent indirect probes. It judges them only when the period ends.
-            self.runtime.end_period_after(ANSWER_WAIT);
-        }
     }
 
     fn finish(&mut self, may_have_doubts: bool, roster: &Roster) -> SwimActions {
@@ -202,6 +207,12 @@ impl Swim {
         }
         due
     }
+}
+
+/// Whether a member has returned from a report. It may be slow now and then, and only its observer has learned how
+/// slow. So the answer to a probe gets the whole period.
+fn was_reported(roster: &Roster, id: NodeId) -> bool {
+    roster.get(id).is_some_and(|entry| entry.status.incarnation > 0)
 }
 
 impl fmt::Debug for Swim {
