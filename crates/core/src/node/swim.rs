@@ -3,7 +3,7 @@
 use super::Node;
 use crate::effect::{Datagram, Outbox};
 use crate::membership::{NodeId, Peer};
-use crate::swim::SwimActions;
+use crate::swim::{OwnCondition, SwimActions};
 use crate::time::Time;
 use crate::wire::{SwimMessage, WIRE_WITH_SWIM};
 
@@ -15,7 +15,8 @@ impl Node {
 
     pub(super) fn tick_swim(&mut self, now: Time, out: &mut Outbox) {
         if self.config.tuning.wire_newest >= WIRE_WITH_SWIM {
-            let actions = self.swim.tick(now, &self.identity.me(), &self.roster, self.detector.has_waves());
+            let own = OwnCondition { has_waves: self.detector.has_waves(), is_overloaded: self.is_overloaded() };
+            let actions = self.swim.tick(now, &self.identity.me(), &self.roster, own);
             self.run_swim_actions(now, actions, out);
         }
     }

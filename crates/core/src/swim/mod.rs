@@ -74,6 +74,15 @@ pub(crate) struct SwimActions {
     pub(crate) to_confirm: Vec<NodeId>,
 }
 
+/// What the detector knows about this member itself.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OwnCondition {
+    /// Whether answers to this member came late in the last minutes.
+    pub(crate) has_waves: bool,
+    /// Whether its local health score is poor.
+    pub(crate) is_overloaded: bool,
+}
+
 impl Swim {
     pub(crate) fn new(me: &Peer, seed: u64, now: Time) -> Self {
         let config = Config {
@@ -95,22 +104,17 @@ impl Swim {
     }
 
     /// Follows the view, and fires foca's timers. Call it once a second: no timer needs to be more exact.
-    /// `has_waves` if answers to this member came late in the last minutes.
-    pub(crate) fn tick(&mut self, now: Time, me: &Peer, roster: &Roster, has_waves: bool) -> SwimActions {
+    pub(crate) fn tick(&mut self, now: Time, me: &Peer, roster: &Roster, own: OwnCondition) -> SwimActions {
         self.runtime.now = now;
         self.follow_view(me, roster);
         let mut may_have_doubts = !self.doubts.is_empty();
         while let Some(timer) = self.runtime.take_due_timer() {
             may_have_doubts = true;
-            let is_judged_early = match &timer {
-                Timer::SendIndirectProbe { probed_id, .. } => !has_waves && !was_reported(roster, probed_id.id),
-                _ => false,
-            };
-            let sent = self.runtime.messages.len();
-            self.fire(timer);
-            if is_judged_early && self.runtime.messages.len() > sent {
-                // foca has sent indirect probes. It judges them only when the period ends.
-                self.runtime.end_period_after(ANSWER_WAIT);
+            match timer {
+                Timer::SendIndirectProbe { probed_id, .. } if !own.has_waves && !was_reported(roster, probed_id.id) => {
+                    self.end_direct_probe(timer, own);
+                }
+                _ => self.fire(timer),
             }
         }
         // This member may be unable to finish a confirmation, so others must learn of the doubt at once. If every doubt
@@ -179,6 +183,17 @@ impl Swim {
         self.foca.apply_many([Member::down(member)].into_iter(), false, &mut self.runtime).expect(FOCA_SUCCEEDS);
         self.fire(Timer::RemoveDown(member));
         self.runtime.cancel_timeouts(member.id);
+    }
+
+    /// Fires the timeout of a direct probe, and ends the period early in two cases. If foca has sent indirect probes,
+    /// it would judge them only at the end of the period. And an overloaded member finishes no probes on the ring, so
+    /// SWIM must find the dead ones.
+    fn end_direct_probe(&mut self, timeout: Timer<SwimId>, own: OwnCondition) {
+        let sent = self.runtime.messages.len();
+        self.fire(timeout);
+        if self.runtime.messages.len() > sent || own.is_overloaded {
+            self.runtime.end_period_after(ANSWER_WAIT);
+        }
     }
 
     fn fire(&mut self, timer: Timer<SwimId>) {
