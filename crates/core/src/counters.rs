@@ -180,7 +180,7 @@ counters! {
     doubts_limited,
     /// Messages of SWIM that were received: probes, indirect probes, their answers, and gossip.
     swim_messages_received,
-    /// Messages of SWIM that were dropped, mostly because their sender is not in this member's group.
+    /// Messages of SWIM that were dropped, because they name another sender or make no sense to foca.
     swim_messages_dropped,
     /// Confirmations begun because SWIM suspects a member that the view holds as reachable.
     swim_confirmations,

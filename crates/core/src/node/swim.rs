@@ -15,7 +15,7 @@ impl Node {
 
     pub(super) fn tick_swim(&mut self, now: Time, out: &mut Outbox) {
         if self.config.tuning.wire_newest >= WIRE_WITH_SWIM {
-            let own = OwnCondition { has_waves: self.detector.has_waves(), is_overloaded: self.is_overloaded() };
+            let own = self.own_condition();
             let actions = self.swim.tick(now, &self.identity.me(), &self.roster, own);
             self.run_swim_actions(now, actions, out);
         }
@@ -23,10 +23,15 @@ impl Node {
 
     pub(super) fn on_swim_message(&mut self, now: Time, from: &Peer, message: SwimMessage, out: &mut Outbox) {
         self.counters.swim_messages_received += 1;
-        match self.swim.receive(now, from, message, &self.roster) {
+        let own = self.own_condition();
+        match self.swim.receive(now, from, message, &self.roster, own) {
             Some(actions) => self.run_swim_actions(now, actions, out),
             None => self.counters.swim_messages_dropped += 1,
         }
+    }
+
+    fn own_condition(&self) -> OwnCondition {
+        OwnCondition { has_waves: self.detector.has_waves(), is_overloaded: self.is_overloaded() }
     }
 
     fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {

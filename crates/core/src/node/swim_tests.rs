@@ -9,7 +9,7 @@ use proptest::test_runner::RngSeed;
 
 use super::tests::{TestNodes, addr, config};
 use super::*;
-use crate::swim::{NOTICED_WITHIN, PERIOD};
+use crate::swim::{NOTICED_WITHIN, OwnCondition, PERIOD};
 use crate::wire::{DatagramBuilder, DatagramKind, Header, SwimId, SwimMessage, cluster_tag};
 
 /// Starts `count` nodes whose settings `tune` changes, and waits until they have formed their groups.
@@ -94,6 +94,20 @@ fn a_member_of_wire_version_1_is_in_no_group_and_gets_no_message() {
 }
 
 #[test]
+fn a_probe_from_outside_the_group_is_answered_and_adds_no_member() {
+    let mut nodes = cluster(40, |_, _| ());
+    let before = group(&nodes, 1);
+    let outsider = (2..=40).find(|n| !before.contains(&u64::from(*n))).expect("there are two groups");
+    let received = nodes.node(outsider).counters().swim_messages_received;
+    let ping =
+        SwimMessage { sender: identity(&nodes, outsider), incarnation: 0, kind: Message::Ping(7), updates: vec![] };
+    send(&mut nodes, outsider, 1, &ping);
+    assert_eq!(nodes.node(outsider).counters().swim_messages_received, received + 1);
+    assert_eq!(group(&nodes, 1), before);
+    assert!(!group(&nodes, outsider).contains(&1));
+}
+
+#[test]
 fn a_wrong_finding_of_swim_changes_no_view_and_is_refuted() {
     for state in [State::Suspect, State::Down] {
         let mut nodes = cluster(6, |_, _| ());
@@ -116,7 +130,7 @@ fn two_members_that_take_each_other_to_be_down_come_together_again() {
         let message =
             SwimMessage { sender: SwimId::first(&from), incarnation: 0, kind: Message::Gossip, updates: vec![finding] };
         // What the node would send is lost.
-        node.swim.receive(now, &from, message, &node.roster).unwrap();
+        node.swim.receive(now, &from, message, &node.roster, OwnCondition::default()).unwrap();
     }
     nodes.run(PERIOD * 3);
     let healed = confirmations(&nodes, 2);

@@ -64,6 +64,8 @@ pub(crate) struct Swim {
     doubts: Doubts,
     /// The revision of the roster from which the group was taken.
     revision: u64,
+    /// Whether the last direct probe was not answered in time.
+    was_unanswered: bool,
 }
 
 /// What the node must do for [`Swim`].
@@ -75,7 +77,7 @@ pub(crate) struct SwimActions {
 }
 
 /// What the detector knows about this member itself.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct OwnCondition {
     /// Whether answers to this member came late in the last minutes.
     pub(crate) has_waves: bool,
@@ -100,6 +102,7 @@ impl Swim {
             runtime: SwimRuntime::new(now),
             doubts: Doubts::new(now),
             revision: 0,
+            was_unanswered: false,
         }
     }
 
@@ -111,8 +114,9 @@ impl Swim {
         while let Some(timer) = self.runtime.take_due_timer() {
             may_have_doubts = true;
             match timer {
-                Timer::SendIndirectProbe { probed_id, .. } if !own.has_waves && !was_reported(roster, probed_id.id) => {
-                    self.end_direct_probe(timer, own);
+                Timer::SendIndirectProbe { probed_id, .. } => {
+                    let may_be_slow = own.has_waves || was_reported(roster, probed_id.id);
+                    self.end_direct_probe(timer, may_be_slow, own.is_overloaded);
                 }
                 _ => self.fire(timer),
             }
@@ -122,24 +126,26 @@ impl Swim {
         if self.doubts.take_is_unanswered(|id| roster.get(id)?.evidence.last()) {
             self.foca.gossip(&mut self.runtime).expect(FOCA_SUCCEEDS);
         }
-        self.finish(may_have_doubts, roster)
+        self.finish(may_have_doubts, roster, own)
     }
 
-    /// Handles a message from the member `from`. Returns `None` if the sender is not in this member's group, or if foca
-    /// refuses the message.
+    /// Handles a message from the member `from`. Returns `None` if it names another sender, or if foca refuses it.
     pub(crate) fn receive(
         &mut self,
         now: Time,
         from: &Peer,
         mut message: SwimMessage,
         roster: &Roster,
+        own: OwnCondition,
     ) -> Option<SwimActions> {
         let me = *self.foca.identity();
-        if !message.sender.is_same_start(&SwimId::first(from)) || !self.is_in_group(&message.sender) {
+        if !message.sender.is_same_start(&SwimId::first(from)) {
             return None;
         }
         self.runtime.now = now;
-        // foca adds every member that it hears of, so it must hear of none outside the group.
+        // foca adds every member that it hears of, so it must keep none outside the group. The sender may be one while
+        // views differ. It gets its answer all the same, which costs less than the indirect probes would.
+        let is_outsider = !self.is_in_group(&message.sender);
         let mut updates = std::mem::take(&mut message.updates);
         updates.retain(|update| *update.id() == me || self.is_in_group(update.id()));
         // Each refutation sends several datagrams, so one message must not cause many.
@@ -147,8 +153,11 @@ impl Swim {
         updates.dedup_by_key(|update| update.id().id);
         let has_updates = !updates.is_empty();
         self.foca.apply_many(updates.into_iter(), true, &mut self.runtime).expect(FOCA_SUCCEEDS);
-        self.foca.handle_data(&message.header_for(*self.foca.identity()), &mut self.runtime).ok()?;
-        Some(self.finish(has_updates, roster))
+        let result = self.foca.handle_data(&message.header_for(*self.foca.identity()), &mut self.runtime);
+        if is_outsider {
+            self.remove(message.sender);
+        }
+        result.ok().map(|()| self.finish(has_updates, roster, own))
     }
 
     /// The other members of the group.
@@ -185,13 +194,16 @@ impl Swim {
         self.runtime.cancel_timeouts(member.id);
     }
 
-    /// Fires the timeout of a direct probe, and ends the period early in two cases. If foca has sent indirect probes,
-    /// it would judge them only at the end of the period. And an overloaded member finishes no probes on the ring, so
-    /// SWIM must find the dead ones.
-    fn end_direct_probe(&mut self, timeout: Timer<SwimId>, own: OwnCondition) {
+    /// Fires the timeout of a direct probe, and ends the period early in two cases. If the probe is unanswered, foca
+    /// would judge it only at the end of the period. And an overloaded member finishes no probes on the ring, so SWIM
+    /// must find the dead ones. But answers that may only be slow get the whole period. Two unanswered probes in a row
+    /// are a sign of that, and haste would then add to the load.
+    fn end_direct_probe(&mut self, timeout: Timer<SwimId>, may_be_slow: bool, is_overloaded: bool) {
         let sent = self.runtime.messages.len();
         self.fire(timeout);
-        if self.runtime.messages.len() > sent || own.is_overloaded {
+        let is_unanswered = self.runtime.messages.len() > sent;
+        let was_unanswered = std::mem::replace(&mut self.was_unanswered, is_unanswered);
+        if (is_unanswered || is_overloaded) && !may_be_slow && !was_unanswered {
             self.runtime.end_period_after(ANSWER_WAIT);
         }
     }
@@ -201,19 +213,24 @@ impl Swim {
         self.foca.handle_timer(timer, &mut self.runtime).ok();
     }
 
-    fn finish(&mut self, may_have_doubts: bool, roster: &Roster) -> SwimActions {
-        let to_confirm = if may_have_doubts { self.begin_confirmations(roster) } else { Vec::new() };
+    fn finish(&mut self, may_have_doubts: bool, roster: &Roster, own: OwnCondition) -> SwimActions {
+        let to_confirm = if may_have_doubts { self.begin_confirmations(roster, own) } else { Vec::new() };
         SwimActions { messages: std::mem::take(&mut self.runtime.messages), to_confirm }
     }
 
     /// Returns the members in doubt whose confirmation is due. Each is told what foca holds, so that a live one refutes
     /// that in its answer (the buddy system of Lifeguard, section IV.C).
-    fn begin_confirmations(&mut self, roster: &Roster) -> Vec<NodeId> {
+    fn begin_confirmations(&mut self, roster: &Roster, own: OwnCondition) -> Vec<NodeId> {
         let is_in_doubt =
             |member: &&Member<SwimId>| member.state() != State::Alive && roster.is_reachable(member.id().id);
         let in_doubt = || self.foca.iter_membership_state().filter(is_in_doubt);
         self.doubts.set(in_doubt().map(|member| member.id().id));
         let due = self.doubts.take_due(self.runtime.now);
+        if own.is_overloaded {
+            // This member could not finish a confirmation, so it only gossips its doubts. If all members share a busy
+            // machine, their confirmations would keep it busy for good.
+            return Vec::new();
+        }
         for member in in_doubt().filter(|member| due.contains(&member.id().id)) {
             // foca does not tell its own incarnation. The lowest one replaces nothing at the receiver.
             let (sender, updates) = (*self.foca.identity(), vec![member.clone()]);

@@ -53,7 +53,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_ports_closed", "Answers of hosts that no process has the port of a member (ICMP)."),
     counter("tidings_doubts", "Connections to members that were closed or refused; each causes a probe at most."),
     counter("tidings_swim_messages_received", "Messages of SWIM received: probes, their answers and gossip."),
-    counter("tidings_swim_messages_dropped", "Messages of SWIM dropped, mostly because they came from another group."),
+    counter("tidings_swim_messages_dropped", "Messages of SWIM dropped, because they name a wrong sender or receiver."),
     counter("tidings_swim_confirmations", "Confirmations begun because SWIM suspects a reachable member."),
     gauge("tidings_neighbours", "Members to which this one should hold an idle connection."),
     gauge("tidings_neighbours_connected", "Members to which this one holds an idle connection."),
