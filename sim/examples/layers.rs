@@ -1,8 +1,9 @@
 //! Measures what each layer of failure detection achieves: the ring, SWIM, and both together. In each run a share of
 //! the members stands still for 200 ms of every 500 ms, and another host falls silent.
 //!
-//! `cargo run --release -p tidings-sim --example layers -- [SEEDS]`. The exit code is 1 if a row with SWIM has a wrong
-//! report or misses the guarantee, or if both layers together find fewer than 19 of 20 crashes within 20 s.
+//! `cargo run --release -p tidings-sim --example layers -- [SEEDS [both|ring|SWIM]]`. The exit code is 1 if a row with
+//! SWIM has a wrong report or misses the guarantee, or if both layers together find fewer than 19 of 20 crashes within
+//! 20 s.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -31,7 +32,9 @@ fn main() -> ExitCode {
     println!("|---|---|---|---|---|---|---|---|");
     let mut is_pass = true;
     let rows = [(Layers::Both, "both", 1..3), (Layers::Ring, "ring", 1..3), (Layers::Swim, "SWIM", 0..3)];
-    for (layers, name, shares) in rows {
+    let only = std::env::args().nth(2);
+    assert!(only.as_ref().is_none_or(|only| rows.iter().any(|row| row.1 == only)), "layers are both, ring or SWIM");
+    for (layers, name, shares) in rows.into_iter().filter(|row| only.as_ref().is_none_or(|only| only == row.1)) {
         for (members, thirds) in [24, 200].into_iter().flat_map(|members| shares.clone().map(move |it| (members, it))) {
             let throttled = members * thirds / 3;
             let runs = (1..=seeds).into_par_iter().map(|seed| crash_once(layers, members, throttled, seed));

@@ -147,6 +147,11 @@ impl Links {
         self.last_stall = now;
     }
 
+    /// When this process last stalled, or else when it started.
+    pub(crate) const fn last_stall(&self) -> Time {
+        self.last_stall
+    }
+
     /// Whether this process has not stalled since this time.
     pub(super) fn has_run_since(&self, time: Time) -> bool {
         time >= self.last_stall

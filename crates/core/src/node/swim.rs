@@ -3,7 +3,7 @@
 use super::Node;
 use crate::effect::{Datagram, Outbox};
 use crate::membership::{NodeId, Peer};
-use crate::swim::{OwnCondition, SwimActions};
+use crate::swim::{OwnCondition, PERIOD, SwimActions};
 use crate::time::Time;
 use crate::wire::{SwimMessage, WIRE_WITH_SWIM};
 
@@ -31,7 +31,8 @@ impl Node {
     }
 
     fn own_condition(&self) -> OwnCondition {
-        OwnCondition { has_waves: self.detector.has_waves(), is_overloaded: self.is_overloaded() }
+        let has_stalled = self.clock.now().since(self.detector.links().last_stall()) < PERIOD;
+        OwnCondition { has_waves: self.detector.has_waves(), has_stalled, is_overloaded: self.is_overloaded() }
     }
 
     fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {

@@ -81,6 +81,8 @@ pub(crate) struct SwimActions {
 pub(crate) struct OwnCondition {
     /// Whether answers to this member came late in the last minutes.
     pub(crate) has_waves: bool,
+    /// Whether its process has stalled within the last period.
+    pub(crate) has_stalled: bool,
     /// Whether its local health score is poor.
     pub(crate) is_overloaded: bool,
 }
@@ -116,7 +118,7 @@ impl Swim {
             match timer {
                 Timer::SendIndirectProbe { probed_id, .. } => {
                     let may_be_slow = own.has_waves || was_reported(roster, probed_id.id);
-                    self.end_direct_probe(timer, may_be_slow, own.is_overloaded);
+                    self.end_direct_probe(timer, may_be_slow, own.has_stalled);
                 }
                 _ => self.fire(timer),
             }
@@ -195,15 +197,15 @@ impl Swim {
     }
 
     /// Fires the timeout of a direct probe, and ends the period early in two cases. If the probe is unanswered, foca
-    /// would judge it only at the end of the period. And an overloaded member finishes no probes on the ring, so SWIM
+    /// would judge it only at the end of the period. And a member that stalls finishes no probes on the ring, so SWIM
     /// must find the dead ones. But answers that may only be slow get the whole period. Two unanswered probes in a row
     /// are a sign of that, and haste would then add to the load.
-    fn end_direct_probe(&mut self, timeout: Timer<SwimId>, may_be_slow: bool, is_overloaded: bool) {
+    fn end_direct_probe(&mut self, timeout: Timer<SwimId>, may_be_slow: bool, has_stalled: bool) {
         let sent = self.runtime.messages.len();
         self.fire(timeout);
         let is_unanswered = self.runtime.messages.len() > sent;
         let was_unanswered = std::mem::replace(&mut self.was_unanswered, is_unanswered);
-        if (is_unanswered || is_overloaded) && !may_be_slow && !was_unanswered {
+        if (is_unanswered || has_stalled) && !may_be_slow && !was_unanswered {
             self.runtime.end_period_after(ANSWER_WAIT);
         }
     }
