@@ -172,10 +172,8 @@ TABLES = [
     Table("traffic", "members", [PACKETS, BYTES], [
         Row("20", "quiet --nodes 20", 5),
         Row("50", "quiet", 3),
-        Row("128", "quiet --nodes 128", 1),
     ]),
     Table("propagation", "network, loss", PROPAGATION, [
-        Row("`lan`, none", f"canary {LOSS}=0%", 1),
         Row("`lan`, 10 %", "canary", 1),
     ]),
     Table("cost", "members, fault", COST, SILENT),
