@@ -24,6 +24,10 @@ const PROBES_PER_STEP: usize = 4;
 /// How many members a step probes if a break is near, so that packet loss is not taken for one.
 const PROBES_BEFORE_BREAK: usize = 12;
 
+/// By this factor a step sends fewer probes while the rate limit on failure traffic is used up. If it sent none, the
+/// missing answers would count as a break.
+const FEWER_AT_LIMIT: usize = 4;
+
 /// How many of the latest probes count: those of three seconds.
 const PROBES_JUDGED: usize = 60;
 
@@ -47,16 +51,14 @@ impl ReachCheck {
         Self { next_at: now, probes: VecDeque::new(), has_passed_in_step: false }
     }
 
-    /// Sends the probes that are due, unless the rate limit on failure traffic is used up.
+    /// Sends the probes that are due.
     pub(super) fn step(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) {
         if now < self.next_at {
             return;
         }
         (self.next_at, self.has_passed_in_step) = (now + STEP_EVERY, false);
-        if prober.is_failure_limit_reached(now) {
-            return;
-        }
-        let count = if prober.connectivity.is_break_near(now) { PROBES_BEFORE_BREAK } else { PROBES_PER_STEP };
+        let wanted = if prober.connectivity.is_break_near(now) { PROBES_BEFORE_BREAK } else { PROBES_PER_STEP };
+        let count = if prober.is_failure_limit_reached(now) { wanted / FEWER_AT_LIMIT } else { wanted };
         for peer in (0..count).filter_map(|_| random_member(roster, rng)) {
             self.probes.push_back(prober.send_ping(now, peer, ProbePurpose::ReachCheck));
         }
@@ -86,4 +88,30 @@ fn random_member(roster: &Roster, rng: &mut Xoshiro256PlusPlus) -> Option<Peer> 
         reachable => roster.nth_reachable(rng.random_range(0..reachable))?,
     };
     roster.get(id).map(|entry| entry.peer)
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::SeedableRng;
+
+    use super::*;
+    use crate::detector::{DetectorSettings, FAILURE_DATAGRAMS_AT_ONCE};
+    use crate::membership::{Generation, MemberState, NodeId};
+
+    #[test]
+    fn each_step_probes_although_the_rate_limit_is_used_up() {
+        let (mut now, mut rng) = (Time::ZERO, Xoshiro256PlusPlus::seed_from_u64(1));
+        let other =
+            Peer { id: NodeId(2), addr: ([10, 0, 0, 2], 7900).into(), generation: Generation::first(1), nonce: 2 };
+        let mut roster = Roster::new(NodeId(1));
+        roster.insert(other, MemberState::Reachable, now);
+        let (mut check, mut prober) = (ReachCheck::new(now), Prober::new(DetectorSettings::default(), now));
+        for step in 1..=5 {
+            (0..2 * FAILURE_DATAGRAMS_AT_ONCE).for_each(|_| prober.count_failure_datagram(now));
+            check.step(now, &roster, &mut rng, &mut prober);
+            assert_eq!(prober.awaited_len(), step);
+            prober.connectivity.note_answer(now);
+            now = now + STEP_EVERY;
+        }
+    }
 }
