@@ -456,17 +456,19 @@ async fn a_command_is_killed_at_its_timeout_with_its_children_and_its_output_is_
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_function_that_panics_is_critical_and_asked_again() {
     let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
-    let has_panicked = Arc::new(AtomicBool::new(false));
+    let is_mended = Arc::new(AtomicBool::new(false));
+    let seen_by_function = Arc::clone(&is_mended);
     let function = Check::function(move || {
-        let has_panicked = has_panicked.swap(true, Ordering::SeqCst);
+        let is_mended = seen_by_function.load(Ordering::SeqCst);
         async move {
-            assert!(has_panicked, "the first call fails on purpose");
+            assert!(is_mended, "the call fails on purpose");
             CheckOutcome::passing("well")
         }
     });
     register(&offers, "web", function.every(INTERVAL)).await;
     let check = check_when(&offers, "service:web", |check| check.checked_ms.is_some()).await;
     assert!(check.level == Level::Critical && check.output.contains("panic"), "{}", check.output);
+    is_mended.store(true, Ordering::SeqCst);
     check_when(&offers, "service:web", |check| check.level == Level::Passing).await;
 }
 
