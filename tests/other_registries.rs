@@ -359,7 +359,7 @@ async fn xds_pushes_a_new_instance_and_ends_with_the_agent() {
         a.put("web/1", "10.0.0.1:80", a.grant(60).await).await.unwrap();
     }
     a.http.close().await;
-    assert_refused(soon(responses.message()).await, "ending");
+    assert_refused(soon(responses.message()).await, "shutting down");
 }
 
 #[tokio::test]
