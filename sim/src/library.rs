@@ -50,6 +50,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("killed-processes", include_str!("../scenarios/killed-processes.toml")),
     ("killed-two-of-four", include_str!("../scenarios/killed-two-of-four.toml")),
     ("large-records", include_str!("../scenarios/large-records.toml")),
+    ("last-member", include_str!("../scenarios/last-member.toml")),
     ("latency-step", include_str!("../scenarios/latency-step.toml")),
     ("latency-step-of-one", include_str!("../scenarios/latency-step-of-one.toml")),
     ("leave-and-join", include_str!("../scenarios/leave-and-join.toml")),

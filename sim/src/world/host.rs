@@ -68,7 +68,7 @@ pub(super) struct SimulatedHost {
     pub(super) epoch: Epoch,
     /// `None` while no process runs.
     pub(super) node: Option<Process>,
-    /// Whether every datagram is refused: the last process was killed while the host went on, or a firewall refuses it.
+    /// Whether every datagram is refused: the last process ended while the host went on, or a firewall refuses it.
     pub(super) refuses: bool,
     pub(super) clock: LocalClock,
     /// How far the wall clock is ahead of the true time, in seconds. Negative if it is behind.

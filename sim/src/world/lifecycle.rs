@@ -79,6 +79,12 @@ impl World {
         self.update_anomaly(index);
     }
 
+    /// Ends the process of a member that has left. Its host goes on, and refuses datagrams from now on.
+    pub(super) fn exit(&mut self, index: HostIndex) {
+        self.stop(index);
+        self.hosts[index].refuses = true;
+    }
+
     pub(super) fn wake(&mut self, index: HostIndex, number: u64) {
         let now = self.net.now;
         let host = &mut self.hosts[index];

@@ -436,7 +436,7 @@ impl World {
         let input = match happening {
             WorldEvent::Wake { host, number } => return self.wake(host, number),
             WorldEvent::Datagram { to, from, bytes } => return self.receive(to, from, &bytes),
-            WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.stop(host),
+            WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.exit(host),
             WorldEvent::Exit { .. } => None,
             WorldEvent::PortClosed { to, addr } => {
                 self.hosts[to].node.is_some().then_some((to, Input::PortClosed(addr)))

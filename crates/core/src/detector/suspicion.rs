@@ -2,7 +2,7 @@
 //! and when a suspicion ends. `evidence` decides when the reports are enough. The parent module decides which members
 //! are suspected.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -140,6 +140,8 @@ pub(super) struct Suspicions {
     open: BTreeMap<NodeId, Suspicion>,
     /// Members that this one cannot reach itself.
     pub(super) suspects: ProbeRotation,
+    /// The suspects whose hosts told this member that no process has the port.
+    refusing: BTreeSet<NodeId>,
     /// Members that this one last reported as unreachable. It keeps probing them: if no other member believed the
     /// report, no other would withdraw it.
     pub(super) reported: ProbeRotation,
@@ -158,6 +160,7 @@ impl Suspicions {
             zone,
             open: BTreeMap::new(),
             suspects: ProbeRotation::default(),
+            refusing: BTreeSet::new(),
             reported: ProbeRotation::default(),
             last_helper: None,
             last_cleared_at: None,
@@ -270,6 +273,7 @@ impl Suspicions {
 
     /// Notes that the host of a suspect said that no process has the port.
     pub(super) fn on_port_closed(&mut self, now: Time, id: NodeId) {
+        self.refusing.insert(id);
         if let Some(suspicion) = self.open.get_mut(&id) {
             (suspicion.is_refused, suspicion.has_new_evidence) = (true, true);
             self.last_evidence_at = now;
@@ -279,6 +283,7 @@ impl Suspicions {
     /// Notes that this member reaches the given one again. Returns whether it was a suspect.
     pub(super) fn clear_suspect(&mut self, now: Time, id: NodeId) -> bool {
         let was_suspect = self.suspects.remove(id);
+        self.refusing.remove(&id);
         if was_suspect {
             self.last_cleared_at = Some(now);
         }
@@ -342,12 +347,14 @@ impl Suspicions {
     pub(super) fn forget(&mut self, id: NodeId) {
         self.open.remove(&id);
         self.suspects.remove(id);
+        self.refusing.remove(&id);
         self.backoffs.remove(id);
     }
 
     /// Drops what is stored about members that are no longer present.
     pub(super) fn remove_outdated(&mut self, is_present: impl Fn(&NodeId) -> bool) {
         self.suspects.retain(&is_present);
+        self.refusing.retain(&is_present);
         self.backoffs.retain(is_present);
     }
 
@@ -525,7 +532,10 @@ impl Suspicions {
         // If a suspect has answered again since this suspicion began, cut links are being restored. Members that sent
         // no report may then be reachable.
         let is_mending = self.last_cleared_at.is_some_and(|at| at >= opened);
-        if others == 0 || (reports > 0 && reports < QUORUM && is_all && !is_mending) {
+        // A member that is refused by the hosts of all others is the last one. The refusals show that its link works.
+        let is_last =
+            self.refusing.iter().filter(|other| **other != id && roster.is_reachable(**other)).count() == others;
+        if is_last || (reports > 0 && reports < QUORUM && is_all && !is_mending) {
             let result = suspicion.assess(now, prober.timeout_after_loss(id), prober.answer_ratio, reports);
             if matches!(result, SuspicionState::Confirmed { .. } | SuspicionState::Refused { .. }) {
                 self.apply_result(now, id, result, prober);
