@@ -1,5 +1,6 @@
 //! Plans and makes the runs that measure one interval and timeout in the user's world.
 
+use std::collections::BTreeMap;
 use std::iter::repeat_n;
 use std::time::Duration;
 
@@ -114,9 +115,10 @@ impl TrialPlan {
             lives_left -= lives;
             let crashes = self.crash_trials(self.effort.crashes - figures.crashes);
             let batch: Vec<_> = repeat_n(PlannedTrial::Life, lives).chain(crashes).zip(&mut seeds).collect();
-            let run = |(trial, seed)| (!observer.is_over()).then(|| self.run(trial, seed, observer));
-            let results: Vec<_> = batch.into_par_iter().with_max_len(1).map(run).collect::<Option<_>>()?;
-            results.into_iter().for_each(|result| self.add(result, &mut figures));
+            let run = |(trial, seed)| (!observer.is_over()).then(|| (seed, self.run(trial, seed, observer)));
+            // Runs with crashes take longer. They begin first, so that no core is idle for long at the end.
+            let results: BTreeMap<_, _> = batch.into_iter().rev().par_bridge().map(run).collect::<Option<_>>()?;
+            results.into_values().for_each(|result| self.add(result, &mut figures));
             if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.meets(wishes)) {
                 break;
             }

@@ -6,7 +6,7 @@ use indicatif::{ProgressBar, ProgressStyle};
 
 use super::measure::TrialObserver;
 
-/// The length of a progress bar that is full.
+/// The length of the progress bar for one measurement.
 const BAR_FULL: f64 = 10_000.0;
 
 /// Shows the present step of the search and how much of it is done.
@@ -32,9 +32,11 @@ impl<'a> SearchProgress<'a> {
         self.bar.finish_and_clear();
     }
 
-    pub(super) fn begin(&mut self, step: String) {
+    /// Begins a step that consists of this many measurements.
+    pub(super) fn begin(&mut self, step: String, measurements: usize) {
         self.steps += 1;
         self.bar.set_prefix(self.steps.to_string());
+        self.bar.set_length(BAR_FULL as u64 * measurements as u64);
         self.bar.set_position(0);
         self.bar.set_message(step);
     }

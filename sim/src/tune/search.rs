@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use rayon::prelude::*;
 use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::{Conditions, Estimate};
 
@@ -69,7 +70,7 @@ impl TuneQuestion {
 pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool + Sync)) -> Result<TuneAdvice, String> {
     let mut search = TimingSearch::new(question, SearchProgress::new(shows, is_over));
     let in_use = search.candidates[0];
-    let advice = match search.survey(in_use) {
+    let advice = match search.survey(&[in_use]) {
         Err(SearchCutShort) => Err("the time was up before the first run ended; --time-max allows more".to_owned()),
         Ok(()) => match &search.tried[&in_use].figures.broken {
             Some(what) => Err(format!("the scenario cannot be run with the settings in use: {what}")),
@@ -144,7 +145,7 @@ impl<'a> TimingSearch<'a> {
         };
         let nearest = if verdict == Verdict::Conflict { self.ways_out(timing) } else { Vec::new() };
         // The answer stands even if there is no time left to show its neighbours.
-        let _ = timing.neighbours(&self.candidates).into_iter().try_for_each(|neighbour| self.survey(neighbour));
+        let _ = self.survey(&timing.neighbours(&self.candidates));
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
         if verdict == Verdict::Conflict && self.tried.values().any(|tried| tried.may_meet(&self.question.wishes)) {
             return self.advice();
@@ -207,7 +208,7 @@ impl<'a> TimingSearch<'a> {
             if self.tried.contains_key(&timing) {
                 return Ok(Some(timing));
             }
-            self.survey(timing)?;
+            self.survey(&[timing])?;
         }
         Ok(None)
     }
@@ -255,18 +256,25 @@ impl<'a> TimingSearch<'a> {
         }
     }
 
-    /// Measures settings quickly, unless they were measured already.
-    fn survey(&mut self, timing: ProbeTiming) -> Result<(), SearchCutShort> {
-        if self.tried.contains_key(&timing) {
-            return Ok(());
+    /// Measures settings quickly and side by side, except those that were measured already.
+    fn survey(&mut self, timings: &[ProbeTiming]) -> Result<(), SearchCutShort> {
+        let mut untried: Vec<_> = timings.iter().copied().filter(|timing| !self.tried.contains_key(timing)).collect();
+        untried.dedup();
+        let wanted = self.tried.len() + untried.len();
+        untried.truncate(self.question.candidates.saturating_sub(self.tried.len()));
+        match untried[..] {
+            [] => {}
+            [timing] => self.progress.begin(format!("trying {timing}"), 1),
+            _ => self.progress.begin(format!("trying {} settings", untried.len()), untried.len()),
         }
-        if self.tried.len() >= self.question.candidates {
-            return Err(SearchCutShort);
-        }
-        self.progress.begin(format!("trying {timing}"));
-        let figures = self.measure(timing, TrialEffort::survey(self.question.from), None)?;
-        self.tried.insert(timing, TriedTiming::new(figures, None));
-        Ok(())
+        let measure = |timing: ProbeTiming| {
+            let figures = self.measure(timing, TrialEffort::survey(self.question.from), None).ok()?;
+            Some((timing, TriedTiming::new(figures, None)))
+        };
+        let measured: Vec<_> = untried.into_par_iter().with_max_len(1).filter_map(measure).collect();
+        let is_whole = self.tried.len() + measured.len() == wanted;
+        self.tried.extend(measured);
+        if is_whole { Ok(()) } else { Err(SearchCutShort) }
     }
 
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
@@ -274,7 +282,7 @@ impl<'a> TimingSearch<'a> {
         if !self.tried[&timing].figures.has_percentile() {
             self.confirmations += 1;
             let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
-            self.progress.begin(format!("confirming {timing}"));
+            self.progress.begin(format!("confirming {timing}"), 1);
             let effort = TrialEffort::confirmation(seed, self.question.seeds);
             let mut figures = self.measure(timing, effort, Some(wishes))?;
             // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
@@ -290,7 +298,7 @@ impl<'a> TimingSearch<'a> {
         if timing == self.candidates[0] || self.tried[&timing].safety == Some(Ok(())) {
             return Ok(true);
         }
-        self.progress.begin(format!("checking {timing}"));
+        self.progress.begin(format!("checking {timing}"), 1);
         let settings = (&timing.tuning(&self.in_use), &self.in_use);
         let safety = safety::check(&safety::scenarios(), settings, self.question.from, &self.progress);
         let safety = safety.ok_or(SearchCutShort)?;
