@@ -300,7 +300,7 @@ fn a_table_into_a_pipe_is_lines_without_colour() {
     assert!(lines.iter().all(|line| !line.contains('\x1b')), "{lines:?}");
     assert!(lines[0].contains("ready"), "{lines:?}");
     assert!(lines[1].contains("member_up          a 127.0.0.1:"), "{lines:?}");
-    assert!(lines[3].contains("estimate           a crash is known to everybody after 0.3"), "{lines:?}");
+    assert!(lines[3].contains("estimate           all members know of a crash after 0.3"), "{lines:?}");
     assert!(lines[2].contains("service_up         web@a:80 at 127.0.0.1:80 passing tag=v1"), "{lines:?}");
 }
 

@@ -475,7 +475,7 @@ mod tests {
         assert!(of("# indirect_probes = 5").ends_with("# tuning: t.toml:3"), "{text}");
         assert!(of("# probe_interval = ").ends_with("# detect_within: flag --detect-within"), "{text}");
         assert!(of("# evict_after = 60s").ends_with("# profile wan: t.toml:1"), "{text}");
-        assert!(of("# a crash is known to everybody after").contains("4.00 s (worst)"), "{text}");
+        assert!(of("# all members know of a crash after").contains("4.00 s (worst)"), "{text}");
         assert!(parsed(&text).is_ok(), "what is shown can be read");
         let error = show(&["--detect-within", "100ms"]).expect_err("too soon").to_string();
         assert!(error.contains("detect_within must be "), "{error}");

@@ -86,7 +86,7 @@ impl Estimate {
 impl fmt::Display for Estimate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [p50, p99, worst] = [self.detect_p50, self.detect_p99, self.detect_worst].map(|span| span.as_secs_f64());
-        write!(f, "a crash is known to everybody after {p50:.2} s (p50), {p99:.2} s (p99), {worst:.2} s (worst); ")?;
+        write!(f, "all members know of a crash after {p50:.2} s (p50), {p99:.2} s (p99), {worst:.2} s (worst); ")?;
         write!(f, "an idle member sends {:.1} packets and {:.0} bytes a second", self.packets_per_s, self.bytes_per_s)
     }
 }

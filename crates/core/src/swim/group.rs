@@ -9,8 +9,8 @@ use std::ops::RangeInclusive;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::wire::{SwimId, WIRE_WITH_SWIM};
 
-/// The fewest members of a group, unless the cluster is smaller. If a quarter of all members run freely, 99 of 100 such
-/// groups have one of them.
+/// The fewest members of a group, unless the cluster is smaller. If a quarter of all members run freely, a group of
+/// this size has none of them with a chance of 1 %.
 const GROUP_MIN: usize = 16;
 
 /// The other members in the group of the owner of `roster`.
