@@ -366,7 +366,7 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
     let scenario = scenario_at(name, text, &point)?;
     if args.seeds > 1 {
         if args.trace.is_some() || args.result.is_some() {
-            eprintln!("warning: --trace and --result write nothing with several seeds; run one seed with --seed");
+            eprintln!("tidings-sim: warning: --trace and --result write nothing with several seeds; leave out --seeds");
         }
         let shows = io::stderr().is_terminal();
         let summary = RunSummary::of_seeds(name, &scenario, args.seed, args.seeds, shows);
