@@ -156,14 +156,19 @@ pub fn watermarks_are_true(world: &World) -> Result<(), String> {
         .collect();
     for (host, node) in world.running() {
         let Some(node) = node.as_tidings() else { continue };
-        let listed: BTreeMap<(Owner, Key), Version> =
-            node.present_records().into_iter().map(|(owner, key, version)| ((owner, key), version)).collect();
+        let listed = node.present_records();
+        let by_owner: BTreeMap<_, _> = listed.chunk_by(|a, b| a.0 == b.0).map(|owned| (owned[0].0, owned)).collect();
         for (owner, watermark) in node.watermarks() {
-            let made = truth.get(&owner).into_iter().flatten().filter(|(_, version)| *version <= watermark);
-            let missing =
-                made.filter(|(key, version)| listed.get(&(owner, key.clone())).is_none_or(|here| here < version));
-            let what = format!("host {host}: has watermark {watermark}, but lacks");
-            fail_if_any(&what, missing.map(|(key, version)| format!("{} v{version}", named(owner, key))))?;
+            let owned = by_owner.get(&owner).copied().unwrap_or_default();
+            let is_missing = |(key, version): &&(Key, Version)| {
+                let found = owned.binary_search_by(|(_, other, _)| other.cmp(key));
+                *version <= watermark && !found.is_ok_and(|index| owned[index].2 >= *version)
+            };
+            let mut missing = truth.get(&owner).into_iter().flatten().filter(is_missing).peekable();
+            if missing.peek().is_some() {
+                let what = format!("host {host}: has watermark {watermark}, but lacks");
+                return fail_if_any(&what, missing.map(|(key, version)| format!("{} v{version}", named(owner, key))));
+            }
         }
     }
     Ok(())
