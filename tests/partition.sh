@@ -4,7 +4,7 @@
 #   tests/partition.sh [BINARY]
 #
 # BINARY is the tidings command to test; without it, `cargo build` makes one. Needs root, Linux, ip (iproute2) and nft
-# (nftables). Takes a minute and a half, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
+# (nftables). Takes two minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -52,8 +52,11 @@ number=0
 for zone in $ZONES; do
     number=$((number + 1))
     for host in $(seq "$EACH"); do
+        service=shared
+        if [ "$zone$host" = b2 ]; then service=single; fi
         # Not with `within`: $! must be the process id of the member itself.
         ip netns exec "$NET" "$BINARY" node --cluster parted --name "$zone$host" --zone "$zone" --bind "127.0.$number.$host:7900" \
+            --service "name=$service,addr=127.0.$number.$host:80" \
             --join 127.0.3.1:7900,127.0.1.1:7900 --output jsonl >"$WORK/$zone$host.jsonl" 2>"$WORK/$zone$host.err" </dev/null &
         members+=($!)
     done
@@ -83,15 +86,21 @@ verdict "$([ "$dropped" = 2 ] && [ "$suspected" -gt 0 ]; echo $?)" "zones a and 
 verdict "$([ "$out" = 0 ]; echo $?)" "no member was reported as unreachable for it ($out times)"
 sleep 5
 
-paused="${members[4]}"
-for time in 1 2; do
+# pause NAME PID SECONDS: stops a member for two seconds. All that reported it must have it back after SECONDS.
+pause() {
+    local before gone back
     before="$(told member_reachable)" gone="$(told member_unreachable)"
-    kill -STOP "$paused"
+    kill -STOP "$2"
     sleep 2
-    kill -CONT "$paused"
-    sleep 2
+    kill -CONT "$2"
+    sleep "$3"
     gone=$(($(told member_unreachable) - gone)) back=$(($(told member_reachable) - before))
-    verdict "$([ "$back" -ge "$gone" ]; echo $?)" "pause $time: out of $gone views, and back in $back after 2 s"
+    verdict "$([ "$back" -ge "$gone" ]; echo $?)" "$1: out of $gone views, and back in $back after $3 s"
     sleep 5
-done
+}
+pause "pause of the only instance" "${members[4]}" 2
+pause "its second pause" "${members[4]}" 2
+pause "pause of one of several instances" "${members[5]}" 2
+# After a relapse, a member that no service depends on returns when it has been answered steadily.
+pause "its second pause" "${members[5]}" 5
 exit "$failed"
