@@ -35,6 +35,8 @@ class Cluster:
             subprocess.run([binary, "keygen"], stdout=file, check=True)
         for port in PORTS:
             options = f"--cluster walls --name m{port} --bind {HOST}:{port} --join {HOST}:{PORTS[0]} --output jsonl"
+            # The only instance of a service returns at once, however often its member has failed.
+            options += f" --service name=s{port},addr={HOST}:80"
             command = [binary, "node", "--key-file", key, *options.split()]
             member = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
             cleanup.callback(member.kill)
