@@ -32,6 +32,7 @@ mod seeds;
 mod sent_datagrams;
 pub mod signals;
 pub mod socket;
+mod source_address;
 pub mod state_file;
 pub mod stats;
 pub mod streams;

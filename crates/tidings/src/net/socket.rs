@@ -21,6 +21,7 @@ use tokio::net::UdpSocket;
 pub use super::bind_error::BindError;
 use super::counter::AtomicCounter;
 use super::icmp::{self, DatagramError};
+use super::source_address::send_from;
 
 /// Datagrams whose first byte is this or higher are QUIC; all others are gossip. Every QUIC packet of a member has
 /// QUIC's fixed bit set (RFC 9000, section 17). The extension that may clear it (RFC 9287) is off at all members.
@@ -116,6 +117,8 @@ pub struct Socket {
     inbox: Mutex<ReceiveBuffers>,
     quic: Mutex<QuicQueue>,
     errors: Mutex<Vec<DatagramError>>,
+    /// The gossip datagram that is being handled, if the port is bound to all addresses.
+    question: Mutex<Option<Question>>,
     /// Whether the last QUIC packet found no room in the kernel's send buffer.
     is_send_buffer_full: AtomicBool,
     counters: SocketCounters,
@@ -154,7 +157,8 @@ impl Socket {
     /// Receives the datagrams that one system call returns. Passes gossip to `each`, which may change it in place, and
     /// QUIC to the endpoint. Returns how many datagrams came in; 0 if none was waiting.
     ///
-    /// `each` must not call `receive`.
+    /// `each` must not call `receive`. What it [sends](Self::send) back comes from the address that was asked, because
+    /// the asker and its firewall drop an answer from any other.
     ///
     /// # Errors
     /// The socket can no longer be used. An error that only reports an earlier send is counted instead.
@@ -175,7 +179,11 @@ impl Socket {
                 match kind {
                     DatagramProtocol::Gossip => {
                         self.counters.gossip_received.add(1, datagram.len());
-                        each(canonical(meta.addr), datagram);
+                        let from = canonical(meta.addr);
+                        let asked = meta.dst_ip.filter(|_| self.local.ip().is_unspecified());
+                        *lock(&self.question) = asked.map(|asked| Question { from, asked });
+                        each(from, datagram);
+                        *lock(&self.question) = None;
                     }
                     DatagramProtocol::Quic => {
                         for_quic += 1;
@@ -219,10 +227,7 @@ impl Socket {
         if self.faults.drops_datagram(to) {
             return Ok(());
         }
-        // tokio's `try_send_to` would drop the first datagrams of every start: it does not know that a new socket is
-        // ready until the reactor has run once.
-        let send = || SockRef::from(&self.io).send_to(bytes, &self.reachable(to).into()).map(drop);
-        match retry_after_echo(send) {
+        match self.send_gossip(to, bytes) {
             Ok(()) => {
                 self.counters.gossip_sent.add(1, bytes.len());
                 Ok(())
@@ -242,6 +247,20 @@ impl Socket {
                 }
             },
         }
+    }
+
+    fn send_gossip(&self, to: SocketAddr, bytes: &[u8]) -> io::Result<()> {
+        let answered = lock(&self.question).filter(|question| question.from == to);
+        let to = self.reachable(to);
+        // Not every address that can be asked can also send: a broadcast address cannot.
+        if let Some(Question { asked, .. }) = answered
+            && retry_after_echo(|| send_from(&self.io, asked, to, bytes)).is_ok()
+        {
+            return Ok(());
+        }
+        // tokio's `try_send_to` would drop the first datagrams of every start: it does not know that a new socket is
+        // ready until the reactor has run once.
+        retry_after_echo(|| SockRef::from(&self.io).send_to(bytes, &to.into()).map(drop))
     }
 
     /// Returns the counters since the port was opened.
@@ -277,6 +296,7 @@ impl Socket {
             inbox: Mutex::default(),
             quic: Mutex::default(),
             errors: Mutex::default(),
+            question: Mutex::default(),
             is_send_buffer_full: AtomicBool::new(false),
             counters: SocketCounters::default(),
             #[cfg(feature = "test-cluster")]
@@ -337,6 +357,14 @@ impl Socket {
             _ => to,
         }
     }
+}
+
+/// The two ends of a received datagram.
+#[derive(Clone, Copy, Debug)]
+struct Question {
+    from: SocketAddr,
+    /// The address of this machine that the datagram was sent to.
+    asked: IpAddr,
 }
 
 /// The socket of a QUIC endpoint. It sends directly and receives from the driver's queue. Dropping it empties and
