@@ -52,8 +52,9 @@ spec:
               value: /var/lib/tidings
             - name: TIDINGS_HTTP
               value: 127.0.0.1:8500
+            # IPv4 and IPv6. If the kernel has no IPv6 at all, use 0.0.0.0:8600.
             - name: TIDINGS_DNS
-              value: 0.0.0.0:8600
+              value: "[::]:8600"
           ports:
             - name: gossip
               containerPort: 7900

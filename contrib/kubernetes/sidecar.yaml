@@ -48,7 +48,7 @@ spec:
             - name: TIDINGS_HTTP
               value: 127.0.0.1:8500
             - name: TIDINGS_SERVICE
-              value: id=web,name=web,addr=$(POD_IP):8080,check=http://127.0.0.1:8080/ interval=2s
+              value: id=web,name=web,addr=:8080,check=http://127.0.0.1:8080/ interval=2s
           # Kubernetes cannot send requests to 127.0.0.1 in a pod. The agent answers this command when it has joined.
           startupProbe:
             exec:

@@ -33,7 +33,7 @@ impl Agent {
         allow_descriptors();
         let (builder, promise) = args.builder()?;
         // The node prints the instances of every namespace and group.
-        let registry = builder.start().await?.scoped(LookupScope::all());
+        let registry = builder.start_diagnosed().await?.scoped(LookupScope::all());
         match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
             Ok(offers) => Ok(Self { registry, offers, promise }),
             Err(error) => {

@@ -414,15 +414,17 @@ fn about_stats(report: &mut DoctorReport, stats: &Value) {
         found if found.is_empty() => report.ok(check, "no problem since the start"),
         found => report.say(Grade::Warn, check, found.join(", "), next),
     };
-    judge(
-        "mtu",
-        &["socket_drops_gossip_send_invalid", "socket_drops_quic_too_large"],
-        "datagrams of 1,200 bytes must pass: look at tunnels on the way",
-    );
+    let too_large = ["socket_drops_gossip_send_invalid", "socket_drops_quic_too_large"];
+    let streams_failed = ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
+    // A path that drops large datagrams silently shows only in failed streams, so these leave the MTU in doubt.
+    if !listed(&too_large).is_empty() || listed(&streams_failed).is_empty() {
+        judge("mtu", &too_large, "datagrams of 1,200 bytes must pass: look at tunnels on the way");
+    }
     judge(
         "quic",
-        &["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"],
-        "streams failed since the start: other keys or certificates, or members that crashed meanwhile",
+        &streams_failed,
+        "streams failed since the start: a path that passes small datagrams but not those of 1,200 bytes (MTU), other \
+         keys or certificates, or members that crashed meanwhile",
     );
     // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,
     // and the others ask again. A member that could not join reports that itself.

@@ -1,7 +1,7 @@
 //! Determines the address at which other members reach this one: a configured address, or one of the machine's own
 //! addresses.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 use std::time::Duration;
 
@@ -111,6 +111,20 @@ impl Advertise {
             Self::Auto => bound.ip().is_unspecified(),
             Self::Interface(_) | Self::Network(..) => true,
             Self::Addr(_) | Self::Variable(_) => false,
+        }
+    }
+
+    /// The address to listen at, if `bind` is configured. `0.0.0.0` becomes `::` if the advertised address is one of
+    /// IPv6, or can only be one, because the member must listen where the others look for it.
+    pub(crate) fn listen_addr(&self, bind: SocketAddr) -> SocketAddr {
+        if bind.ip() != Ipv4Addr::UNSPECIFIED {
+            return bind;
+        }
+        let both_families = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), bind.port());
+        match self.resolve(bind, None) {
+            Ok(advertised) if advertised.ip().to_canonical().is_ipv6() => both_families,
+            Err(AdvertiseError::NoneFits { .. }) if self.resolve(both_families, None).is_ok() => both_families,
+            _ => bind,
         }
     }
 

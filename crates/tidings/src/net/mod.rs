@@ -11,8 +11,10 @@ mod dns;
 pub mod driver;
 pub(crate) mod explanation;
 pub mod gate;
+mod hello_probe;
 mod hub;
 mod icmp;
+mod join_diagnosis;
 pub mod key_file;
 pub mod keys;
 #[cfg(feature = "test-cluster")]

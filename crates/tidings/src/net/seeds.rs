@@ -5,11 +5,12 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::NODE_LOG;
 use super::target::Target;
-use tidings_core::view::Status;
+use tidings_core::membership::MemberState;
+use tidings_core::view::{Status, ViewReader};
 
 /// Limit on addresses that the node gets to join through. If there are more, the lowest addresses are used, IPv4 first.
 pub(crate) const SEED_ADDRS_MAX: usize = 256;
@@ -21,15 +22,23 @@ const FIRST_MAX: Duration = Duration::from_secs(2);
 /// How long one join target may take to resolve after the start.
 const NAME_MAX: Duration = Duration::from_secs(10);
 
-/// How often join targets are resolved while the member is joining.
+/// Longest time between two resolutions while the member is joining.
 const JOINING_EVERY: Duration = Duration::from_secs(3);
 
-/// How often join targets are resolved once the member has joined.
+/// Longest time between two resolutions once the member has joined.
 const JOINED_EVERY: Duration = Duration::from_secs(30);
+
+/// How often the member checks that each seed address has a reachable member, and resolves the targets if one has none.
+const SEARCH_EVERY: Duration = Duration::from_secs(1);
+
+/// How long the targets are resolved that often after a seed was lost. This is time for a scheduler to start another
+/// one. A seed may be gone for good, so the waits double afterwards.
+const SEARCH_FOR: Duration = Duration::from_secs(60);
 
 /// The addresses to join through.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct ResolvedSeeds {
+    /// The resolved addresses are sorted.
     pub(crate) addrs: Vec<SocketAddr>,
     /// Whether every join target gave an address. If not, there may be members to join whose addresses are not known
     /// yet.
@@ -38,59 +47,114 @@ pub(crate) struct ResolvedSeeds {
 
 /// Resolves the join targets at the start. Those that take longer than [`FIRST_MAX`] are left out.
 pub(crate) async fn resolve_first(join: &[Target]) -> ResolvedSeeds {
-    resolve_all(join, FIRST_MAX).await
+    let (found, failures) = resolve_all(join, FIRST_MAX).await;
+    warn_of(&failures);
+    found
 }
 
-/// Resolves the join targets again and again, and sends each result that differs from the previous one. A target that
-/// cannot be resolved causes a warning, and the others are still used.
+/// Resolves the join targets again and again, and sends each result that differs from the previous one to `tell`, and
+/// its addresses to `addrs`. A target that cannot be resolved causes a warning, and the others are still used.
 pub(crate) async fn keep_resolving(
     join: Vec<Target>,
     mut known: ResolvedSeeds,
-    mut status: watch::Receiver<Status>,
+    view: ViewReader,
     tell: mpsc::Sender<ResolvedSeeds>,
+    addrs: watch::Sender<Vec<SocketAddr>>,
 ) {
     if join.iter().all(|target| target.fixed().is_some()) {
         return;
     }
+    let mut schedule = Schedule::new();
+    let mut warned = (Instant::now(), BTreeSet::new());
     loop {
-        let every = if *status.borrow_and_update() == Status::Joining { JOINING_EVERY } else { JOINED_EVERY };
-        sleep(every).await;
-        let found = resolve_all(&join, NAME_MAX).await;
+        schedule.wait(&known.addrs, &view).await;
+        let (found, failures) = resolve_all(&join, NAME_MAX).await;
+        if failures != warned.1 || warned.0.elapsed() >= JOINED_EVERY {
+            warn_of(&failures);
+            warned = (Instant::now(), failures);
+        }
         // The member must not forget where to join because a name server is down for a while.
         if found.addrs.is_empty() || found == known {
             continue;
         }
         known.clone_from(&found);
+        addrs.send_replace(found.addrs.clone());
         if tell.send(found).await.is_err() {
             return;
         }
     }
 }
 
-async fn resolve_all(join: &[Target], each_max: Duration) -> ResolvedSeeds {
-    let (mut found, mut are_all) = (BTreeSet::new(), true);
+/// Decides when the join targets are resolved: often after a seed was lost, because its successor may have another
+/// address.
+struct Schedule {
+    /// The seed addresses that had a reachable member at the last check.
+    occupied: BTreeSet<SocketAddr>,
+    /// When a seed address last lost its member. At first, the start of this member.
+    lost_at: Instant,
+}
+
+impl Schedule {
+    fn new() -> Self {
+        Self { occupied: BTreeSet::new(), lost_at: Instant::now() }
+    }
+
+    /// Waits until the targets are due. Call it when they have just been resolved.
+    async fn wait(&mut self, seeds: &[SocketAddr], view: &ViewReader) {
+        let resolved_at = Instant::now();
+        loop {
+            sleep(SEARCH_EVERY).await;
+            self.note_occupied(seeds, view);
+            let is_seed_missing = seeds.is_empty() || self.occupied.len() < seeds.len();
+            let longest = if view.status() == Status::Joining { JOINING_EVERY } else { JOINED_EVERY };
+            // The wait is as long as the time since the search ended, so it doubles.
+            let backoff = resolved_at.saturating_duration_since(self.lost_at + SEARCH_FOR);
+            if resolved_at.elapsed() >= if is_seed_missing { backoff.min(longest) } else { longest } {
+                return;
+            }
+        }
+    }
+
+    fn note_occupied(&mut self, seeds: &[SocketAddr], view: &ViewReader) {
+        let members = view.members();
+        // A member that is cut off suspects no other, so its view still lists them as reachable.
+        let reachable = members.iter().filter(|member| member.state == MemberState::Reachable && !view.is_isolated());
+        let is_seed = |addr: &SocketAddr| seeds.binary_search(addr).is_ok();
+        let occupied = reachable.map(|member| member.peer.addr).filter(is_seed).collect();
+        if self.occupied.difference(&occupied).any(is_seed) {
+            self.lost_at = Instant::now();
+        }
+        self.occupied = occupied;
+    }
+}
+
+/// Returns the addresses, and a message for each target that failed.
+async fn resolve_all(join: &[Target], each_max: Duration) -> (ResolvedSeeds, BTreeSet<String>) {
+    let (mut found, mut failures, mut are_all) = (BTreeSet::new(), BTreeSet::new(), true);
     let mut under_way = tokio::task::JoinSet::new();
     for target in join {
         let target = target.clone();
         under_way.spawn(async move {
-            match timeout(each_max, target.resolve()).await {
-                Ok(Ok(addrs)) => addrs,
-                Ok(Err(cause)) => no_addresses(&target, &cause),
-                Err(_) => no_addresses(&target, "no answer in time"),
-            }
+            let resolved = timeout(each_max, target.resolve()).await;
+            let resolved = resolved.unwrap_or_else(|_| Err("no answer in time".to_owned()));
+            resolved.map_err(|cause| format!("cannot resolve {target}: {cause}"))
         });
     }
-    while let Some(addrs) = under_way.join_next().await {
-        let addrs = addrs.unwrap_or_default();
+    while let Some(resolved) = under_way.join_next().await {
+        let addrs = resolved.unwrap_or(Ok(Vec::new())).unwrap_or_else(|failure| {
+            failures.insert(failure);
+            Vec::new()
+        });
         are_all &= !addrs.is_empty();
         found.extend(addrs);
     }
-    ResolvedSeeds { addrs: found.into_iter().take(SEED_ADDRS_MAX).collect(), are_all }
+    (ResolvedSeeds { addrs: found.into_iter().take(SEED_ADDRS_MAX).collect(), are_all }, failures)
 }
 
-fn no_addresses(target: &Target, cause: &str) -> Vec<SocketAddr> {
-    tracing::warn!(target: NODE_LOG, "cannot resolve {target}: {cause}");
-    Vec::new()
+fn warn_of(failures: &BTreeSet<String>) {
+    for failure in failures {
+        tracing::warn!(target: NODE_LOG, "{failure}");
+    }
 }
 
 #[cfg(test)]

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Registry;
 use super::environment::choose_bind;
 use super::protocol::ProtocolChoice;
+use super::{DiagnosedStartError, Registry};
 use crate::net::NODE_LOG;
 use crate::net::advertise::Advertise;
 use crate::net::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
@@ -225,7 +225,16 @@ impl Builder {
     ///
     /// # Errors
     /// See [`StartError`]; nothing is left running.
-    pub async fn start(mut self) -> Result<Registry, StartError> {
+    pub async fn start(self) -> Result<Registry, StartError> {
+        self.start_diagnosed().await.map_err(|failure| failure.error)
+    }
+
+    /// Like [`start`](Self::start), but the error also says what kept the member from joining, such as blocked UDP or a
+    /// small MTU. `start` only logs that.
+    ///
+    /// # Errors
+    /// See [`DiagnosedStartError`]; nothing is left running.
+    pub async fn start_diagnosed(mut self) -> Result<Registry, DiagnosedStartError> {
         for key in std::mem::take(&mut self.keys) {
             match &mut self.plan.trust.ring {
                 Some(ring) => ring.add(key)?,
@@ -239,6 +248,7 @@ impl Builder {
             let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
             self.plan.bind = choose_bind(&self.plan.advertise, &join, may_reach_out)?;
         }
+        self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
         self.plan.tuning = self.protocol.resolve()?;
         self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
         warn_if_insecure(&self.plan);
@@ -252,7 +262,7 @@ impl Builder {
         let is_over = registry.driver().sleep(wait);
         tokio::select! {
             biased;
-            ready = registry.ready() => ready.map(|()| registry).map_err(StartError::Stopped),
+            ready = registry.ready() => Ok(ready.map(|()| registry).map_err(StartError::Stopped)?),
             over = is_over => {
                 over.map_err(StartError::Stopped)?;
                 let is_refused = default_wait.is_some() && registry.driver().shared().refusal().is_some();
@@ -261,12 +271,15 @@ impl Builder {
                     drop(registry);
                     shared.stop_reason().await;
                     let refusal = shared.refusal().map(|warning| Warning::clone(&warning));
-                    return Err(StartError::NotJoined { join, waited: wait, refusal });
+                    let diagnosis = shared.join_diagnosis.load().as_deref().filter(|_| refusal.is_none()).cloned();
+                    let error = StartError::NotJoined { join, waited: wait, refusal };
+                    return Err(DiagnosedStartError { error, diagnosis });
                 }
                 tracing::warn!(target: NODE_LOG, ?join,
                     "no join target has answered within {wait:?}; starting alone, and still trying to join");
                 registry.driver().send(DriverCommand::StartAlone).map_err(StartError::Stopped)?;
-                registry.ready().await.map(|()| registry).map_err(StartError::Stopped)
+                registry.ready().await.map_err(StartError::Stopped)?;
+                Ok(registry)
             }
         }
     }
@@ -361,7 +374,7 @@ tidings_core::debug_as_message!(StartError);
 
 fn refusal_text(refusal: &Option<Warning>) -> String {
     match refusal {
-        None => "no answer; check that a member runs there, and that no firewall drops UDP".into(),
+        None => "no answer; check that a member runs there, and that no firewall drops UDP or large datagrams".into(),
         Some(warning @ Warning::OtherCluster { .. }) => {
             format!("{warning}; give all members the same cluster name (TIDINGS_CLUSTER) and key")
         }

@@ -2,6 +2,7 @@
 
 mod agreement;
 mod builder;
+mod diagnosed_start;
 mod discover;
 mod drain;
 mod environment;
@@ -19,6 +20,7 @@ mod tags;
 mod watch;
 
 pub use self::builder::{ALONE_AFTER, Builder, CANARY_EVERY, JOIN_MAX, JOIN_WAIT, JoinPolicy, StartError};
+pub use self::diagnosed_start::DiagnosedStartError;
 pub use self::discover::MissingServices;
 pub use self::drain::{CONFIRM_WAIT_MAX, Drained, DrainedInstance, LeaveError};
 pub use self::environment::EnvError;

@@ -49,6 +49,7 @@ use super::data_dir::DataDirError;
 use super::explanation::Stories;
 use super::gate::{CALL_IN_FLIGHT_MAX, Gate};
 use super::hub::Hub;
+use super::join_diagnosis::diagnose_while_joining;
 use super::name_counters::ServiceCounters;
 use super::neighbours::{NeighbourConnections, NeighbourCounts};
 use super::panics::Panics;
@@ -260,6 +261,7 @@ impl Driver {
             },
             peer: ArcSwap::from_pointee(node.peer()),
             refusal: ArcSwapOption::empty(),
+            join_diagnosis: ArcSwapOption::empty(),
             status: watch::Sender::new(Status::Joining),
             serials: AtomicU64::new(0),
             service_counters: ServiceCounters::default(),
@@ -269,7 +271,10 @@ impl Driver {
             faults: Arc::clone(&socket.faults),
         });
         if !plan.join.is_empty() {
-            let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), shared.status(), tell_seeds);
+            let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
+            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), addrs);
+            tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
+            let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs);
             tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
         }
         let (neighbours, to_connect) = watch::channel(Vec::new());

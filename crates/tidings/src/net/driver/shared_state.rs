@@ -48,6 +48,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) neighbours: NeighbourCounts,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
+    /// What keeps this member from joining; see [`join_diagnosis`](crate::net::join_diagnosis).
+    pub(crate) join_diagnosis: ArcSwapOption<String>,
     pub(super) peer: ArcSwap<Peer>,
     /// The last warning about a process that has another cluster, wire version or key.
     pub(super) refusal: ArcSwapOption<Warning>,

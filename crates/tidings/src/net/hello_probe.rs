@@ -1,0 +1,98 @@
+//! Asks which member is at an address, from a port of its own and without joining that member.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use quinn::udp::UdpSocketState;
+use tokio::net::UdpSocket;
+use tokio::time::timeout;
+
+use super::driver::DriverStartError;
+use super::random::{random, salt};
+use super::rotate::Trust;
+use super::seal::Seal;
+use tidings_core::membership::{Generation, NodeId, Peer};
+use tidings_core::time::Time;
+use tidings_core::wire::{DATAGRAM_BYTES_MAX, SEAL_BYTES, decode_hello_answer, encode_hello};
+
+/// How many Hellos are sent before an address counts as silent.
+const TRIES: u32 = 3;
+
+/// The size of a Hello.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum HelloSize {
+    Smallest,
+    /// Padded to the size of the largest gossip datagram.
+    Largest,
+}
+
+/// Sends Hellos to one address.
+pub(super) struct HelloProbe<'a> {
+    cluster: &'a str,
+    /// Has a random id. A member that gets a Hello under its own id could take it for a later start of itself.
+    me: Peer,
+    to: SocketAddr,
+    seal: Seal,
+    sent: u64,
+}
+
+impl<'a> HelloProbe<'a> {
+    /// # Errors
+    /// [`DriverStartError::Random`].
+    pub(super) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, DriverStartError> {
+        let me = Peer { id: NodeId(random()?), addr: to, generation: Generation::first(0), nonce: random()? };
+        let seal = Seal::new(cluster, &me, trust.ring.as_ref(), trust.plaintext, now);
+        Ok(Self { cluster, me, to, seal, sent: 0 })
+    }
+
+    /// Returns the id of the member that answers. Waits up to `each_max` for each of the [`TRIES`].
+    ///
+    /// # Errors
+    /// `TimedOut` if no member of this cluster answers, or what the system reports about the datagram.
+    pub(super) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<NodeId> {
+        let socket = connect(self.to).await?;
+        let cookie = self.me.nonce.wrapping_add(self.sent);
+        for _ in 0..TRIES {
+            socket.send(&self.hello(size, cookie)).await?;
+            if let Ok(answer) = timeout(each_max, self.answer(&socket, cookie)).await {
+                return answer;
+            }
+        }
+        Err(io::ErrorKind::TimedOut.into())
+    }
+
+    fn hello(&mut self, size: HelloSize, cookie: u64) -> Vec<u8> {
+        self.sent += 1;
+        let mut hello = encode_hello(self.cluster, &self.me, self.sent, cookie);
+        if size == HelloSize::Largest {
+            // A member reads only the first section of a Hello.
+            hello.resize(DATAGRAM_BYTES_MAX - SEAL_BYTES, 0);
+        }
+        self.seal.seal(None, salt(), &mut hello).expect("the numbers grow");
+        hello
+    }
+
+    /// Waits for the answer that repeats the cookie. All other datagrams are ignored.
+    async fn answer(&mut self, socket: &UdpSocket, cookie: u64) -> io::Result<NodeId> {
+        let mut buffer = [0; DATAGRAM_BYTES_MAX + 1];
+        loop {
+            let len = socket.recv(&mut buffer).await?;
+            let opened = self.seal.open(&mut buffer[..len], |_| None).ok();
+            match opened.and_then(|opened| decode_hello_answer(opened.bytes)) {
+                Some((id, repeated)) if repeated == cookie => return Ok(id),
+                _ => {}
+            }
+        }
+    }
+}
+
+/// Opens a connected socket, so that the system reports at once if no process has the port.
+async fn connect(addr: SocketAddr) -> io::Result<UdpSocket> {
+    let any: SocketAddr = if addr.is_ipv4() { ([0; 4], 0).into() } else { ([0u16; 8], 0).into() };
+    let socket = UdpSocket::bind(any).await?;
+    // This forbids fragments, as at the port of a member.
+    UdpSocketState::new((&socket).into())?;
+    socket.connect(addr).await?;
+    Ok(socket)
+}
