@@ -4,7 +4,7 @@
     tests/joining.py BINARY [CASE ...]
 
 Each member has its own network namespace; see tests/hosts.py. Needs root, Linux, ip (iproute2) and nft (nftables).
-Takes about a minute, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
+Takes about three minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
 """
 
 import re
@@ -72,6 +72,26 @@ def killed_seeds_are_replaced(network: Network) -> str:
 
 def vanished_seeds_are_replaced(network: Network) -> str:
     return replace_seeds(network, Host.vanish)
+
+
+def seed_gone_for_good(network: Network) -> str:
+    """The join target is a command that counts its runs."""
+    runs, target = network.dir / "runs", network.dir / "target.sh"
+    target.write_text(f"echo >>{runs}; echo 10.9.0.1:7900")
+
+    def runs_within(seconds: int) -> int:
+        before = runs.stat().st_size
+        time.sleep(seconds)
+        return runs.stat().st_size - before
+
+    seed = first_member(network)
+    Host(network, "10.9.0.2").start("joiner", "--join", f"exec:sh {target}").wait_until_ready()
+    idle = runs_within(10)
+    seed.stop()
+    searching, later = runs_within(70), runs_within(30)
+    counts = f"{idle} runs in 10 s with the seed, {searching} in 70 s without it, {later} in the next 30 s"
+    expect(idle <= 1 and 50 <= searching <= 70 and 1 <= later <= 3, counts)
+    return counts
 
 
 def second_address(network: Network) -> str:
@@ -152,6 +172,7 @@ def no_seed(network: Network) -> str:
 CASES = [
     killed_seeds_are_replaced,
     vanished_seeds_are_replaced,
+    seed_gone_for_good,
     second_address,
     advertised_second_address,
     manifests_with_ipv4,
