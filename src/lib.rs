@@ -11,6 +11,8 @@ pub mod checks;
 #[doc(hidden)]
 pub mod compat;
 pub mod dns;
+#[doc(hidden)]
+pub mod fallback;
 #[cfg(test)]
 mod fixture;
 pub mod http;

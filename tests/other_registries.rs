@@ -11,6 +11,7 @@ use support::cluster;
 use support::members::{builder, member, soon, until};
 use support::polling::eventually;
 use tidings::registry::{JoinPolicy, Registry, Service};
+use tidings_agent::fallback::Fallback;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::etcd::messages::*;
 use tidings_agent::http::server::{HttpServer, HttpServerConfig};
@@ -294,6 +295,30 @@ async fn an_agent_that_has_not_joined_renews_leases_but_lists_nothing() {
     let a = open(LocalServices::start(joining.start().await.unwrap(), None).await.unwrap(), |_| {}).await;
     assert_eq!(a.keep_alive(a.grant(60).await).await, 60);
     assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "not joined");
+}
+
+#[tokio::test]
+async fn an_agent_that_reaches_none_of_its_members_lists_nothing_until_it_does() {
+    let (dir, b) = (tempfile::tempdir().unwrap(), member("b", &[]).await);
+    soon(soon(builder("a", &[&b]).data_dir(dir.path()).start()).await.unwrap().leave()).await.unwrap();
+    soon(b.leave()).await.unwrap();
+    let alone = soon(builder("a", &[]).data_dir(dir.path()).start()).await.unwrap();
+    let fallback = Fallback::start(&alone, &[]);
+    let a = open(LocalServices::start(alone, None).await.unwrap(), |config| config.fallback = fallback).await;
+    assert_refused(a.etcd::<()>("KV/Range", every_key()).await, "not joined");
+    let eureka = a.http.addr().to_string();
+    let list = move || support::request::request(&eureka, "GET", "/eureka/apps", "", &Value::Null).unwrap().0;
+    assert_eq!(tokio::task::spawn_blocking(list).await.unwrap(), 500);
+    let type_url = "type.googleapis.com/envoy.config.cluster.v3.Cluster".to_owned();
+    let requests = tokio_stream::once(DiscoveryRequest { type_url, ..Default::default() });
+    let mut clusters = a.stream::<_, DiscoveryResponse>(ADS, requests.chain(tokio_stream::pending())).await.unwrap();
+
+    // The first response of xDS is not the empty one of the time before.
+    let c = member("c", &[]).await;
+    soon(c.register(support::members::web(80))).await.unwrap().keep();
+    a.registry.join([c.local_addr()]).unwrap();
+    assert_eq!(next(&mut clusters).await.resources.len(), 1);
+    assert!(a.etcd::<RangeResponse>("KV/Range", every_key()).await.is_ok());
 }
 
 #[tokio::test]

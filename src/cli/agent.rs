@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tidings::registry::Registry;
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
+use tidings_agent::fallback::Fallback;
 use tidings_agent::http::server::{HttpServer, HttpServerConfig};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
 use tidings_core::settings::estimate::Estimate;
@@ -22,6 +23,7 @@ pub(super) const LEAVE_WAIT_MAX: Duration = Duration::from_secs(5);
 pub(super) struct Agent {
     pub(super) registry: Registry,
     pub(super) offers: LocalServices,
+    pub(super) fallback: Fallback,
     /// The estimate of how soon a crash is detected and how much an idle member sends.
     pub(super) promise: Estimate,
 }
@@ -32,10 +34,11 @@ impl Agent {
         #[cfg(unix)]
         allow_descriptors();
         let (builder, promise) = args.builder()?;
+        let fixed = args.isolation.fixed_list()?;
         // The node prints the instances of every namespace and group.
         let registry = builder.start_diagnosed().await?.scoped(LookupScope::all());
         match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
-            Ok(offers) => Ok(Self { registry, offers, promise }),
+            Ok(offers) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, offers, promise }),
             Err(error) => {
                 leave_without_drain(&registry).await;
                 Err(CliFailure::caused(Exit::Failed, &error))
@@ -46,9 +49,14 @@ impl Agent {
     /// Starts the HTTP and DNS servers. If one of them fails, the member leaves the cluster.
     pub(super) async fn open(&self, plans: ServerPlans) -> Result<AgentServers, CliFailure> {
         let open = || {
-            let dns = plans.dns.map(|plan| dns::open(&self.registry, plan)).transpose()?;
+            let dns = plans.dns.map(|mut plan| {
+                plan.fallback = self.fallback.clone();
+                dns::open(&self.registry, plan)
+            });
+            let dns = dns.transpose()?;
             let http = plans.http.map(|mut plan| {
                 plan.dns = dns.as_ref().map(DnsServer::counts);
+                plan.fallback = self.fallback.clone();
                 http::open(self.offers.clone(), plan)
             });
             Ok(AgentServers { http: http.transpose()?, dns })

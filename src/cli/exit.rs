@@ -23,6 +23,7 @@ Exit codes:
      - the agent does not allow the request: the token is missing or has too
        few rights, or the request conflicts with the current state
   8  forced: the timeout ended a drain before it was complete
+  9  isolated for longer than --exit-after-isolation
   130, 143  interrupted; for a node: ended by a second SIGINT or SIGTERM
 
 tidings run ends with the code of its command, or with 126 or 127 if that could not be run.
@@ -51,6 +52,8 @@ pub(crate) enum Exit {
     Refused,
     /// A drain was cut off by its timeout.
     Forced,
+    /// No other member answered for longer than the settings allow.
+    Isolated,
     /// The exit code of the command that `tidings run` ran.
     Child(u8),
 }
@@ -67,6 +70,7 @@ impl From<Exit> for ExitCode {
             Exit::Timeout => 6,
             Exit::Refused => 7,
             Exit::Forced => 8,
+            Exit::Isolated => 9,
             Exit::Child(code) => code,
         })
     }

@@ -20,6 +20,7 @@ mod http;
 mod import;
 #[cfg(unix)]
 mod init;
+mod isolation;
 mod jsonl;
 mod keys;
 #[cfg(unix)]

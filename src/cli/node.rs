@@ -11,10 +11,11 @@ use tidings_core::view::{Status, StopReason};
 use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
 
-use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX};
+use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX, leave_without_drain};
 use super::changes::ClusterChange;
 use super::control::{self, AfterCommand, Control};
 use super::exit::{CliFailure, Exit};
+use super::isolation;
 use super::jsonl::{self, OwnMember};
 use super::node_args::{ControlFrom, NodeArgs};
 use super::notify::{Notify, ProcessLifetime};
@@ -67,6 +68,7 @@ async fn run_until_left(
         () = output.closed() => return Ok(()),
     };
     agent.register_services(args).await?;
+    agent.offers.discard_saved_levels();
     let servers = agent.open(plans).await?;
     let me = OwnMember {
         cluster: Arc::from(args.cluster.as_str()),
@@ -80,6 +82,7 @@ async fn run_until_left(
     let notify = Notify::start(&agent.registry, ProcessLifetime::EndsWithMember);
     let mut reloading = Reloading { hangup, settings, notify: &notify, http: servers.http.as_ref() };
     let counts = servers.dns.as_ref().map(DnsServer::counts);
+    let isolated = isolation::too_long(&agent, args.isolation.exit_after_isolation);
     let ended = async {
         tokio::select! {
             result = show(args, mode, (&agent, counts.as_ref()), &me, &mut reloading, output) => match result {
@@ -87,6 +90,10 @@ async fn run_until_left(
                 Err(PrintEnd::Failed(failure)) => return Err(failure),
                 Err(PrintEnd::Closed) => {}
             },
+            failure = isolated => {
+                leave_without_drain(&agent.registry).await;
+                return Err(failure);
+            }
             _ = signals.next() => {}
             () = output.closed() => {}
         }
@@ -144,7 +151,7 @@ async fn show(
     reloading: &mut Reloading<'_>,
     output: &Output,
 ) -> Result<(), PrintEnd> {
-    let Agent { registry, offers, promise } = agent;
+    let Agent { registry, offers, promise, .. } = agent;
     let mut events = registry.events();
     let mut printer = Printer::new(mode, registry, me, output);
     printer.print_differences().await?;

@@ -20,6 +20,7 @@ use super::agent::ServerPlans;
 use super::dns::DnsArgs;
 use super::exit::{CliFailure, Exit};
 use super::http::HttpArgs;
+use super::isolation::IsolationArgs;
 use super::keys::KeyArgs;
 use super::printer::PrintMode;
 use super::{check, config, dev, parse_span, reload, spec, tags};
@@ -212,6 +213,9 @@ pub(super) struct NodeArgs {
     pub(super) control: Option<ControlFrom>,
 
     #[command(flatten)]
+    pub(super) isolation: IsolationArgs,
+
+    #[command(flatten)]
     keys: KeyArgs,
 
     #[command(flatten)]
@@ -277,8 +281,9 @@ impl NodeArgs {
         }
     }
 
-    /// See [`check_ids`].
+    /// See [`check_ids`]. Checks the ids of the fixed list too.
     pub(super) fn check_ids(&self) -> Result<(), CliFailure> {
+        self.isolation.fixed_list()?;
         check_ids(&self.service.iter().collect::<Vec<_>>(), &self.name)
     }
 }

@@ -86,8 +86,8 @@ pub(super) struct RunCommandArgs {
 /// Adapts an option of `tidings node` to `tidings run`: its default, and where the help shows it.
 fn option(option: Arg) -> Arg {
     let is_for_few = matches!(option.get_help_heading(), Some("Protocol" | "Security" | "HTTP" | "DNS"));
-    // `run` refuses these two.
-    let is_refused = ["output", "control"].contains(&option.get_id().as_str());
+    // `run` refuses these.
+    let is_refused = ["output", "control", "exit_after_isolation"].contains(&option.get_id().as_str());
     dev::with_default_name(option).hide_short_help(is_for_few).hide(is_refused)
 }
 
@@ -102,6 +102,9 @@ pub(super) async fn run(
     }
     if args.node.control.is_some() {
         return Err(CliFailure::new(Exit::Usage, "run has no --control: standard input belongs to the command"));
+    }
+    if args.node.isolation.exit_after_isolation.is_some() {
+        return Err(CliFailure::new(Exit::Usage, "run has no --exit-after-isolation: it ends with its command"));
     }
     args.node.service.splice(0..0, args.service_port.take());
     match (args.node.service.as_mut_slice(), args.check.is_empty()) {
@@ -128,6 +131,8 @@ pub(super) async fn run(
         signal = signals.end() => return Ok(Exit::Child(128 + code_of(signal))),
     };
     drop(claim);
+    // The command starts anew, so what its checks found before says nothing about it.
+    agent.offers.discard_saved_levels();
     if !args.no_check {
         args.node.service.iter_mut().for_each(|service| add_tcp_check(service, agent.registry.peer().addr.ip()));
     }

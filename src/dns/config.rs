@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::rate_limit::RATE_DEFAULT;
+use crate::fallback::Fallback;
 
 /// The lowest limit for the size of a UDP response, in bytes. Every client accepts responses of this size (RFC 1035).
 pub const UDP_BYTES_MIN: u16 = 512;
@@ -54,6 +55,9 @@ pub struct DnsServerConfig {
     /// Maximum number of UDP responses per second to each network (a /24, or a /56 of IPv6); 0 for no limit. Loopback
     /// addresses have no limit.
     pub rate: u32,
+    /// What is answered while the agent knows nothing of its cluster.
+    #[doc(hidden)]
+    pub fallback: Fallback,
 }
 
 impl DnsServerConfig {
@@ -72,6 +76,7 @@ impl DnsServerConfig {
             orders_by_distance: false,
             udp_bytes_max: UDP_BYTES_DEFAULT,
             rate: RATE_DEFAULT,
+            fallback: Fallback::default(),
         }
     }
 

@@ -43,7 +43,7 @@ pub(super) enum LookupResult {
     Empty,
     /// The name does not exist.
     NoSuchName,
-    /// The member cannot tell whether the name exists, because it is joining or has stopped.
+    /// The member cannot tell whether the name exists, because it is joining, knows nothing or has stopped.
     Undetermined,
     /// The name is outside the configured domains.
     OtherDomain,
@@ -64,6 +64,7 @@ pub(super) struct QueryContext<'a> {
 impl QueryContext<'_> {
     /// Looks up a name that belongs to the domain.
     pub(super) fn find(&self, asked: QueriedName<'_>, random: &mut RandomNumbers) -> LookupResult {
+        let knows_nothing = self.zone.plan.fallback.is_active();
         let found = match asked {
             QueriedName::Apex => self.apex(),
             QueriedName::Server => self.server(),
@@ -81,6 +82,7 @@ impl QueryContext<'_> {
         match found {
             // While the member is joining, it may not know the name yet, although the name exists.
             LookupResult::NoSuchName if self.zone.reader.status() == Status::Joining => LookupResult::Undetermined,
+            LookupResult::NoSuchName | LookupResult::Empty if knows_nothing => LookupResult::Undetermined,
             found => found,
         }
     }
@@ -230,7 +232,11 @@ impl QueryContext<'_> {
             return LookupResult::NoData;
         }
         let instances = AnswerInstances::select(self, services, tag, namespace);
-        let ttl = if instances.are_stale() { 0 } else { self.zone.plan.ttls.of(lower) };
+        let ttl = if instances.are_stale() || self.zone.plan.fallback.is_active() {
+            0
+        } else {
+            self.zone.plan.ttls.of(lower)
+        };
         let found = match kind {
             RecordType::SRV => instances.srv_records(ttl, random),
             RecordType::TXT => instances.text_records(ttl, random),

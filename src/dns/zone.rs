@@ -280,6 +280,9 @@ impl DnsZone {
     /// All services with a name, which is given in lower case. There are several if names differ only in case. `None`
     /// if the name was never seen.
     pub(super) fn services(&self, lower: &str) -> Option<Vec<Arc<Service>>> {
+        if let Some(services) = self.plan.fallback.services_named(&self.reader, lower) {
+            return Some(services);
+        }
         match self.heard.load().service(lower) {
             Some(written) => Some(written.iter().filter_map(|name| self.reader.service(name)).collect()),
             // A new service may not be remembered yet.

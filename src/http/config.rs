@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::auth::{Tokens, TokensError};
 use crate::dns::DnsCountersHandle;
+use crate::fallback::Fallback;
 use tidings::net::tls::PemError;
 
 /// Log target of the HTTP server.
@@ -70,6 +71,9 @@ pub struct HttpServerConfig {
     pub dns: Option<DnsCountersHandle>,
     /// The APIs of other registries; all are closed by default.
     pub apis: OptionalApis,
+    /// What is answered while the agent knows nothing of its cluster.
+    #[doc(hidden)]
+    pub fallback: Fallback,
 }
 
 impl HttpServerConfig {
@@ -86,6 +90,7 @@ impl HttpServerConfig {
             drain_timeout: Duration::from_secs(5),
             dns: None,
             apis: OptionalApis::default(),
+            fallback: Fallback::default(),
         }
     }
 

@@ -99,6 +99,13 @@ pub(super) fn limited(http: &HttpState, what: &str, limit: usize) -> Status {
 /// A receiver that is notified after changes of the view. It is closed when the member has stopped.
 pub(super) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
     let (mut events, (sender, receiver)) = (http.registry.events(), watch::channel(()));
+    let (fallback, at_end) = (http.fallback.clone(), sender.clone());
+    if fallback.is_active() {
+        tokio::spawn(async move {
+            fallback.ended().await;
+            at_end.send_replace(());
+        });
+    }
     tokio::spawn(async move {
         while events.next().await.is_some() {
             while events.try_next().is_some() {}
@@ -107,11 +114,6 @@ pub(super) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
         }
     });
     receiver
-}
-
-/// Whether the view is still incomplete. Clients would take an empty answer for the truth, and drop their addresses.
-pub(super) fn is_joining(http: &HttpState) -> bool {
-    http.reader.status() == tidings_core::view::Status::Joining
 }
 
 /// The server's side of a call with streams in both directions.

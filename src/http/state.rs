@@ -17,11 +17,15 @@ use super::connections::{CONNECTIONS_MAX, ClientConnections, ConnectionCounters,
 use super::error_response::ErrorResponse;
 use super::query::BlockingQuery;
 use crate::dns::DnsCountersHandle;
+use crate::fallback::Fallback;
 use crate::services::LocalServices;
 use tidings::net::name_counters::NameCounters;
 use tidings::registry::Registry;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};
+
+const KNOWS_NOTHING: &str =
+    "the agent has reached no other member since its start, and cannot tell which services exist";
 
 /// Counters of HTTP requests.
 #[derive(Default, Debug)]
@@ -62,6 +66,7 @@ pub(super) struct HttpState {
     /// Reads the instances of all scopes. For one request, [`within`](Self::within) narrows that to the requested
     /// scope.
     pub(super) reader: ViewReader,
+    pub(super) fallback: Fallback,
     pub(super) cluster: Arc<str>,
     pub(super) datacenter: Arc<str>,
     pub(super) config: Arc<ReloadableConfig>,
@@ -96,6 +101,7 @@ impl HttpState {
             reader: registry.reader().scoped(LookupScope::all()),
             registry,
             services,
+            fallback: config.fallback,
             cluster: config.cluster,
             datacenter: config.datacenter,
             config: ReloadableConfig::new(config.tokens, config.settings, config.drain_timeout),
@@ -113,6 +119,12 @@ impl HttpState {
 
     /// Why this agent's view may be incomplete or outdated; `None` if there is no reason.
     pub(super) fn why_outdated(&self) -> Option<String> {
+        self.why_unready().or_else(|| self.fallback.is_active().then(|| KNOWS_NOTHING.to_owned()))
+    }
+
+    /// Why this agent is not ready; `None` if it is. One that started alone is ready, because the others may only be
+    /// started after that.
+    pub(super) fn why_unready(&self) -> Option<String> {
         match self.reader.status() {
             Status::Joining => Some("the agent has not joined yet: what it knows may lack a lot".to_owned()),
             Status::Stopped(reason) => Some(format!("the agent's member has stopped: {reason}")),
@@ -126,10 +138,24 @@ impl HttpState {
     /// Fails with status 500 if this agent's view may be incomplete or outdated. Clients of `/v1` and Eureka understand
     /// no warning, but keep their previous data after an error.
     pub(super) fn require_current(&self) -> Result<(), ErrorResponse> {
-        match self.why_outdated() {
-            None => Ok(()),
-            Some(why) => Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, why)),
-        }
+        fail_with(self.why_outdated())
+    }
+
+    /// Fails with status 500 unless this agent is ready. That is enough for answers about the agent itself.
+    pub(super) fn require_ready(&self) -> Result<(), ErrorResponse> {
+        fail_with(self.why_unready())
+    }
+
+    /// Whether the view lacks the other members. Clients would take an empty answer for the truth, and drop their
+    /// addresses.
+    pub(super) fn knows_nothing(&self) -> bool {
+        self.reader.status() == Status::Joining || self.fallback.is_active()
+    }
+
+    /// The error in place of an empty answer, while this agent [knows nothing](Self::knows_nothing).
+    pub(super) fn cannot_tell(&self) -> ErrorResponse {
+        let why = self.why_outdated().unwrap_or_else(|| KNOWS_NOTHING.to_owned());
+        ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, why)
     }
 
     /// A reader that sees only the instances in `scope`.
@@ -146,11 +172,20 @@ impl HttpState {
         query: BlockingQuery,
     ) -> u64 {
         self.note_discovery(subject.subject);
-        if query.index == 0 {
-            return indexes.current(subject);
+        let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
+        let mut closing = self.closing.clone();
+        if !self.fallback.is_active() {
+            return indexes.wait_for_change(subject, query, &mut closing).await;
         }
-        let _open = GaugeGuard::new(&self.counters.polls_open);
-        indexes.wait_for_change(subject, query, &mut self.closing.clone()).await
+        // A stale answer has the index before that of the view. So its client gets the first current answer at once,
+        // even if the view itself does not change.
+        let of_view =
+            BlockingQuery { index: if query.index == 0 { 0 } else { query.index.saturating_add(1) }, ..query };
+        let index = tokio::select! {
+            index = indexes.wait_for_change(subject, of_view, &mut closing) => index,
+            () = self.fallback.ended() => indexes.current(subject),
+        };
+        index.saturating_sub(self.fallback.is_active().into())
     }
 
     /// Counts a request for the instances of a service.
@@ -230,6 +265,10 @@ impl HttpState {
         ];
         Self::METRICS.into_iter().zip(values)
     }
+}
+
+fn fail_with(why: Option<String>) -> Result<(), ErrorResponse> {
+    why.map_or(Ok(()), |why| Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, why)))
 }
 
 /// Increments a counter, and decrements it when dropped.

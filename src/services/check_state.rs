@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::local_instance::LocalCheck;
 use super::saved::SavedCheck;
+use super::saved_levels::SavedLevel;
 use super::service_definition::Origin;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUpdate};
 use tidings_core::records::{Instance, Key};
@@ -83,6 +84,20 @@ impl CheckState {
         restored.critical_since = None;
         restored.note_critical(now);
         restored
+    }
+
+    /// Gives a check of the program the level that it had before the restart, unless it was of another kind.
+    pub(super) fn resume(&mut self, saved: &SavedLevel, now: Time) {
+        if saved.kind == self.check.kind.as_str() {
+            self.tracker = LevelTracker::with_level(&self.check, saved.level);
+            self.since_ms = saved.since_ms;
+            self.note_critical(now);
+        }
+    }
+
+    pub(super) fn to_saved_level(&self) -> SavedLevel {
+        let (id, kind) = (Arc::clone(&self.check.id), self.check.kind.as_str().to_owned());
+        SavedLevel { id, kind, level: self.level(), since_ms: self.since_ms }
     }
 
     /// Applies a result. `output_revision` is incremented if the result changes the output.

@@ -16,6 +16,7 @@ use super::error::LocalServiceError;
 use super::local_instance::{LocalCheck, LocalInstance, failed_checks};
 use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
+use super::saved_levels::{self, SavedLevel};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::state::LocalServicesState;
 use super::{SERVICES_LOG, external_node, lease, saved};
@@ -73,6 +74,8 @@ pub(super) struct ServicesSaver {
     dir: PathBuf,
     /// The revision that is saved. Locked while a newer revision is being written.
     pub(super) saved: tokio::sync::Mutex<u64>,
+    /// What the file of levels contains. It is written only if that changes.
+    levels: tokio::sync::Mutex<Vec<SavedLevel>>,
 }
 
 type MemberRegistrations = BTreeMap<Key, Registration>;
@@ -84,11 +87,14 @@ impl LocalServicesInner {
     /// See [`LocalServices::start`](super::LocalServices::start).
     pub(super) async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Arc<Self>, LocalServiceError> {
         let mut state = LocalServicesState::default();
+        let mut levels = tokio::sync::Mutex::default();
         if let Some(dir) = data_dir.clone() {
-            let found = blocking(move || saved::read(&dir, unix_ms() / 1_000))
-                .await?
-                .map_err(LocalServiceError::SavedFileUnreadable)?;
-            state.restore(found, registry.clock().now());
+            let now = unix_ms() / 1_000;
+            let (found, found_levels) =
+                blocking(move || (saved::read(&dir, now), saved_levels::read(&dir, now))).await?;
+            state.restore(found.map_err(LocalServiceError::SavedFileUnreadable)?, registry.clock().now());
+            levels = tokio::sync::Mutex::new(found_levels.entries.clone());
+            state.restore_levels(found_levels);
         }
         let ids: Vec<Key> = state.ids().collect();
         let shared = Arc::new_cyclic(|me| Self {
@@ -99,7 +105,7 @@ impl LocalServicesInner {
             state: Arc::new(Mutex::new(state)),
             registrations: tokio::sync::Mutex::new(BTreeMap::new()),
             runs: Mutex::default(),
-            saver: data_dir.map(|dir| ServicesSaver { dir, saved: tokio::sync::Mutex::new(0) }),
+            saver: data_dir.map(|dir| ServicesSaver { dir, saved: tokio::sync::Mutex::new(0), levels }),
             loss_warning: Once::new(),
             changes: watch::Sender::new(0),
             wake: Arc::default(),
@@ -164,17 +170,23 @@ impl LocalServicesInner {
         if *saved >= wanted || matches!(self.registry.status(), view::Status::Stopped(_)) {
             return Ok(());
         }
-        let (revision, saved_instances) = {
+        let (revision, saved_instances, levels) = {
             let state = self.state();
-            (state.save_revision, state.to_saved(self.registry.peer().addr.ip()))
+            (state.save_revision, state.to_saved(self.registry.peer().addr.ip()), state.to_saved_levels())
         };
         let dir = keeper.dir.clone();
-        let written = blocking(move || saved::write(&dir, &saved_instances)).await?;
+        let mut levels_in_file = keeper.levels.lock().await;
+        let new_levels = (*levels_in_file != levels).then(|| levels.clone());
+        let write = move || {
+            saved::write(&dir, &saved_instances)?;
+            new_levels.map_or(Ok(()), |levels| saved_levels::write(&dir, &levels))
+        };
+        let written = blocking(write).await?;
         let retry_at = written.is_err().then(|| self.clock.now() + SAVE_RETRY_AFTER);
         self.state().note_save(retry_at);
         match written {
             Ok(()) => {
-                *saved = revision;
+                (*saved, *levels_in_file) = (revision, levels);
                 Ok(())
             }
             Err(error) => {

@@ -38,6 +38,7 @@ mod local_instance;
 mod maintenance;
 mod registered_instance;
 mod saved;
+mod saved_levels;
 mod schedule;
 mod service_definition;
 mod state;
@@ -94,6 +95,13 @@ impl LocalServices {
     /// logged; the others are registered.
     pub async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Self, LocalServiceError> {
         Ok(Self { shared: LocalServicesInner::start(registry, data_dir).await? })
+    }
+
+    /// Discards the saved levels of the program's checks that it has not defined again since the start. Until then,
+    /// such a check starts with the level that it had before the restart.
+    #[doc(hidden)]
+    pub fn discard_saved_levels(&self) {
+        self.shared.state().saved_levels.clear();
     }
 
     /// The member that publishes the instances.

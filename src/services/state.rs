@@ -14,6 +14,7 @@ use super::local_instance::{LocalCheck, LocalInstance};
 use super::maintenance::{Maintenance, MaintenanceTable};
 use super::registered_instance::RegisteredInstance;
 use super::saved::{SavedCheck, SavedInstance, SavedWildcards, WeightOverride};
+use super::saved_levels::SavedLevel;
 use super::schedule::{DueWork, WorkSchedule};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::stats::LocalServiceStats;
@@ -48,6 +49,8 @@ pub(super) struct LocalServicesState {
     set_weights: BTreeMap<Key, WeightOverride>,
     /// Saved checks of instances that the program has not registered again since the start.
     waiting: BTreeMap<Key, Vec<SavedCheck>>,
+    /// Saved levels of checks that the program has not defined again since the start, by check id.
+    pub(super) saved_levels: BTreeMap<Arc<str>, SavedLevel>,
     schedule: WorkSchedule,
     has_data_dir: bool,
     serial: u64,
@@ -261,6 +264,17 @@ impl LocalServicesState {
         self.must_update_tasks = true;
     }
 
+    /// The levels of the program's checks. Those of other checks are saved with their definitions.
+    pub(super) fn to_saved_levels(&self) -> Vec<SavedLevel> {
+        self.table.checks().filter(|check| check.origin == Origin::Program).map(CheckState::to_saved_level).collect()
+    }
+
+    /// Takes over the saved levels of the program's checks. Called once, after [`restore`](Self::restore).
+    pub(super) fn restore_levels(&mut self, found: StateFileContent<SavedLevel>) {
+        self.stats.entries_lost += found.lost;
+        self.saved_levels = found.entries.into_iter().map(|saved| (Arc::clone(&saved.id), saved)).collect();
+    }
+
     fn restore_member(&mut self, saved: SavedInstance, now: Time) {
         for saved in saved.checks {
             let check = self.restored_check(saved, now);
@@ -338,10 +352,15 @@ impl LocalServicesState {
         unix_ms: u64,
     ) -> CheckState {
         let serial = self.next_serial();
-        match replaced {
-            Some(replaced) => replaced.redefined(check, origin, serial, now, unix_ms),
-            None => CheckState::new(check, origin, serial, now, unix_ms),
+        if let Some(replaced) = replaced {
+            return replaced.redefined(check, origin, serial, now, unix_ms);
         }
+        let saved = self.saved_levels.remove(&check.id).filter(|_| origin == Origin::Program);
+        let mut state = CheckState::new(check, origin, serial, now, unix_ms);
+        if let Some(saved) = saved {
+            state.resume(&saved, now);
+        }
+        state
     }
 
     pub(super) fn remove(&mut self, id: &Key) {
@@ -476,7 +495,7 @@ impl LocalServicesState {
         };
         let level = outcome.level;
         let update = check.apply(outcome, now, unix_ms, &output_revision);
-        let (is_saved, next_due) = (check.origin == Origin::Client, check.next_due());
+        let (is_saved, next_due) = (check.origin == Origin::Client || self.has_data_dir, check.next_due());
         self.stats.level_changes += u64::from(update.has_changed);
         self.stats.held_down += u64::from(level != Level::Critical && update.remaining_hold.is_some());
         let of = self.count_result(id, level);
@@ -557,7 +576,7 @@ impl LocalServicesState {
         for id in expired {
             let Some(check) = self.table.check_mut(&id) else { continue };
             let has_changed = check.expire(now, unix_ms, &output_revision);
-            if has_changed && check.origin == Origin::Client {
+            if has_changed && (check.origin == Origin::Client || self.has_data_dir) {
                 // Otherwise a restart would bring the instance of a dead program back for a whole TTL.
                 self.save_revision += 1;
                 self.schedule.save_by(now + SAVE_AFTER);

@@ -228,7 +228,8 @@ fn about_itself(report: &mut DoctorReport, agent: &Value) {
         let next = "check UDP, both ways, between this machine and the others at the addresses of tidings members";
         report.say(Grade::Wrong, "network", format!("{name} reaches no other member"), next);
     } else if agent["alone"] == true {
-        let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another";
+        let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another; \
+            if all others are gone for good, stop the agent and remove member.jsonl from its data directory";
         report.say(Grade::Warn, "network", format!("{name} is alone: no member to join has answered"), next);
     } else if agent.get("partition").is_some() {
         let found = format!("a partition is suspected: many members became unreachable for {name} at once");

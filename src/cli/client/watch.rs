@@ -49,6 +49,13 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
                 Err(failure) if failure.exit == Exit::NotFound => {
                     Ok((None, Some(number.unwrap_or_default()), Value::Null))
                 }
+                // An agent that knows nothing cannot tell whether the service exists, and may learn of it later.
+                Err(failure) => match api.get_newer(EVERY_SERVICE, None).await {
+                    Ok((_, all)) if all["stale"] == true && failure.exit == Exit::Failed => {
+                        Ok((None, Some(number.unwrap_or_default()), Value::Null))
+                    }
+                    _ => Err(failure),
+                },
                 other => other.map(|(newer, whole)| (newer, None, whole)),
             }
         };

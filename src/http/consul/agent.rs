@@ -200,7 +200,7 @@ pub(super) async fn service(
         drop(entry);
         drop(services);
         api.http.wait_for_change(&api.indexes, subject, BlockingQuery { index, wait: left }).await;
-        api.http.require_current()?;
+        api.http.require_ready()?;
     }
 }
 

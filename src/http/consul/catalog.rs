@@ -45,15 +45,16 @@ pub(super) async fn service(
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&ROWS)?;
-    let index = api.wait_for_change(WatchedSubject::Service(&name), &query).await?;
-    let service = api.http.within(&query.scope).service(&name);
+    let (index, is_stale) = api.wait_for_service(&name, &query).await?;
+    let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
     let entries = api.shapes.entries_of(service.as_deref());
     let rows = entries
         .into_iter()
         .filter(|entry| query.meets_node_meta(&entry.node) && has_tags(entry, &query.parameters))
         .map(CatalogService::from)
         .filter(|row| filter.matches(row));
-    Ok(query.answer(index, &rows.collect::<Vec<_>>()))
+    let rows: Vec<_> = rows.collect();
+    if is_stale { query.stale_answer(&api, index, &rows) } else { Ok(query.answer(index, &rows)) }
 }
 
 /// Whether an instance has all requested tags. As in Consul, upper and lower case do not matter.

@@ -11,7 +11,7 @@ use crate::http::change_index::{ScopedSubject, WatchedSubject};
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Host, Instance, InstanceStatus};
-use tidings_core::view::{Service, ServiceInstance, ViewReader};
+use tidings_core::view::{KeepReason, Service, ServiceInstance, ViewReader};
 
 /// Id of the check that says whether a member is reachable. Clients of Consul know it.
 pub(super) const MEMBER_CHECK: &str = "serfHealth";
@@ -112,7 +112,15 @@ impl ConsulShapes {
 
     /// All instances of a service, with their nodes and checks.
     pub(super) fn entries<'a>(&'a self, service: &'a Service) -> Vec<ServiceEntry<'a>> {
-        service.all().iter().map(|offered| self.entry(offered)).collect()
+        let mut entries: Vec<_> = service.all().iter().map(|offered| self.entry(offered)).collect();
+        if service.kept() == Some(KeepReason::Saved) {
+            // These are to be called, and nothing is known against their members.
+            let checks = entries.iter_mut().flat_map(|entry| &mut entry.checks);
+            for check in checks.filter(|check| check.check_id == MEMBER_CHECK) {
+                (check.status, check.output) = ("passing", Cow::Borrowed("Stale: the agent reaches no other member"));
+            }
+        }
+        entries
     }
 
     /// All instances of a service, with their nodes and checks. Empty if there is no service.

@@ -31,9 +31,12 @@ pub(super) async fn service(
     let kind = if is_passing { PASSING } else { ALL };
     let is_plain = query.parameters.has_only(&CACHEABLE_PARAMETERS);
     let subject = WatchedSubject::Service(&name);
-    let index = api.wait_for_change(subject, &query).await?;
+    let (index, is_stale) = api.wait_for_service(&name, &query).await?;
     let subject = subject.within(&query.scope);
-    if is_plain && let Some((index, body)) = api.indexes.cached_response(subject, kind) {
+    if is_plain
+        && !is_stale
+        && let Some((index, body)) = api.indexes.cached_response(subject, kind)
+    {
         return Ok(with_index(index, body));
     }
     let is_wanted = |entry: &ServiceEntry<'_>| {
@@ -42,6 +45,11 @@ pub(super) async fn service(
             && has_tags(entry, &query.parameters)
             && filter.matches(entry)
     };
+    if is_stale {
+        let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
+        let entries: Vec<_> = api.shapes.entries_of(service.as_deref()).into_iter().filter(is_wanted).collect();
+        return query.stale_answer(&api, index, &entries);
+    }
     let body = || {
         let service = api.http.within(&query.scope).service(&name);
         let entries = api.shapes.entries_of(service.as_deref());

@@ -79,6 +79,19 @@ impl ConsulApi {
         self.http.require_current()?;
         Ok(index)
     }
+
+    /// Like [`wait_for_change`](Self::wait_for_change), for a lookup that the fallback can answer. Also returns whether
+    /// the answer is stale.
+    async fn wait_for_service(&self, name: &str, query: &ConsulQuery) -> Result<(u64, bool), ErrorResponse> {
+        check_service(name)?;
+        let subject = WatchedSubject::Service(name).within(&query.scope);
+        let index = self.http.wait_for_change(&self.indexes, subject, query.blocking).await;
+        let is_stale = self.http.fallback.is_active();
+        if !is_stale {
+            self.http.require_current()?;
+        }
+        Ok((index, is_stale))
+    }
 }
 
 /// All supported routes under `/v1`.

@@ -23,10 +23,13 @@ pub(super) struct ConsulQuery {
     is_pretty: bool,
 }
 
+/// The routes that answer from the fallback, also while the agent is joining.
+const SERVICE_LOOKUPS: [&str; 2] = ["/v1/health/service/", "/v1/catalog/service/"];
+
 impl FromRequestParts<ConsulApi> for ConsulQuery {
     type Rejection = ErrorResponse;
 
-    /// Fails if a parameter is malformed, if this agent's view may be outdated, or if the request is for another
+    /// Fails if a parameter is malformed, if this agent is not ready, or if the request is for another
     /// datacenter.
     async fn from_request_parts(parts: &mut Parts, api: &ConsulApi) -> Result<Self, ErrorResponse> {
         let parameters = QueryString::from_request_parts(parts, api).await?;
@@ -34,7 +37,9 @@ impl FromRequestParts<ConsulApi> for ConsulQuery {
         for flag in ["stale", "consistent", "cached"] {
             parameters.flag(flag)?;
         }
-        api.http.require_current()?;
+        if !(api.http.fallback.is_active() && SERVICE_LOOKUPS.iter().any(|path| parts.uri.path().starts_with(path))) {
+            api.http.require_ready()?;
+        }
         if let Some(datacenter) = parameters.text("dc")
             && datacenter != &*api.http.datacenter
         {
@@ -63,6 +68,24 @@ impl ConsulQuery {
     /// A response with its change index, for requests that can wait for changes.
     pub(super) fn answer(&self, index: u64, value: &impl Serialize) -> Response {
         with_index(index, self.json(value))
+    }
+
+    /// A response of an agent that knows nothing, marked as Consul marks one of a server without a leader. Fails in
+    /// place of an empty list.
+    pub(super) fn stale_answer(
+        &self,
+        api: &ConsulApi,
+        index: u64,
+        found: &[impl Serialize],
+    ) -> Result<Response, ErrorResponse> {
+        if found.is_empty() || self.parameters.flag("consistent")? {
+            return Err(api.http.cannot_tell());
+        }
+        let mut response = self.answer(index, &found);
+        let alone_ms = u64::try_from(api.http.started_at.elapsed().as_millis()).unwrap_or(u64::MAX);
+        response.headers_mut().insert("x-consul-knownleader", HeaderValue::from_static("false"));
+        response.headers_mut().insert("x-consul-lastcontact", HeaderValue::from(alone_ms));
+        Ok(response)
     }
 
     /// A response without a change index, about this agent only.

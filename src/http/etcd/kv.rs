@@ -12,7 +12,6 @@ use super::messages::{
 };
 use super::{EtcdApi, needs_consensus, not_joined};
 use crate::http::auth::TokenScope;
-use crate::http::grpc::is_joining;
 use tidings_core::records::Instance;
 use tidings_core::view::ServiceInstance;
 
@@ -23,7 +22,7 @@ const TXN_OPERATIONS_MAX: usize = 128;
 const TXN_RESPONSE_BYTES_MAX: usize = 4 * 1024 * 1024;
 
 pub(super) fn range(api: &EtcdApi, request: &RangeRequest) -> Result<RangeResponse, Status> {
-    if is_joining(&api.http) {
+    if api.http.knows_nothing() {
         return Err(not_joined());
     }
     let (keyspace, range) = (api.keyspace.read(), KeyRange::new(&request.key, &request.range_end));

@@ -15,7 +15,7 @@ use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseRe
 use crate::checks::CHECK_SPAN_MAX;
 use crate::http::connections::ClientOrigin;
 use crate::http::error_response::ErrorResponse;
-use crate::http::grpc::{GrpcStream, is_joining, limited};
+use crate::http::grpc::{GrpcStream, limited};
 use crate::http::state::HttpState;
 use crate::services::{Lease, LocalServiceError};
 use tidings_core::records::{Instance, InstanceStatus, Key};
@@ -222,7 +222,7 @@ impl EtcdLeases {
                 lease.renewed_at = Some(Instant::now());
                 lease.ttl_s
             }
-            None if is_joining(&self.http) => return Err(super::not_joined()),
+            None if self.http.reader.status() == tidings_core::view::Status::Joining => return Err(super::not_joined()),
             None => return Ok(0),
         };
         for key in self.keys(id) {

@@ -53,7 +53,7 @@ pub(super) async fn agent(State(http): State<Arc<HttpState>>) -> Result<Response
             Status::Ready => "ready",
             Status::Stopped(_) => "stopped",
         },
-        "alone": http.reader.is_alone(),
+        "alone": http.reader.is_alone() || (status == Status::Ready && http.fallback.is_active()),
         "isolated": http.reader.is_isolated(),
         "insecure": http.registry.is_insecure(),
         "draining": http.registry.gate().is_closed(),
@@ -172,7 +172,7 @@ pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result
         versions: BTreeSet<&'a str>,
     }
     let index = api.wait_for_change(WatchedSubject::Services, &query).await;
-    let services = api.http.within(&query.scope).services();
+    let services = api.http.fallback.services(&api.http.within(&query.scope));
     let parts = services.iter().flat_map(Service::parts);
     let summaries = parts.filter_map(|service| Some((service, &service.all().first()?.instance)));
     let summaries = summaries.map(|(service, one)| Summary {
@@ -197,7 +197,11 @@ pub(super) async fn service(
 ) -> Result<Response, ErrorResponse> {
     check_service(&name)?;
     let index = api.wait_for_change(WatchedSubject::Service(&name), &query).await;
-    let Some(service) = api.http.within(&query.scope).service(&name) else {
+    let knows_nothing = api.http.knows_nothing();
+    let Some(service) = api.http.fallback.service(&api.http.within(&query.scope), &name) else {
+        if knows_nothing {
+            return Err(api.http.cannot_tell());
+        }
         let others = api.http.reader.service(&name).map_or(0, |service| service.all().len());
         let known = match others {
             0 => format!("no instance of {name:?} is known"),
@@ -236,7 +240,7 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
         return Err(ErrorResponse::bad_request(format!("member must have at most {NAME_BYTES_MAX} characters")));
     }
     let index = api.wait_for_change(WatchedSubject::All, &query).await;
-    let services = api.http.within(&query.scope).services();
+    let services = api.http.fallback.services(&api.http.within(&query.scope));
     let is_wanted = |offered: &&ServiceInstance| {
         (!query.is_healthy || offered.is_healthy())
             && member.is_none_or(|asked| *offered.member.name == *asked || offered.member.peer.id.to_string() == asked)

@@ -71,7 +71,7 @@ async fn serve<R: XdsRequest>(mut api: XdsApi, mut stream: GrpcStream) -> Result
                 }
             }
         }
-        if !grpc::is_joining(&api.http) {
+        if !api.http.knows_nothing() {
             for response in session.responses::<R>(&api.http.reader) {
                 stream.send(&response).await?;
             }

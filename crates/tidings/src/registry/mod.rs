@@ -5,6 +5,7 @@ mod builder;
 mod diagnosed_start;
 mod discover;
 mod drain;
+mod earlier_start;
 mod environment;
 mod explain;
 #[cfg(test)]

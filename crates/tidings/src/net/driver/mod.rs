@@ -245,6 +245,7 @@ impl Driver {
         let rotation = Rotation::new(trust.clone(), tag, now);
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
+            had_members: !config.remembered.is_empty(),
             clock,
             cluster: Arc::clone(&config.cluster),
             name: Arc::clone(&config.name),

@@ -32,6 +32,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) stories: Stories,
     /// The view that an earlier start saved in the data directory.
     pub(crate) saved: Option<SavedView>,
+    /// Whether an earlier start saved other members in the data directory.
+    pub(crate) had_members: bool,
     /// Counts the program's calls and tasks, and admits no new ones once the member drains.
     pub(crate) gate: Gate,
     /// Notifies waiters when a member has answered a survey.

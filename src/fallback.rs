@@ -1,0 +1,163 @@
+//! What an agent answers while it knows nothing: it expects other members, and has reached none since its start.
+//!
+//! All interfaces follow one rule. A lookup of one service gets the agent's own instances, or else those of the saved
+//! view, or else those of the fixed list, and is marked as stale. A lookup that finds none of them fails, and so does
+//! every list that cannot be marked. No interface says that a service does not exist.
+
+use std::collections::BTreeSet;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::panic::RefUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidings::registry::{EventStream, Registry, WeakRegistry};
+use tidings_core::effect::Event;
+use tidings_core::membership::{Generation, Member, MemberState, NodeId, Peer};
+use tidings_core::records::Instance;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{KeepReason, Service, Status, View, ViewReader};
+use tokio::sync::watch;
+
+/// How long an agent that was ready alone waits for the records of the members that it has found.
+const CATCH_UP_MAX: Duration = Duration::from_secs(2);
+
+/// The name of the member that the instances of the fixed list are shown with.
+const FIXED_MEMBER: &str = "fallback";
+
+/// The sources of an agent that knows nothing. Once it is inactive, it stays so. The default is never active.
+#[derive(Clone, Default, Debug)]
+pub struct Fallback(Option<Arc<Sources>>);
+
+#[derive(Debug)]
+struct Sources {
+    is_active: watch::Receiver<bool>,
+    /// The saved view, if it is used, and the fixed list.
+    readers: Vec<ViewReader>,
+    /// The names of their services, each in lower case and as it is written.
+    names: BTreeSet<(String, Arc<str>)>,
+}
+
+// Nothing in it changes but the flag. The settings of the servers contain it, and are unwind safe.
+impl RefUnwindSafe for Sources {}
+
+impl Fallback {
+    /// Active until the member has reached others, if an earlier start knew some. With a `fixed` list, it is also
+    /// active until a join target has answered. Must be called within a tokio runtime.
+    pub fn start(registry: &Registry, fixed: &[Instance]) -> Self {
+        let (events, had_members) = (registry.events(), registry.had_members());
+        if (!had_members && fixed.is_empty()) || Progress::of(registry) == Progress::Known {
+            return Self::default();
+        }
+        let saved = registry.saved_view().filter(|_| had_members).map(|saved| saved.reader());
+        let readers: Vec<_> = saved.into_iter().chain([fixed_view(fixed)]).collect();
+        let services = readers.iter().flat_map(|reader| reader.scoped(LookupScope::all()).services());
+        let names = services.map(|service| (service.name().to_ascii_lowercase(), Arc::clone(service.name()))).collect();
+        let (active, is_active) = watch::channel(true);
+        let known = until_known(registry.downgrade(), events);
+        tokio::spawn(registry.panics().clone().fatal("waits for other members", async move {
+            known.await;
+            active.send_replace(false);
+        }));
+        Self(Some(Arc::new(Sources { is_active, readers, names })))
+    }
+
+    /// Whether the agent knows nothing of its cluster.
+    pub fn is_active(&self) -> bool {
+        self.sources().is_some()
+    }
+
+    fn sources(&self) -> Option<&Sources> {
+        self.0.as_deref().filter(|sources| *sources.is_active.borrow())
+    }
+
+    /// Waits until it is not active.
+    pub(crate) async fn ended(&self) {
+        if let Some(sources) = &self.0 {
+            // This fails only if the runtime shuts down.
+            let _ = sources.is_active.clone().wait_for(|is_active| !is_active).await;
+        }
+    }
+
+    /// The service in the scope of `live`, from the first source that has an instance to call.
+    pub(crate) fn service(&self, live: &ViewReader, name: &str) -> Option<Arc<Service>> {
+        let own = live.service(name);
+        let Some(sources) = self.sources().filter(|_| own.as_ref().is_none_or(|own| own.healthy().is_empty())) else {
+            return own;
+        };
+        sources.readers.iter().find_map(|reader| reader.scoped(live.scope().clone()).service(name)).or(own)
+    }
+
+    /// All services in the scope of `live`, by name, each as [`service`](Self::service) returns it.
+    pub(crate) fn services(&self, live: &ViewReader) -> Vec<Arc<Service>> {
+        let own = live.services();
+        let Some(sources) = self.sources() else { return own };
+        let names = own.iter().map(|service| service.name()).chain(sources.names.iter().map(|(_, name)| name));
+        names.collect::<BTreeSet<_>>().into_iter().filter_map(|name| self.service(live, name)).collect()
+    }
+
+    /// The services whose name is `lower` in lower case. `None` unless the saved view or the fixed list has one.
+    pub(crate) fn services_named(&self, live: &ViewReader, lower: &str) -> Option<Vec<Arc<Service>>> {
+        let from_here = self.sources()?.names.range((lower.to_owned(), Arc::<str>::from(""))..);
+        let named = from_here.take_while(|(other, _)| other == lower);
+        let services: Vec<_> = named.filter_map(|(_, name)| self.service(live, name)).collect();
+        (!services.is_empty()).then_some(services)
+    }
+}
+
+/// How far a member has come in finding its cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Progress {
+    Joining,
+    /// It is ready, but without the members that it expects.
+    Alone,
+    /// It has reached other members, or is the first of a new cluster.
+    Known,
+}
+
+impl Progress {
+    fn of(registry: &Registry) -> Self {
+        if registry.status() == Status::Joining {
+            return Self::Joining;
+        }
+        let is_other = |member: &Arc<Member>| member.peer.id != registry.id() && member.state.is_present();
+        let expects_others = registry.had_members() || registry.reader().is_alone();
+        if expects_others && !registry.members().iter().any(is_other) { Self::Alone } else { Self::Known }
+    }
+}
+
+/// Waits until the member knows its cluster, or has stopped.
+async fn until_known(member: WeakRegistry, mut events: EventStream) {
+    let mut was_alone = false;
+    while let Some(registry) = member.upgrade() {
+        match Progress::of(&registry) {
+            Progress::Joining => {}
+            Progress::Alone => was_alone = true,
+            Progress::Known => {
+                if was_alone {
+                    // Members arrive before their records, and a member that is ready already does not wait for those.
+                    let _ = registry.wait_for_agreement(1.0, CATCH_UP_MAX).await;
+                }
+                return;
+            }
+        }
+        drop(registry);
+        if events.next().await.is_none() {
+            return;
+        }
+    }
+}
+
+/// A view in which the instances are the last known good ones of a member that does not answer, as in the saved view.
+fn fixed_view(instances: &[Instance]) -> ViewReader {
+    let (id, addr) = (NodeId(0), SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0)));
+    let peer = Peer { id, addr, generation: Generation::first(0), nonce: 0 };
+    let mut view = View::new();
+    view.keep_all(KeepReason::Saved);
+    view.apply(&Event::MemberUp(Arc::new(Member::new(peer, FIXED_MEMBER).with_state(MemberState::Unreachable))));
+    for instance in instances {
+        view.apply(&Event::ServiceUp { owner: id, instance: Arc::new(instance.clone()) });
+    }
+    view.publish();
+    view.set_ready();
+    view.reader()
+}
