@@ -16,4 +16,6 @@ pub mod fallback;
 #[cfg(test)]
 mod fixture;
 pub mod http;
+#[doc(hidden)]
+pub mod log;
 pub mod services;

@@ -40,11 +40,13 @@ mod tags;
 mod view;
 
 use std::ffi::OsString;
+use std::time::Duration;
 
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{CommandFactory as _, FromArgMatches as _};
 use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
+use tidings_agent::log::{LogThread, LogWriter};
 use tidings_core::duration::parse_span;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
@@ -59,6 +61,9 @@ const STYLES: Styles = Styles::styled()
     .usage(AnsiColor::Green.on_default().bold())
     .literal(AnsiColor::Cyan.on_default().bold())
     .placeholder(AnsiColor::Cyan.on_default());
+
+/// How long the exit waits for blocking work, such as a write to a disk that hangs.
+const BLOCKING_WAIT_MAX: Duration = Duration::from_millis(500);
 
 /// The end of the help: what a new user tries first.
 const START: &str = "\
@@ -119,6 +124,17 @@ enum CliCommand {
     },
 }
 
+impl CliCommand {
+    fn runs_member(&self) -> bool {
+        match self {
+            #[cfg(unix)]
+            Self::Run(_) => true,
+            Self::Dev(_) | Self::Node(_) | Self::Demo(_) => true,
+            _ => false,
+        }
+    }
+}
+
 /// What `--version` prints after the name. `contrib/release.sh` sets the commit.
 fn long_version() -> String {
     use std::env::consts::{ARCH, OS};
@@ -130,12 +146,18 @@ fn long_version() -> String {
 /// Runs the command line and returns the exit code. Data goes to standard output, logs and errors to standard error.
 pub(crate) fn run(arguments: &[OsString]) -> Exit {
     let command = compat::arguments::accepting_old_names(Cli::command());
+    // It is dropped after the last message, and then waits until that is written.
+    let mut log_thread = None;
     let result = config::parse(command, arguments).and_then(|(matches, file)| {
         if let Some(text) = compat::arguments::output(&matches) {
             return output::print(text).map(|()| Exit::Success);
         }
         let settings = config::effective(&Cli::command(), &matches, &file);
         let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        if cli.command.runs_member() {
+            let failed = |error| CliFailure::new(Exit::Failed, format!("no thread for the log: {error}"));
+            log_thread = Some(LogThread::start().map_err(failed)?);
+        }
         start_log(cli.log_format, cli.log_level.as_ref());
         run_in_runtime(cli, settings)
     });
@@ -177,7 +199,7 @@ fn start_log(format: LogFormat, level: Option<&Targets>) {
     let (filter, handle) = reload_layer::Layer::new(filter);
     let _ = LOG_FILTER.set(handle);
     let ansi = anstream::AutoStream::choice(&std::io::stderr()) != anstream::ColorChoice::Never;
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    let lines = tracing_subscriber::fmt::layer().with_writer(|| LogWriter);
     let registry = tracing_subscriber::registry().with(filter);
     match format {
         LogFormat::Text => registry.with(lines.with_ansi(ansi)).init(),
@@ -229,7 +251,7 @@ fn run_in_runtime(cli: Cli, settings: Vec<ConfigEntry>) -> Result<Exit, CliFailu
         .enable_all()
         .build()
         .map_err(|e| CliFailure::new(Exit::Failed, format!("no runtime: {e}")))?;
-    runtime.block_on(async {
+    let result = runtime.block_on(async {
         let output = Output::start();
         let success = |result: Result<(), CliFailure>| result.map(|()| Exit::Success);
         let result = success(match cli.command {
@@ -262,7 +284,9 @@ fn run_in_runtime(cli: Cli, settings: Vec<ConfigEntry>) -> Result<Exit, CliFailu
         });
         let finished = success(output.finish().await);
         result.and_then(|exit| finished.map(|_| exit))
-    })
+    });
+    runtime.shutdown_timeout(BLOCKING_WAIT_MAX);
+    result
 }
 
 /// Returns the manual page of the command `of`, or of tidings itself, in roff.
@@ -286,8 +310,6 @@ fn manual(of: Option<&str>) -> Result<String, CliFailure> {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -7,6 +7,7 @@ use tidings::registry::Registry;
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServer;
+use tidings_agent::log::flush_log;
 use tidings_core::view::{Status, StopReason};
 use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
@@ -67,7 +68,15 @@ async fn run_until_left(
         _ = signals.next() => return Ok(()),
         () = output.closed() => return Ok(()),
     };
-    agent.register_services(args).await?;
+    tokio::select! {
+        biased;
+        // This waits for the disk.
+        registered = agent.register_services(args) => registered?,
+        _ = signals.next() => {
+            leave_without_drain(&agent.registry).await;
+            return Ok(());
+        }
+    }
     agent.offers.discard_saved_levels();
     let servers = agent.open(plans).await?;
     let me = OwnMember {
@@ -97,7 +106,11 @@ async fn run_until_left(
             _ = signals.next() => {}
             () = output.closed() => {}
         }
-        signals.exit_at_next();
+        tokio::spawn(async move {
+            let second = signals.next().await;
+            flush_log();
+            second.exit_now()
+        });
         notify.stopping(args.drain_timeout + LEAVE_WAIT_MAX);
         // The member may have taken a new id since the start.
         let me = OwnMember { peer: agent.registry.peer(), ..me.clone() };

@@ -1,7 +1,6 @@
 //! Notifies systemd (`Type=notify`): that the node is ready, how many members are reachable, and that the member still
 //! runs (the watchdog). Does nothing if the service manager does not ask for notifications.
 
-use std::future::Future;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -98,9 +97,7 @@ async fn send_notifications(registry: Registry, lives: ProcessLifetime, is_ready
     let mut looks = tokio::time::interval(every);
     loop {
         looks.tick().await;
-        // The member's event loop answers this request. If the event loop hangs, there is no answer, and no watchdog
-        // message is sent.
-        if watchdog.is_some() && (is_in_time(registry.stats(), every).await || has_no_member(&registry, lives)) {
+        if watchdog.is_some() && is_alive(&registry, lives) {
             send(&[NotifyState::Watchdog]);
         }
         let now = status(&registry);
@@ -111,14 +108,13 @@ async fn send_notifications(registry: Registry, lives: ProcessLifetime, is_ready
     }
 }
 
-/// Whether the member has stopped while the process continues. Then there is no event loop to watch.
-fn has_no_member(registry: &Registry, lives: ProcessLifetime) -> bool {
-    lives == ProcessLifetime::OutlivesMember && matches!(registry.status(), Status::Stopped(_))
-}
-
-/// Whether `answer` arrives within the time `within` and is no error.
-async fn is_in_time<T, E>(answer: impl Future<Output = Result<T, E>>, within: Duration) -> bool {
-    matches!(tokio::time::timeout(within, answer).await, Ok(Ok(_)))
+/// Whether the member's loop runs, by the rule of `/livez`. A process that outlives its member has no loop to watch
+/// once the member has stopped.
+fn is_alive(registry: &Registry, lives: ProcessLifetime) -> bool {
+    match registry.status() {
+        Status::Stopped(_) => lives == ProcessLifetime::OutlivesMember,
+        Status::Joining | Status::Ready => registry.pulse().standstill().is_none(),
+    }
 }
 
 fn status(registry: &Registry) -> String {
@@ -130,20 +126,26 @@ fn status(registry: &Registry) -> String {
 
 #[cfg(test)]
 mod tests {
+    use tidings::test_cluster::TestCluster;
+
     use super::*;
 
     #[tokio::test]
     async fn the_watchdog_gets_no_message_if_the_event_loop_hangs() {
-        let patience = Duration::from_secs(20);
-        let stands = std::future::pending::<Result<(), ()>>();
-        assert!(!is_in_time(stands, Duration::from_millis(10)).await);
-        let registry =
-            Registry::builder(&format!("notify-{}", std::process::id()), "a").start().await.expect("it starts");
-        assert!(is_in_time(registry.stats(), patience).await);
-        assert!(!has_no_member(&registry, ProcessLifetime::OutlivesMember));
+        let mut cluster = TestCluster::start(["a"]).await.expect("it starts");
+        let registry = cluster.member("a").clone();
+        assert!(is_alive(&registry, ProcessLifetime::EndsWithMember));
+        cluster.pause("a").await;
+        let mut looks = tokio::time::interval(Duration::from_millis(50));
+        let hangs = async {
+            while is_alive(&registry, ProcessLifetime::OutlivesMember) {
+                looks.tick().await;
+            }
+        };
+        tokio::time::timeout(Duration::from_secs(20), hangs).await.expect("it is noticed");
+        cluster.resume("a");
         registry.leave().await.expect("it leaves");
-        assert!(!is_in_time(registry.stats(), patience).await);
-        assert!(!has_no_member(&registry, ProcessLifetime::EndsWithMember), "such a process ends");
-        assert!(has_no_member(&registry, ProcessLifetime::OutlivesMember), "such a one goes on");
+        assert!(!is_alive(&registry, ProcessLifetime::EndsWithMember), "such a process ends");
+        assert!(is_alive(&registry, ProcessLifetime::OutlivesMember), "such a one goes on");
     }
 }

@@ -5,6 +5,7 @@
 use std::io::{ErrorKind, Write as _};
 use std::time::Duration;
 
+use tidings_agent::log::LogWriter;
 use tokio::sync::{mpsc, oneshot};
 
 use super::exit::{CliFailure, Exit};
@@ -21,7 +22,7 @@ pub(super) struct Closed;
 
 /// Writes a text to standard error. If nothing reads it, the text is lost, which is no reason to fail.
 pub(super) fn print_to_stderr(text: &str) {
-    let _ = std::io::stderr().write_all(text.as_bytes());
+    let _ = LogWriter.write_all(text.as_bytes());
 }
 
 /// Writes a text to standard output, and blocks until it is written.

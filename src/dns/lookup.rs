@@ -232,11 +232,9 @@ impl QueryContext<'_> {
             return LookupResult::NoData;
         }
         let instances = AnswerInstances::select(self, services, tag, namespace);
-        let ttl = if instances.are_stale() || self.zone.plan.fallback.is_active() {
-            0
-        } else {
-            self.zone.plan.ttls.of(lower)
-        };
+        let is_frozen = self.zone.pulse.as_ref().is_some_and(|pulse| pulse.standstill().is_some());
+        let is_stale = is_frozen || instances.are_stale();
+        let ttl = if is_stale || self.zone.plan.fallback.is_active() { 0 } else { self.zone.plan.ttls.of(lower) };
         let found = match kind {
             RecordType::SRV => instances.srv_records(ttl, random),
             RecordType::TXT => instances.text_records(ttl, random),
@@ -245,7 +243,7 @@ impl QueryContext<'_> {
         match found {
             LookupResult::Records(records, _) if records.is_empty() => LookupResult::Empty,
             LookupResult::Records(records, additional) => {
-                if instances.are_stale() {
+                if is_stale {
                     self.zone.counts.0.stale.increment();
                 }
                 LookupResult::Records(records, additional)

@@ -124,7 +124,8 @@ impl DnsServer {
         let (closed_by_all, closed) = watch::channel(());
         // The server subscribes to events before it reads the view, so that it misses no later change.
         let events = registry.events();
-        let zone = DnsZone::new(plan, registry.reader(), registry.id_reader(), unix_seconds(), counts.clone());
+        let mut zone = DnsZone::new(plan, registry.reader(), registry.id_reader(), unix_seconds(), counts.clone());
+        zone.pulse = Some(registry.pulse().clone());
         let zone = Arc::new(zone);
         let measured = zone.plan.orders_by_distance.then(|| registry.downgrade());
         let panics = registry.panics();

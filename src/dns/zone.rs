@@ -16,6 +16,7 @@ use super::rate_limit::NetworkRateLimiter;
 use super::seen_names::{NewNames, SeenNames};
 use super::zone_ranks::ZoneRanks;
 use crate::services::ExternalNode;
+use tidings::net::driver::LoopPulse;
 use tidings::registry::IdReader;
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Host;
@@ -191,6 +192,8 @@ pub(super) struct DnsZone {
     /// The start time in seconds since the Unix epoch. Serial numbers count from it, so that they keep growing after a
     /// restart.
     pub(super) began: u32,
+    /// Tells whether the member that keeps the view stands still.
+    pub(super) pulse: Option<LoopPulse>,
     /// Reads the id of this server's member.
     own: IdReader,
     near: ArcSwap<ZoneRanks>,
@@ -229,6 +232,7 @@ impl DnsZone {
             counts,
             limiter: NetworkRateLimiter::new(plan.rate),
             began,
+            pulse: None,
             own,
             near: ArcSwap::default(),
             heard: ArcSwap::from_pointee(SeenNames::of(&reader)),

@@ -125,6 +125,9 @@ impl HttpState {
     /// Why this agent is not ready; `None` if it is. One that started alone is ready, because the others may only be
     /// started after that.
     pub(super) fn why_unready(&self) -> Option<String> {
+        if let Some(why) = self.why_frozen() {
+            return Some(why);
+        }
         match self.reader.status() {
             Status::Joining => Some("the agent has not joined yet: what it knows may lack a lot".to_owned()),
             Status::Stopped(reason) => Some(format!("the agent's member has stopped: {reason}")),
@@ -156,6 +159,12 @@ impl HttpState {
     pub(super) fn cannot_tell(&self) -> ErrorResponse {
         let why = self.why_outdated().unwrap_or_else(|| KNOWS_NOTHING.to_owned());
         ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, why)
+    }
+
+    /// Says so if the member's loop stands still.
+    pub(super) fn why_frozen(&self) -> Option<String> {
+        let late = self.registry.pulse().standstill()?;
+        Some(format!("the agent's member has stood still for {} s: what it knows is old", late.as_secs()))
     }
 
     /// A reader that sees only the instances in `scope`.
@@ -196,7 +205,7 @@ impl HttpState {
     }
 
     /// The names of all metrics of the HTTP server, in the order in which [`each`](Self::each) reads them.
-    pub(super) const METRICS: [&'static str; 27] = [
+    pub(super) const METRICS: [&'static str; 28] = [
         "http_requests",
         "http_client_errors",
         "http_server_errors",
@@ -224,6 +233,7 @@ impl HttpState {
         "http_handshakes_failed",
         "http_certificates_loaded",
         "http_certificates_refused",
+        "log_lines_dropped",
     ];
 
     /// Every metric of the HTTP server, as its name and value.
@@ -262,6 +272,7 @@ impl HttpState {
             of(&traffic.handshakes_failed),
             readings(|readings| &readings.taken),
             readings(|readings| &readings.refused),
+            crate::log::lines_dropped(),
         ];
         Self::METRICS.into_iter().zip(values)
     }

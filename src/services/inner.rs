@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
+use tokio::time::timeout_at;
 
 use super::check_tasks::CheckTasks;
 use super::error::LocalServiceError;
@@ -21,6 +22,7 @@ use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::state::LocalServicesState;
 use super::{SERVICES_LOG, external_node, lease, saved};
 use crate::checks::{Check, CheckOutcome};
+use tidings::net::data_dir::DataDirError;
 use tidings::net::driver::{MemberClock, unix_ms};
 use tidings::net::stats::STALL;
 use tidings::registry::{DrainedInstance, Registration, Registry, Story};
@@ -33,6 +35,9 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// Delay before saving the registered services is tried again after a failure.
 const SAVE_RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// How long a change waits for the disk. Then it counts as not saved.
+const SAVE_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Shortest wait of the task that handles expired checks, retries and saving. Timers are no finer.
 const DUE_WORK_WAIT_MIN: Duration = Duration::from_millis(1);
@@ -73,9 +78,17 @@ pub(super) struct LocalServicesInner {
 pub(super) struct ServicesSaver {
     dir: PathBuf,
     /// The revision that is saved. Locked while a newer revision is being written.
-    pub(super) saved: tokio::sync::Mutex<u64>,
+    pub(super) saved: Arc<tokio::sync::Mutex<u64>>,
     /// What the file of levels contains. It is written only if that changes.
-    levels: tokio::sync::Mutex<Vec<SavedLevel>>,
+    levels: Arc<tokio::sync::Mutex<Vec<SavedLevel>>>,
+}
+
+impl ServicesSaver {
+    fn hangs(&self) -> DataDirError {
+        let text = format!("the disk did not answer within {} s", SAVE_WAIT_MAX.as_secs());
+        let error = std::io::Error::new(std::io::ErrorKind::TimedOut, text);
+        DataDirError::Io { doing: "write to", path: self.dir.clone(), error }
+    }
 }
 
 type MemberRegistrations = BTreeMap<Key, Registration>;
@@ -105,7 +118,7 @@ impl LocalServicesInner {
             state: Arc::new(Mutex::new(state)),
             registrations: tokio::sync::Mutex::new(BTreeMap::new()),
             runs: Mutex::default(),
-            saver: data_dir.map(|dir| ServicesSaver { dir, saved: tokio::sync::Mutex::new(0), levels }),
+            saver: data_dir.map(|dir| ServicesSaver { dir, saved: Arc::default(), levels: Arc::new(levels) }),
             loss_warning: Once::new(),
             changes: watch::Sender::new(0),
             wake: Arc::default(),
@@ -165,7 +178,10 @@ impl LocalServicesInner {
     async fn save(&self) -> Result<(), LocalServiceError> {
         let Some(keeper) = &self.saver else { return Ok(()) };
         let wanted = self.state().save_revision;
-        let mut saved = keeper.saved.lock().await;
+        let deadline = tokio::time::Instant::now() + SAVE_WAIT_MAX;
+        let Ok(mut saved) = timeout_at(deadline, Arc::clone(&keeper.saved).lock_owned()).await else {
+            return self.note_save(Err(keeper.hangs()));
+        };
         // A member that has stopped saves nothing, because another member may have locked the data directory since.
         if *saved >= wanted || matches!(self.registry.status(), view::Status::Stopped(_)) {
             return Ok(());
@@ -175,20 +191,25 @@ impl LocalServicesInner {
             (state.save_revision, state.to_saved(self.registry.peer().addr.ip()), state.to_saved_levels())
         };
         let dir = keeper.dir.clone();
-        let mut levels_in_file = keeper.levels.lock().await;
-        let new_levels = (*levels_in_file != levels).then(|| levels.clone());
-        let write = move || {
+        let mut levels_in_file = Arc::clone(&keeper.levels).lock_owned().await;
+        // The write owns the locks, so that no second write begins while it hangs.
+        let write = blocking(move || {
             saved::write(&dir, &saved_instances)?;
-            new_levels.map_or(Ok(()), |levels| saved_levels::write(&dir, &levels))
-        };
-        let written = blocking(write).await?;
+            if *levels_in_file != levels {
+                saved_levels::write(&dir, &levels)?;
+            }
+            (*saved, *levels_in_file) = (revision, levels);
+            Ok(())
+        });
+        self.note_save(timeout_at(deadline, write).await.unwrap_or_else(|_| Ok(Err(keeper.hangs())))?)
+    }
+
+    /// Counts an attempt to save, and plans the next one if it has failed.
+    fn note_save(&self, written: Result<(), DataDirError>) -> Result<(), LocalServiceError> {
         let retry_at = written.is_err().then(|| self.clock.now() + SAVE_RETRY_AFTER);
         self.state().note_save(retry_at);
         match written {
-            Ok(()) => {
-                (*saved, *levels_in_file) = (revision, levels);
-                Ok(())
-            }
+            Ok(()) => Ok(()),
             Err(error) => {
                 tracing::warn!(target: SERVICES_LOG, %error, "registered services could not be saved; trying again");
                 self.wake.notify_one();

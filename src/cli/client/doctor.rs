@@ -441,6 +441,10 @@ fn about_stats(report: &mut DoctorReport, stats: &Value) {
         "a limit was reached: docs/limits.md lists them",
     );
     judge("stalls", &["driver_stalls"], "the process stood still: is its machine overloaded, or was it paused?");
+    if of("log_lines_dropped") > 0 {
+        let found = format!("{} log lines were dropped since the start", of("log_lines_dropped"));
+        report.say(Grade::Warn, "log", found, "look at the program that reads the agent's standard error");
+    }
     if of("neighbours") > 0 && of("neighbours_connected") == 0 {
         report.say(
             Grade::Warn,
@@ -463,6 +467,11 @@ fn about_stats(report: &mut DoctorReport, stats: &Value) {
 /// Reports data that a restart of the agent would lose, or that was lost at its last start.
 fn about_restart(report: &mut DoctorReport, stats: &Value) {
     let causes = [
+        (
+            "state_hanging",
+            "the disk hangs: a write to the data directory does not end, and a restart loses the latest changes",
+            "look at the disk or the mount of the data directory",
+        ),
         (
             "state_unwritten",
             "the data directory cannot be written: a restart loses the latest changes",

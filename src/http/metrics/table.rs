@@ -48,6 +48,7 @@ const AGENT_COUNTERS: &[DisplayedCounters] = &[
         "tidings_agent_lost_at_restart",
         "Registered services that a restart loses, because the agent has no data directory.",
     ),
+    counter("tidings_log_lines_dropped", "Log lines that could not be written to standard error."),
     // The HTTP server.
     gauge("tidings_http_polls_open", "HTTP requests that are waiting for a change."),
     gauge("tidings_http_streams_open", "Streams of events that are open."),

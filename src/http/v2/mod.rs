@@ -224,7 +224,10 @@ fn text(status: StatusCode, text: impl Into<String>) -> Response {
 async fn livez(State(http): State<Arc<HttpState>>) -> Response {
     match http.reader.status() {
         Status::Stopped(reason) => text(StatusCode::SERVICE_UNAVAILABLE, format!("stopped: {reason}\n")),
-        Status::Joining | Status::Ready => text(StatusCode::OK, "alive\n"),
+        Status::Joining | Status::Ready => match http.why_frozen() {
+            Some(why) => text(StatusCode::SERVICE_UNAVAILABLE, format!("{why}\n")),
+            None => text(StatusCode::OK, "alive\n"),
+        },
     }
 }
 

@@ -41,6 +41,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_view_mass_drops", "Times that most instances of a service were lost at once."),
     gauge("tidings_saved_view_left_out", "Instances that the saved view had no room for."),
     gauge("tidings_state_unwritten", "1 while the data directory cannot be written."),
+    gauge("tidings_state_hanging", "1 while a write to the data directory hangs."),
     gauge(
         "tidings_state_entries_lost",
         "Entries of damaged state files that were lost at the start, registered services aside.",

@@ -6,6 +6,7 @@ pub mod command;
 mod copy_check;
 mod counter;
 pub mod data_dir;
+mod disk_watch;
 #[cfg(feature = "srv")]
 mod dns;
 pub mod driver;

@@ -140,6 +140,7 @@ pub(crate) type EntryText = Zeroizing<String>;
 
 /// Replaces the file `name` of the locked directory `dir`, completely or not at all. Only the owner can read it.
 pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
+    let _watched = super::disk_watch::DiskWrite::begin(dir);
     // The temporary file always has the same name, so a crash leaves at most one. Other processes do not write it,
     // because the directory is locked.
     let (path, new) = (dir.join(name), dir.join(format!("{name}.new")));

@@ -43,6 +43,8 @@ pub struct DriverStats {
     pub saved_view_left_out: u64,
     /// 1 while the state files in the data directory cannot be written.
     pub state_unwritten: u64,
+    /// 1 while a write to the data directory hangs.
+    pub state_hanging: u64,
     /// Entries of damaged state files that were lost at the start. Registered services are not counted here.
     pub state_entries_lost: u64,
     /// Panics of the member's tasks. Each is a bug.
@@ -314,6 +316,7 @@ impl Stats {
             ("driver_keyrings_refused", driver.keyrings_refused),
             ("saved_view_left_out", driver.saved_view_left_out),
             ("state_unwritten", driver.state_unwritten),
+            ("state_hanging", driver.state_hanging),
             ("state_entries_lost", driver.state_entries_lost),
             ("task_panics", driver.task_panics),
             ("neighbours", driver.neighbours),

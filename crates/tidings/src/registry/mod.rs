@@ -15,6 +15,7 @@ mod health;
 mod measure;
 mod metrics;
 mod protocol;
+mod pulse;
 mod registration;
 mod serve;
 mod tags;

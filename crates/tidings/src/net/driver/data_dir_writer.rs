@@ -12,7 +12,6 @@ use tokio::task::JoinHandle;
 use super::clock::unix_ms;
 use super::effect_runner::EffectRunner;
 use super::saved_members::{MemberAddresses, UnmetMembers};
-use crate::net::NODE_LOG;
 use crate::net::data_dir::{DataDir, DataDirError, SavedStart};
 use crate::net::keys::Keyring;
 use crate::net::panics::Panics;
@@ -20,6 +19,7 @@ use crate::net::rotate::Trust;
 use crate::net::saved_keyring::KeyringChoice;
 use crate::net::saved_view::SavedView;
 use crate::net::stats::DriverStats;
+use crate::net::{NODE_LOG, disk_watch};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::node::Config;
 use tidings_core::time::Time;
@@ -31,6 +31,9 @@ const SAVE_EVERY: Duration = Duration::from_secs(10);
 
 /// How long a member that leaves waits for its last write to the data directory.
 const LEAVE_SAVE_MAX: Duration = Duration::from_millis(500);
+
+/// How long a member that has stopped waits for a write in progress, to unlock the data directory.
+const UNLOCK_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// What the data directory should contain.
 #[derive(Clone, Debug)]
@@ -49,6 +52,7 @@ struct DataDirState {
 /// Saves the member's state in the data directory. It writes outside the driver's thread, because a slow disk must not
 /// stall the driver.
 pub(super) struct DataDirWriter {
+    path: PathBuf,
     dir: Arc<Mutex<DataDir>>,
     state: watch::Sender<DataDirState>,
     task: JoinHandle<()>,
@@ -101,7 +105,7 @@ impl DataDirWriter {
         let view = ViewSaver { view, figures: Arc::clone(&figures) };
         let keep = save_changes(Arc::clone(&dir), told, configured, view);
         let task = tokio::spawn(panics.clone().fatal("writes the data directory", keep));
-        Ok((Self { dir, state: tell, task, saved_at: None, unmet, figures, lost }, saved))
+        Ok((Self { path, dir, state: tell, task, saved_at: None, unmet, figures, lost }, saved))
     }
 
     pub(super) fn save_if_due(&mut self, now: Time, effects: &mut EffectRunner) {
@@ -148,6 +152,7 @@ impl DataDirWriter {
     pub(super) fn count(&self, stats: &mut DriverStats) {
         stats.saved_view_left_out = self.figures.left_out.load(Ordering::Relaxed);
         stats.state_unwritten = self.figures.is_failing.load(Ordering::Relaxed).into();
+        stats.state_hanging = disk_watch::is_hanging(&self.path).into();
         stats.state_entries_lost = self.lost;
     }
 
@@ -163,10 +168,19 @@ impl DataDirWriter {
         }
     }
 
-    /// Returns a function that unlocks the data directory, after any write in progress.
+    /// Returns a function that unlocks the data directory, after any write in progress. If that write hangs, the
+    /// function returns, and the directory stays locked until the write ends.
     pub(super) fn closer(&self) -> impl FnOnce() + use<> {
         let dir = Arc::clone(&self.dir);
-        move || dir.lock().unwrap_or_else(PoisonError::into_inner).close()
+        move || {
+            let (tell_closed, closed) = std::sync::mpsc::channel::<()>();
+            // Without a thread, the directory is unlocked when its last user drops it.
+            let _ = std::thread::Builder::new().spawn(move || {
+                dir.lock().unwrap_or_else(PoisonError::into_inner).close();
+                drop(tell_closed);
+            });
+            let _ = closed.recv_timeout(UNLOCK_WAIT_MAX);
+        }
     }
 }
 

@@ -12,6 +12,7 @@ mod handle;
 mod instance_owners;
 mod key_exchange;
 mod measurer;
+mod pulse;
 mod saved_members;
 mod shared_state;
 mod stall_log;
@@ -38,6 +39,8 @@ use self::instance_owners::{InstanceOwners, Withdrawal};
 pub(crate) use self::measurer::MeasureRequest;
 use self::measurer::Measurer;
 pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
+#[doc(hidden)]
+pub use self::pulse::LoopPulse;
 pub(crate) use self::shared_state::SharedDriverState;
 use self::stall_log::StallLog;
 pub use self::stall_log::{StallClass, StallSummary};
@@ -251,6 +254,7 @@ impl Driver {
             name: Arc::clone(&config.name),
             local,
             reader: view.reader(),
+            pulse: LoopPulse::new(clock),
             hub: Hub::new(),
             stories: Stories::new(),
             gate: Gate::new(),
@@ -361,7 +365,9 @@ impl Driver {
         loop {
             self.stalls.note_work(self.shared.clock.now());
             let due = self.next_due();
+            self.shared.pulse.expect_at(due);
             let turn = self.wait(due).await;
+            self.shared.pulse.expect_at(Some(self.shared.clock.now()));
             self.stalls.note_wake_up(self.shared.clock.now(), due);
             self.effects.stats.turns += 1;
             let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers());

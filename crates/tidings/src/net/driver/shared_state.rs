@@ -8,6 +8,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
 
 use super::clock::MemberClock;
+use super::pulse::LoopPulse;
 use crate::net::explanation::Stories;
 use crate::net::gate::Gate;
 use crate::net::hub::Hub;
@@ -28,6 +29,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) name: Arc<str>,
     pub(crate) local: SocketAddr,
     pub(crate) reader: ViewReader,
+    pub(crate) pulse: LoopPulse,
     pub(crate) hub: Hub,
     pub(crate) stories: Stories,
     /// The view that an earlier start saved in the data directory.
@@ -111,6 +113,7 @@ impl SharedDriverState {
     /// Publishes that the driver has stopped. Call it after everything that belongs to the driver was dropped.
     pub(super) fn publish_stop(&self, reason: StopReason) {
         self.reader.stop(reason);
+        self.pulse.expect_at(None);
         // Closing the gate ends the servers that wait for it. The stop reason is stored first, so that they can read
         // it.
         self.gate.close();
