@@ -162,12 +162,12 @@ fn write_new(path: &Path, text: &str) -> std::io::Result<()> {
 pub(super) enum KeysCommand {
     List,
     Add(ClusterKey),
-    Use(KeyId),
-    Remove(KeyId),
+    Use { id: KeyId, is_forced: bool },
+    Remove { id: KeyId, is_forced: bool },
 }
 
 /// The arguments of the control command `keys`, as error messages name them.
-pub(super) const TAKES: &str = "list, add KEY, use ID or remove ID";
+pub(super) const TAKES: &str = "list, add KEY, use ID [force] or remove ID [force]";
 
 impl KeysCommand {
     /// Parses the text after `keys`. `None` if it is not a known command. Errors do not contain the text, which may be
@@ -175,11 +175,13 @@ impl KeysCommand {
     pub(super) fn parse(rest: &str) -> Result<Option<Self>, tidings::registry::KeyError> {
         let (word, argument) = rest.split_once(char::is_whitespace).unwrap_or((rest, ""));
         let argument = argument.trim();
-        Ok(match (word, argument.parse::<KeyId>()) {
+        let forced = argument.strip_suffix("force").filter(|id| id.ends_with(char::is_whitespace));
+        let is_forced = forced.is_some();
+        Ok(match (word, forced.unwrap_or(argument).trim().parse::<KeyId>()) {
             ("list", _) if argument.is_empty() => Some(Self::List),
             ("add", _) => Some(Self::Add(argument.parse()?)),
-            ("use", Ok(id)) => Some(Self::Use(id)),
-            ("remove", Ok(id)) => Some(Self::Remove(id)),
+            ("use", Ok(id)) => Some(Self::Use { id, is_forced }),
+            ("remove", Ok(id)) => Some(Self::Remove { id, is_forced }),
             _ => None,
         })
     }
@@ -187,10 +189,12 @@ impl KeysCommand {
     /// Executes the command. Returns the keys of this member, and for each key the members that lack it.
     pub(super) async fn execute(self, registry: &Registry) -> Result<String, String> {
         let done = match self {
-            Self::List => registry.keys().await,
-            Self::Add(key) => registry.add_key(key).await,
-            Self::Use(id) => registry.use_key(id).await,
-            Self::Remove(id) => registry.remove_key(id).await,
+            Self::List => registry.keys().await.map_err(Into::into),
+            Self::Add(key) => registry.add_key(key).await.map_err(Into::into),
+            Self::Use { id, is_forced: true } => registry.use_key(id).await.map_err(Into::into),
+            Self::Use { id, is_forced: false } => registry.use_key_if_confirmed(id).await,
+            Self::Remove { id, is_forced: true } => registry.remove_key(id).await.map_err(Into::into),
+            Self::Remove { id, is_forced: false } => registry.remove_key_if_confirmed(id).await,
         };
         done.map(|status| answer(&status)).map_err(|error| chain(&error))
     }
@@ -286,8 +290,11 @@ mod tests {
     #[test]
     fn keys_takes_four_words_and_shows_no_secret() {
         assert!(matches!(KeysCommand::parse("list"), Ok(Some(KeysCommand::List))));
-        assert!(matches!(KeysCommand::parse("use 7"), Ok(Some(KeysCommand::Use(7)))));
-        assert!(matches!(KeysCommand::parse("remove 255"), Ok(Some(KeysCommand::Remove(255)))));
+        assert!(matches!(KeysCommand::parse("use 7"), Ok(Some(KeysCommand::Use { id: 7, is_forced: false }))));
+        assert!(matches!(
+            KeysCommand::parse("remove 255"),
+            Ok(Some(KeysCommand::Remove { id: 255, is_forced: false }))
+        ));
         for wrong in ["", "lists", "list all", "use", "use 256", "remove x"] {
             assert!(matches!(KeysCommand::parse(wrong), Ok(None)), "{wrong}");
         }

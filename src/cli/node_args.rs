@@ -68,7 +68,7 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
   stats                       print the counters
   explain MEMBER              print why a member is in its state
   forget MEMBER               remove an unreachable member from all views now
-  keys list|add KEY|use ID|remove ID
+  keys list|add KEY|use ID [force]|remove ID [force]
                               show or change the cluster keys of all members;
                               the answer names members without a key
 

@@ -43,15 +43,22 @@ enum KeysSubcommand {
         #[arg(long, value_name = "FILE")]
         key_file: Option<PathBuf>,
     },
-    /// Encrypt with this key from now on
+    /// Encrypt with this key from now on; refused until every member has confirmed that it has the key
     Use {
         /// The id of the key
         key: u8,
+        /// Do it even if a member has not confirmed; that member may be locked out
+        #[arg(long)]
+        force: bool,
     },
-    /// Remove a key; members then no longer accept messages encrypted with it
+    /// Remove a key; members then no longer accept messages encrypted with it. Refused until every member has
+    /// confirmed the key in use
     Remove {
         /// The id of the key
         key: u8,
+        /// Do it even if a member has not confirmed; that member may be locked out
+        #[arg(long)]
+        force: bool,
     },
 }
 
@@ -90,17 +97,19 @@ fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {
 
 pub(super) async fn run(args: KeysArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
+    // Older agents refuse a parameter that they do not know, so it is sent only if needed.
+    let query = |force| if force { "?force=true" } else { "" };
     let whole = match args.command {
         None | Some(KeysSubcommand::List) => api.get("/v2/keys").await,
         Some(KeysSubcommand::Add { key_file }) => {
             let wish = json!({ "key": read(key_file)? });
             api.send(Method::POST, "/v2/keys", Some(&wish), EXTRA_TIMEOUT).await
         }
-        Some(KeysSubcommand::Use { key }) => {
-            api.send(Method::POST, &format!("/v2/keys/{key}/use"), None, EXTRA_TIMEOUT).await
+        Some(KeysSubcommand::Use { key, force }) => {
+            api.send(Method::POST, &format!("/v2/keys/{key}/use{}", query(force)), None, EXTRA_TIMEOUT).await
         }
-        Some(KeysSubcommand::Remove { key }) => {
-            api.send(Method::DELETE, &format!("/v2/keys/{key}"), None, EXTRA_TIMEOUT).await
+        Some(KeysSubcommand::Remove { key, force }) => {
+            api.send(Method::DELETE, &format!("/v2/keys/{key}{}", query(force)), None, EXTRA_TIMEOUT).await
         }
     }?;
     let held = by_member(&whole);

@@ -17,11 +17,12 @@ use crate::checks::{
     AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
 };
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::http::state::HttpState;
 use crate::services::{ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings::net::rotate::KeysError;
-use tidings::registry::{ClusterKey, Drained, KeyId, KeyInfo, KeysStatus};
+use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// Maximum number of checks in one registration.
@@ -444,6 +445,15 @@ impl From<KeysError> for ErrorResponse {
     }
 }
 
+impl From<KeyConfirmationError> for ErrorResponse {
+    fn from(error: KeyConfirmationError) -> Self {
+        match error {
+            KeyConfirmationError::Keys(error) => error.into(),
+            error => Self::new(StatusCode::CONFLICT, error.to_string()),
+        }
+    }
+}
+
 fn keys_response(status: &KeysStatus) -> Response {
     let key = |key: &KeyInfo| json!({ "id": key.id, "fingerprint": format!("{:016x}", key.fingerprint), "in_use": key.is_in_use });
     let members = status.members.iter().map(|member| {
@@ -500,17 +510,29 @@ async fn key_id(http: &HttpState, asked: &str) -> Result<KeyId, ErrorResponse> {
 pub(super) async fn use_key(
     State(http): State<Arc<HttpState>>,
     Path(asked): Path<String>,
+    query: QueryString,
 ) -> Result<Response, ErrorResponse> {
     let id = key_id(&http, &asked).await?;
-    Ok(keys_response(&http.registry.use_key(id).await?))
+    let status = if query.flag("force")? {
+        http.registry.use_key(id).await?
+    } else {
+        http.registry.use_key_if_confirmed(id).await?
+    };
+    Ok(keys_response(&status))
 }
 
 pub(super) async fn remove_key(
     State(http): State<Arc<HttpState>>,
     Path(asked): Path<String>,
+    query: QueryString,
 ) -> Result<Response, ErrorResponse> {
     let id = key_id(&http, &asked).await?;
-    Ok(keys_response(&http.registry.remove_key(id).await?))
+    let status = if query.flag("force")? {
+        http.registry.remove_key(id).await?
+    } else {
+        http.registry.remove_key_if_confirmed(id).await?
+    };
+    Ok(keys_response(&status))
 }
 
 #[cfg(test)]

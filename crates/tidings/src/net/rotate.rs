@@ -91,6 +91,8 @@ pub(crate) enum KeyChange {
     Add(ClusterKey),
     Use(KeyId),
     Remove(KeyId),
+    /// Fails as this change would, but changes nothing.
+    DryRun(Box<Self>),
 }
 
 /// Why the keys were not changed or listed.
@@ -181,6 +183,7 @@ impl Rotation {
             KeyChange::Add(key) => ring.add(key.clone())?,
             KeyChange::Use(id) => ring.use_key(*id)?,
             KeyChange::Remove(id) => ring.remove(*id)?,
+            KeyChange::DryRun(change) => return self.plan(change),
         }
         ring.revise();
         let tls = self.tls_for(&ring)?;

@@ -342,7 +342,7 @@ impl Registry {
         self.driver.shared().keyring.subscribe()
     }
 
-    async fn request_keys(&self, change: Option<KeyChange>) -> Result<KeysStatus, KeysError> {
+    pub(super) async fn request_keys(&self, change: Option<KeyChange>) -> Result<KeysStatus, KeysError> {
         self.driver.request(|done| DriverCommand::Keys(change, done)).await.map_err(KeysError::Stopped)?
     }
 

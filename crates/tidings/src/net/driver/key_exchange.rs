@@ -107,7 +107,9 @@ impl KeyExchange {
 
     fn change(&mut self, change: &KeyChange, seal: &mut Seal) -> Result<(), KeysError> {
         let (ring, tls) = self.rotation.plan(change)?;
-        self.install(ring, &tls, seal);
+        if !matches!(change, KeyChange::DryRun(_)) {
+            self.install(ring, &tls, seal);
+        }
         Ok(())
     }
 
