@@ -262,7 +262,7 @@ fn a_run_pings_the_watchdog_after_its_member_has_left() {
         told(&socket, &["WATCHDOG=1"]);
     }
     std::fs::write(&sign, "").expect("it is written");
-    assert_eq!(running.end().code(), Some(0));
+    assert_eq!(running.end().code(), Some(8), "the drain has timed out");
 }
 
 /// Writes a file with the mode 600, which the agent requires for tokens and keys.

@@ -15,6 +15,7 @@ use tidings::registry::Registry;
 use tidings_agent::checks::Check;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::services::ServiceDefinition;
+use tidings_core::view::{Status, StopReason};
 use tokio::process::{Child, Command};
 use tokio::signal::unix::{self, SignalKind};
 
@@ -28,6 +29,9 @@ use super::{LogFormat, check, config, dev, init, spec};
 /// Interval of the TCP check that a service gets if it has no check.
 const LISTENS_EVERY: Duration = Duration::from_secs(1);
 
+/// How long a command gets after SIGTERM once its member has stopped. Then it is killed.
+const KILL_AFTER: Duration = Duration::from_secs(10);
+
 const EXAMPLES: &str = "\
 Examples:
   tidings run web:8080 -- python3 -m http.server 8080
@@ -39,8 +43,8 @@ If an agent of this machine serves other machines, the member takes the cluster,
 configuration file, unless --cluster or --join is given. Otherwise, without --join and --bind, it joins the member at \
 127.0.0.1:7900 if there is one.
 
-The command starts after the member has joined the cluster. It continues if the member stops. Lines on standard error \
-say when an instance becomes unhealthy, and why.
+The command starts after the member has joined the cluster. If the member stops, the command gets SIGTERM, and SIGKILL \
+10 s later. Lines on standard error say when an instance becomes unhealthy, and why.
 
 SIGTERM and SIGINT start a drain: the other members confirm that they will send no new work (see --drain-timeout). \
 Then the command gets the signal. A second signal is passed on at once. SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are \
@@ -48,7 +52,7 @@ always passed on at once.
 
 When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
-cannot be run.
+cannot be run. It is 8 if the drain timed out and the command did not fail, and 1 or 7 if the member failed.
 
 All options of tidings node are allowed except --output and --control, also in the environment. Other settings \
 of a configuration file apply only if --config names it.";
@@ -153,7 +157,7 @@ pub(super) async fn run(
     }
     tell(log_format, &joined(&args.node, &agent.registry));
     let status = tokio::select! {
-        status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals) => status?,
+        status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals, log_format) => status?,
         never = report_health(&agent.offers, log_format) => match never {},
     };
     // 130 is the code after Ctrl-C, which a command in the terminal gets as well.
@@ -163,7 +167,22 @@ pub(super) async fn run(
     // If the member was drained, it has left already, and this does nothing.
     leave_without_drain(&agent.registry).await;
     servers.close().await;
-    Ok(Exit::Child(exit_code(status)))
+    outcome(&agent.registry, status)
+}
+
+/// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.
+fn outcome(registry: &Registry, status: ExitStatus) -> Result<Exit, CliFailure> {
+    let has_failed = status.code().is_some_and(|code| ![0, 130, 143].contains(&code));
+    match registry.status() {
+        Status::Stopped(reason) if reason != StopReason::Left => Err(reason.into()),
+        _ if registry.has_drain_timed_out() && !has_failed => {
+            let next = "give it longer with --drain-timeout";
+            let text =
+                format!("the drain timed out before all members had confirmed it and the command had ended; {next}");
+            Err(CliFailure::new(Exit::Forced, text))
+        }
+        _ => Ok(Exit::Child(exit_code(status))),
+    }
 }
 
 /// Says which cluster the member has joined, and which services it has registered.
@@ -193,13 +212,14 @@ fn add_tcp_check(offer: &mut ServiceDefinition, member: IpAddr) {
 }
 
 /// Waits until the command has ended, and passes signals on to it. The first signal to end starts a drain, and reaches
-/// the command only after that.
+/// the command only after that. A drain or a stop of the member that has another cause ends the command too.
 async fn wait_for_command(
     args: &NodeArgs,
     agent: &Agent,
     notify: &Notify,
     child: &mut Child,
     signals: &mut ForwardedSignals,
+    log_format: LogFormat,
 ) -> Result<ExitStatus, CliFailure> {
     let pid = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
     let registry = &agent.registry;
@@ -211,18 +231,23 @@ async fn wait_for_command(
             caught = signals.next() => match caught {
                 SignalAction::PassOn(signal) => send(pid, signal),
                 SignalAction::End(signal) => break signal,
+            },
+            // The gate also closes when the member stops.
+            () = registry.gate().closed() => {
+                notify.stopping(args.drain_timeout + KILL_AFTER + LEAVE_WAIT_MAX);
+                tell(log_format, "the member is draining or has stopped: the command gets SIGTERM");
+                return end_with_member(registry, child, pid, signals).await;
             }
         }
     };
     notify.stopping(args.drain_timeout + LEAVE_WAIT_MAX);
-    let mut told = false;
+    let (mut told, mut is_drained) = (false, false);
     let drain = async {
         if !args.drain_timeout.is_zero()
             && let Err(error) = registry.drain(args.drain_timeout).await
         {
             tracing::warn!(%error, "the drain failed");
         }
-        std::future::pending::<()>().await;
     };
     let closed: std::pin::Pin<Box<dyn Future<Output = ()> + Send>> =
         if args.drain_timeout.is_zero() { Box::pin(async {}) } else { Box::pin(registry.gate().closed()) };
@@ -248,11 +273,43 @@ async fn wait_for_command(
                 told = true;
                 send(pid, first);
             }
-            () = &mut drain => {}
+            () = &mut drain, if !is_drained => is_drained = true,
         }
     };
     drop(pass);
+    if !is_drained && registry.gate().is_closed() {
+        // No work is left, so the drain ends now, and finds out whether it was clean.
+        let _ = tokio::time::timeout(LEAVE_WAIT_MAX, drain).await;
+    }
     Ok(status)
+}
+
+/// Ends the command, which no member offers any more. No supervisor knows of this, so none would kill a command that
+/// ignores SIGTERM.
+async fn end_with_member(
+    registry: &Registry,
+    child: &mut Child,
+    pid: Option<Pid>,
+    signals: &mut ForwardedSignals,
+) -> Result<ExitStatus, CliFailure> {
+    send(pid, Signal::TERM);
+    let mut is_overdue = std::pin::pin!(async {
+        registry.stopped().await;
+        tokio::time::sleep(KILL_AFTER).await;
+    });
+    loop {
+        tokio::select! {
+            status = child.wait() => return waited(status),
+            caught = signals.next() => {
+                let (SignalAction::End(signal) | SignalAction::PassOn(signal)) = caught;
+                send(pid, signal);
+            }
+            () = &mut is_overdue => {
+                send(pid, Signal::KILL);
+                return waited(child.wait().await);
+            }
+        }
+    }
 }
 
 fn waited(status: std::io::Result<ExitStatus>) -> Result<ExitStatus, CliFailure> {

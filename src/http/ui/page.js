@@ -249,6 +249,7 @@ function takeEvent(event) {
 const GRADES = {
   service_lost: 'critical', partition_suspected: 'critical', isolated: 'critical',
   member_unreachable: 'warning', member_warning: 'warning', instance_out: 'warning', instance_not_drained: 'warning',
+  instance_drain_timed_out: 'warning',
   member_down: 'down', member_left: 'left', instance_waiting: 'left', instance_draining: 'left', instance_removed: 'left',
 };
 

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde::Serialize;
 
 use super::explain::why_not_serving;
+use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus, Key};
@@ -68,6 +69,7 @@ struct FollowedMember {
     epoch: u64,
     /// Why the instances of the member get no calls. A suspicion of this agent alone does not count.
     why_out: Option<String>,
+    has_drain_timed_out: bool,
     /// Each instance, and why it gets no calls.
     instances: BTreeMap<Key, (Arc<Instance>, Option<String>)>,
 }
@@ -109,6 +111,7 @@ impl PastEventWriter {
     fn set_member(&mut self, member: &Member, reason: Option<String>) {
         let (id, is_out) = (member.peer.id, !matches!(member.state, MemberState::Reachable | MemberState::Suspect));
         let followed = self.members.entry(id).or_default();
+        followed.has_drain_timed_out = member.tags.get(DRAIN_TIMED_OUT_TAG).is_some();
         let is_new = std::mem::replace(&mut followed.name, Arc::clone(&member.name)).is_empty();
         let is_restarted = std::mem::replace(&mut followed.epoch, member.peer.epoch()) != followed.epoch && !is_new;
         let (event, what) = match (followed.why_out.is_some(), is_out) {
@@ -169,10 +172,12 @@ impl PastEventWriter {
             return;
         };
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
+        let is_drained = is_by_owner && instance.status == InstanceStatus::Draining;
         let (event, what) = match &why_out {
-            _ if is_by_owner && instance.status == InstanceStatus::Draining => {
-                ("instance_drained", "was withdrawn after a drain")
+            _ if is_drained && self.members[&owner].has_drain_timed_out => {
+                ("instance_drain_timed_out", "was withdrawn after a drain that timed out: calls may have been cut off")
             }
+            _ if is_drained => ("instance_drained", "was withdrawn after a drain"),
             Some(_) => ("instance_removed", "is no longer listed"),
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),

@@ -2,19 +2,35 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::sync::oneshot;
 
+use super::{Registry, TagEdit};
 use crate::net::driver::{DriverCommand, DriverHandle};
 use crate::net::gate::CALL_IN_FLIGHT_MAX;
 use tidings_core::effect::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
-use tidings_core::records::Key;
+use tidings_core::records::{Key, MemberTags};
 use tidings_core::view::StopReason;
 
 /// The longest time that a drain waits for members to confirm that they know of it. After this time the drain
 /// continues, and reports the members that have not confirmed.
 pub const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// A tag that a member gives itself just before it leaves, if its drain was not [clean](Drained::is_clean).
+pub const DRAIN_TIMED_OUT_TAG: &str = "tidings-drain-timed-out";
+
+/// The time that gossip gets to spread [`DRAIN_TIMED_OUT_TAG`]. Members ignore it after the leave message.
+const TAG_SPREADS_WITHIN: Duration = Duration::from_millis(250);
+
+impl Registry {
+    /// Whether a drain of this member was not clean, whoever began it.
+    #[doc(hidden)]
+    pub fn has_drain_timed_out(&self) -> bool {
+        self.driver().shared().has_drain_timed_out.load(Ordering::Relaxed)
+    }
+}
 
 /// See [`Registry::drain`](super::Registry::drain).
 pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Drained, LeaveError> {
@@ -37,8 +53,23 @@ pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Dr
     };
     let DeliveryResult { confirmed, unconfirmed } = DeliveryResult::clone(&heard);
     let took = clock.now().since(began);
+    let drained = Drained { confirmed, unconfirmed, confirmed_after, calls_left, tasks_left, took };
+    if !drained.is_clean() {
+        announce_timeout(driver, drained.confirmed > 0).await;
+    }
     leave(driver).await?;
-    Ok(Drained { confirmed, unconfirmed, confirmed_after, calls_left, tasks_left, took })
+    Ok(drained)
+}
+
+/// Tells the other members that the drain has timed out. A member that has no room for the tag leaves without it.
+async fn announce_timeout(driver: &DriverHandle, has_listeners: bool) {
+    driver.shared().has_drain_timed_out.store(true, Ordering::Relaxed);
+    let Ok(set) = MemberTags::new([(DRAIN_TIMED_OUT_TAG, "true")]) else { return };
+    let tagged = driver.request(|done| DriverCommand::Tags(TagEdit::Change { set, remove: Vec::new() }, done)).await;
+    if has_listeners && matches!(tagged, Ok(Ok(_))) {
+        // If the member stops meanwhile, `leave` says why.
+        let _ = driver.sleep(TAG_SPREADS_WITHIN).await;
+    }
 }
 
 /// Informs all members that this one drains, and lets the driver close the gate. The returned receiver gets the members

@@ -25,7 +25,7 @@ mod watch;
 pub use self::builder::{ALONE_AFTER, Builder, CANARY_EVERY, JOIN_MAX, JOIN_WAIT, JoinPolicy, StartError};
 pub use self::diagnosed_start::DiagnosedStartError;
 pub use self::discover::MissingServices;
-pub use self::drain::{CONFIRM_WAIT_MAX, Drained, DrainedInstance, LeaveError};
+pub use self::drain::{CONFIRM_WAIT_MAX, DRAIN_TIMED_OUT_TAG, Drained, DrainedInstance, LeaveError};
 pub use self::environment::EnvError;
 #[doc(hidden)]
 pub use self::handle::IdReader;

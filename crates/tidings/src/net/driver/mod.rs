@@ -23,7 +23,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
@@ -258,6 +258,7 @@ impl Driver {
             hub: Hub::new(),
             stories: Stories::new(),
             gate: Gate::new(),
+            has_drain_timed_out: AtomicBool::new(false),
             survey_answered: Notify::new(),
             keyring: watch::Sender::new(plan.trust.ring.clone()),
             is_insecure: match &plan.trust.ring {

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
@@ -38,6 +38,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) had_members: bool,
     /// Counts the program's calls and tasks, and admits no new ones once the member drains.
     pub(crate) gate: Gate,
+    /// Whether a drain of the member has timed out.
+    pub(crate) has_drain_timed_out: AtomicBool,
     /// Notifies waiters when a member has answered a survey.
     pub(crate) survey_answered: Notify,
     /// Counters by service.
