@@ -138,7 +138,7 @@ fn wrong_settings_are_refused_with_the_reason_and_change_nothing() {
     };
     for (typed, reason) in [
         (["1ms", "80ms", "0s", "30s"], "probe_interval must be 10ms to 60s, not 1ms"),
-        (["1s", "600", "0s", "30s"], "probe_timeout must be a number with us, ms, s or m, such as 500ms"),
+        (["1s", "600", "0s", "30s"], "probe_timeout must be a number with us, ms, s, m, h or d, such as 500ms"),
         (["1s", "80ms", "11s", "30s"], "the length of a pause must be 0s to 10s, with a unit, not \"11s\""),
         (["1s", "80ms", "-1s", "30s"], "the length of a pause must be"),
         (["1s", "80ms", "1s", ""], "the time between pauses must be 1s to 1h"),

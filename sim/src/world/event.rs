@@ -18,6 +18,8 @@ pub(super) enum WorldEvent {
     Datagram {
         to: HostIndex,
         from: SocketAddr,
+        /// The nonce of the start for which the datagram is sealed; `None` if any start can open it.
+        nonce: Option<u64>,
         bytes: Bytes,
     },
     /// The host at `addr` has answered a datagram of `to`: no process has the port.

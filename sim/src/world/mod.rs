@@ -435,7 +435,7 @@ impl World {
     fn handle_event(&mut self, happening: WorldEvent) {
         let input = match happening {
             WorldEvent::Wake { host, number } => return self.wake(host, number),
-            WorldEvent::Datagram { to, from, bytes } => return self.receive(to, from, &bytes),
+            WorldEvent::Datagram { to, from, nonce, bytes } => return self.receive(to, from, nonce, &bytes),
             WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.exit(host),
             WorldEvent::Exit { .. } => None,
             WorldEvent::PortClosed { to, addr } => {
@@ -452,7 +452,7 @@ impl World {
         }
     }
 
-    fn receive(&mut self, to: HostIndex, from: SocketAddr, bytes: &[u8]) {
+    fn receive(&mut self, to: HostIndex, from: SocketAddr, nonce: Option<u64>, bytes: &[u8]) {
         if self.hosts[to].refuses {
             self.net.fates.refused += 1;
             if let Some(sender) = self.hosts.at(from) {
@@ -465,7 +465,10 @@ impl World {
             self.net.fates.undeliverable += 1;
             receiver.undelivered_at.get_or_insert(self.net.now);
         }
-        if receiver.refuses || receiver.node.is_none() {
+        // As in a cluster with a key, a datagram for an earlier start of the member does not open.
+        let opens =
+            |node: &Process| node.as_tidings().is_none() || nonce.is_none_or(|nonce| nonce == node.peer().nonce);
+        if receiver.refuses || !receiver.node.as_ref().is_some_and(opens) {
             return;
         }
         if let Some(most) = self.config.receive_buffer

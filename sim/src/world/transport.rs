@@ -172,10 +172,10 @@ impl Transport {
         let leaves = self.occupy(|machine| machine.send);
         let fate = self.link.fate(leaves, from, to, datagram.bytes.len(), &mut self.rng);
         self.fates.count(fate);
-        let bytes = Bytes::from(datagram.bytes);
+        let (nonce, bytes) = (datagram.nonce, Bytes::from(datagram.bytes));
         let from = hosts[from].addr;
         for delay in fate.delays() {
-            self.queue.push(leaves + delay + slowness, WorldEvent::Datagram { to, from, bytes: bytes.clone() });
+            self.queue.push(leaves + delay + slowness, WorldEvent::Datagram { to, from, nonce, bytes: bytes.clone() });
         }
     }
 

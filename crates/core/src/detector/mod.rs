@@ -337,9 +337,20 @@ impl Detector {
             return;
         }
         for &id in members {
-            let Some(entry) = roster.get(id).filter(|entry| roster.is_reachable(id) && entry.peer.addr == addr) else {
+            let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present() && entry.peer.addr == addr) else {
                 continue;
             };
+            if entry.state == MemberState::Unreachable {
+                // The host of a silent member may have come back without the process. The others are asked once.
+                let is_news = entry.status.finding == Finding::Silent && !self.suspicions.is_refusing(id);
+                if is_news && !self.suspicions.is_open(id) {
+                    self.begin_suspicion(now, ProbeBurst::new(entry.peer, now), false, roster, rng);
+                }
+                if self.suspicions.is_open(id) {
+                    self.suspicions.on_port_closed(now, id);
+                }
+                continue;
+            }
             if !self.suspicions.is_open(id) {
                 let attempt = self.attempts.remove(id);
                 let burst = attempt.map_or_else(|| ProbeBurst::new(entry.peer, now), |attempt| attempt.burst);

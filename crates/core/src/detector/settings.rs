@@ -22,6 +22,8 @@ pub struct DetectorSettings {
     pub indirect_probes: usize,
     /// How long a member must be unreachable before it may be declared down.
     pub evict_after: Duration,
+    /// How long members that fell silent together are not declared down, because a partition is the likely cause.
+    pub partition_hold: Duration,
 }
 
 impl DetectorSettings {
@@ -55,6 +57,7 @@ impl Default for DetectorSettings {
             probe_attempts: 3,
             indirect_probes: 6,
             evict_after: Duration::from_secs(30),
+            partition_hold: crate::node::PARTITION_HOLD,
         }
     }
 }

@@ -124,7 +124,7 @@ impl Suspicion {
             (self.is_refused || refused > 0) && reports.values().all(|report| report.suspect.answered == 0);
         match evidence::assess(self.burst.count(now, timeout), answers.ratio(), &reports, quorum, probes) {
             cleared @ SuspicionState::Cleared { .. } => cleared,
-            _ if !self.is_final && refused >= quorum && has_all && is_refused => {
+            _ if refused >= quorum && has_all && is_refused => {
                 SuspicionState::Refused { witnesses: u8::try_from(refused).unwrap_or(u8::MAX) }
             }
             state => state,
@@ -269,6 +269,11 @@ impl Suspicions {
         suspicion.slowest_answer = suspicion.slowest_answer.max(rtt.min(ANSWER_TIME_MAX));
         suspicion.has_new_evidence = true;
         self.last_evidence_at = now;
+    }
+
+    /// Whether the host of a member has said that no process has the port, since the last news about that member.
+    pub(super) fn is_refusing(&self, id: NodeId) -> bool {
+        self.refusing.contains(&id)
     }
 
     /// Notes that the host of a suspect said that no process has the port.
@@ -488,6 +493,9 @@ impl Suspicions {
             SuspicionState::Refused { witnesses } => {
                 let Some(suspicion) = self.open.remove(&id) else { return };
                 self.report(suspicion.burst.peer, Finding::Refused, witnesses, prober);
+                if suspicion.is_final {
+                    self.report(suspicion.burst.peer, Finding::Down, witnesses, prober);
+                }
             }
         }
     }

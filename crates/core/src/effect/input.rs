@@ -87,4 +87,7 @@ pub enum Input<'a> {
     /// [`MEASURED_MEMBERS_MAX`](crate::node::MEASURED_MEMBERS_MAX) and time beyond
     /// [`MEASURE_FOR_MAX`](crate::node::MEASURE_FOR_MAX) are left out.
     Measure(Vec<NodeId>, Duration),
+    /// Like [`Forget`](Self::Forget), but no other member needs to confirm it. This is for the last member of a
+    /// cluster, which cannot tell the end of all others from a failure of its own link.
+    ForceForget(NodeId),
 }

@@ -33,9 +33,12 @@ const SEEDS_AGAIN_AFTER_MIN: Duration = Duration::from_millis(150);
 /// Longest time until the seeds are tried again while no other member is known.
 const SEEDS_AGAIN_AFTER_MAX: Duration = Duration::from_secs(2);
 
-/// Time between two tries of seeds and remembered addresses at which no present member listens. Each try asks one of
-/// them.
+/// Time between two tries of seeds and remembered addresses that this member does not reach. Each try asks one of them.
 const RETRY_ADDRESS_EVERY: Duration = Duration::from_secs(1);
+
+/// One try in this many goes to an address at which a member is known to have ended. These addresses are not given up,
+/// because a firewall that rejects looks like a closed port.
+const ENDED_TRY_EVERY: u64 = 10;
 
 #[derive(Debug)]
 struct PendingHello {
@@ -62,10 +65,13 @@ pub(crate) struct Contacts {
     /// Addresses that turned out to be those of this member itself.
     own_addrs: BTreeSet<SocketAddr>,
     remembered: VecDeque<SocketAddr>,
-    /// Seeds at which no present member listens, as of `absent_seeds_revision`.
-    absent_seeds: Vec<SocketAddr>,
-    /// The value of [`PresentMembers::revision`] when `absent_seeds` was last determined.
-    absent_seeds_revision: Option<u64>,
+    /// Like `remembered`, for members that are known to have ended.
+    ended: VecDeque<SocketAddr>,
+    /// The value of [`PresentMembers::revision`] when present members were last removed from these two lists.
+    remembered_revision: Option<u64>,
+    retries: u64,
+    /// The index of the seed that was retried last.
+    retried_seed: usize,
     pending: BTreeMap<SocketAddr, PendingHello>,
     /// Addresses that did not answer, each with the time until which it is not asked again.
     silent: BTreeMap<SocketAddr, Time>,
@@ -84,6 +90,8 @@ pub(crate) trait PresentMembers {
     fn is_alone(&self) -> bool;
     /// Whether a present member listens at an address.
     fn is_present_at(&self, addr: SocketAddr) -> bool;
+    /// Whether this member reaches one at an address.
+    fn is_reached_at(&self, addr: SocketAddr) -> bool;
     /// A number that changes whenever the answer of `is_present_at` may have changed for any address.
     fn revision(&self) -> u64;
 }
@@ -94,8 +102,10 @@ impl Contacts {
             seeds: Vec::new(),
             own_addrs: BTreeSet::from([own]),
             remembered: VecDeque::new(),
-            absent_seeds: Vec::new(),
-            absent_seeds_revision: None,
+            ended: VecDeque::new(),
+            remembered_revision: None,
+            retries: 0,
+            retried_seed: 0,
             pending: BTreeMap::new(),
             silent: BTreeMap::new(),
             seeds_at: now,
@@ -109,7 +119,6 @@ impl Contacts {
     /// Replaces the seeds. They are tried at once if no other member is present.
     pub(crate) fn set_seeds(&mut self, seeds: Vec<SocketAddr>, now: Time) {
         self.seeds = seeds;
-        self.absent_seeds_revision = None;
         self.seeds_at = now;
         self.seeds_again_after = SEEDS_AGAIN_AFTER_MIN;
     }
@@ -122,17 +131,16 @@ impl Contacts {
     /// Whether members are remembered that this one should look for before it takes itself to be the first of its
     /// cluster.
     pub(crate) fn has_remembered(&self) -> bool {
-        !self.remembered.is_empty()
+        self.remembered().next().is_some()
     }
 
     pub(crate) fn remembered(&self) -> impl Iterator<Item = SocketAddr> {
-        self.remembered.iter().copied()
+        self.remembered.iter().chain(&self.ended).copied()
     }
 
     /// Notes that an address is one of this member itself.
     pub(crate) fn add_own_addr(&mut self, addr: SocketAddr) {
         self.own_addrs.insert(addr);
-        self.absent_seeds_revision = None;
         self.pending.remove(&addr);
     }
 
@@ -145,19 +153,32 @@ impl Contacts {
 
     /// Remembers the address of a member that is gone, and goes on trying it.
     pub(crate) fn remember(&mut self, addr: SocketAddr) {
-        if self.own_addrs.contains(&addr) || self.remembered.contains(&addr) {
-            return;
+        if self.make_room_for(addr) {
+            self.remembered.push_back(addr);
         }
-        if self.remembered.len() >= REMEMBERED_MAX {
+    }
+
+    /// Remembers the address of a member that is known to have ended, and tries it rarely.
+    pub(crate) fn remember_ended(&mut self, addr: SocketAddr) {
+        if self.make_room_for(addr) {
+            self.ended.push_back(addr);
+        }
+    }
+
+    /// Returns false if the address is not to be remembered.
+    fn make_room_for(&mut self, addr: SocketAddr) -> bool {
+        self.forget(addr);
+        if self.remembered.len() + self.ended.len() >= REMEMBERED_MAX && self.ended.pop_front().is_none() {
             self.remembered.pop_front();
         }
-        self.remembered.push_back(addr);
-        self.absent_seeds_revision = None;
+        self.remembered_revision = None;
+        !self.own_addrs.contains(&addr)
     }
 
     /// Stops trying an address, because the member there has left or another one lives there now.
     pub(crate) fn forget(&mut self, addr: SocketAddr) {
         self.remembered.retain(|other| *other != addr);
+        self.ended.retain(|other| *other != addr);
     }
 
     /// Asks an address soon, unless it is being asked already or did not answer a moment ago.
@@ -200,6 +221,13 @@ impl Contacts {
         }
         let asked = || PendingHello { cookie: rng.random(), tries, next: now, only_asked_at: None, was_asked: false };
         self.pending.entry(addr).or_insert_with(asked);
+    }
+
+    /// Notes that a member that was gone or unknown has answered. If it is a seed, the other seeds may be back too.
+    pub(crate) fn note_found(&mut self, addr: SocketAddr, now: Time) {
+        if self.seeds.contains(&addr) {
+            self.retry_at = now;
+        }
     }
 
     /// Whether an address is being asked.
@@ -280,34 +308,47 @@ impl Contacts {
         self.seeds_again_after = (self.seeds_again_after * 2).min(SEEDS_AGAIN_AFTER_MAX);
     }
 
-    /// Tries an address at which no present member listens: one of the seeds, or the next remembered one.
+    /// Tries an address that this member does not reach. Seeds and remembered addresses take turns.
     fn retry_address(&mut self, now: Time, around: &impl PresentMembers, rng: &mut Xoshiro256PlusPlus) {
         // This runs once a second. Mostly no member has come or gone since the last time, so the lists are still right.
-        if self.absent_seeds_revision.replace(around.revision()) != Some(around.revision()) {
+        if self.remembered_revision.replace(around.revision()) != Some(around.revision()) {
             self.remembered.retain(|addr| !around.is_present_at(*addr));
-            self.absent_seeds = self.seeds().filter(|addr| !around.is_present_at(*addr)).collect();
+            self.ended.retain(|addr| !around.is_present_at(*addr));
         }
-        let all = self.remembered.len() + self.absent_seeds.len();
-        if all == 0 {
-            return;
-        }
-        let pick = rng.random_range(0..all);
-        let addr = match self.absent_seeds.get(pick) {
-            Some(addr) => *addr,
-            None => {
-                let addr = self.remembered.pop_front().expect("fewer absent seeds than all");
-                self.remembered.push_back(addr);
-                addr
-            }
+        self.retries += 1;
+        let turn = match self.retries {
+            turn if turn % ENDED_TRY_EVERY == 0 => rotate(&mut self.ended),
+            turn if turn % 2 == 0 => rotate(&mut self.remembered),
+            _ => None,
         };
+        let addr = turn.or_else(|| self.next_lost_seed(around)).or_else(|| rotate(&mut self.remembered));
+        let Some(addr) = addr.or_else(|| around.is_alone().then(|| rotate(&mut self.ended))?) else { return };
         // The address is asked only once, because its turn comes again.
-        self.begin_at_try(addr, TRIES - 1, now, rng);
+        match self.pending.get_mut(&addr) {
+            Some(asked) if asked.tries >= TRIES && !around.is_alone() => (asked.tries, asked.next) = (TRIES - 1, now),
+            _ => self.begin_at_try(addr, TRIES - 1, now, rng),
+        }
+    }
+
+    /// The next seed that this member does not reach. It may have restarted, and then knows no member to ask.
+    fn next_lost_seed(&mut self, around: &impl PresentMembers) -> Option<SocketAddr> {
+        let is_lost = |addr: SocketAddr| !self.own_addrs.contains(&addr) && !around.is_reached_at(addr);
+        let mut indices = (1..=self.seeds.len()).map(|step| (self.retried_seed + step) % self.seeds.len());
+        self.retried_seed = indices.find(|index| is_lost(self.seeds[*index]))?;
+        Some(self.seeds[self.retried_seed])
     }
 
     /// Number of addresses that are being asked.
     pub(crate) fn asked_len(&self) -> usize {
         self.pending.len()
     }
+}
+
+/// Moves the first address to the end, and returns it.
+fn rotate(addrs: &mut VecDeque<SocketAddr>) -> Option<SocketAddr> {
+    let addr = addrs.pop_front()?;
+    addrs.push_back(addr);
+    Some(addr)
 }
 
 #[cfg(test)]
@@ -327,6 +368,9 @@ mod tests {
         }
         fn is_present_at(&self, addr: SocketAddr) -> bool {
             self.present.contains(&addr)
+        }
+        fn is_reached_at(&self, addr: SocketAddr) -> bool {
+            self.is_present_at(addr)
         }
         fn revision(&self) -> u64 {
             0
@@ -367,6 +411,28 @@ mod tests {
         let asked = run(&mut contacts, &world, Duration::from_secs(3_600));
         assert!(asked.iter().all(|(_, to)| *to == addr(3)), "not those that are present");
         assert!((1_500..4_000).contains(&asked.len()), "{}", asked.len());
+    }
+
+    #[test]
+    fn members_that_have_ended_are_tried_rarely_and_do_not_delay_a_seed() {
+        let mut contacts = Contacts::new(addr(1), Time::ZERO);
+        contacts.set_seeds(vec![addr(2)], Time::ZERO);
+        (100..300).for_each(|port| contacts.remember_ended(addr(port)));
+        let asked = run(&mut contacts, &World { is_alone: false, present: vec![addr(2)] }, Duration::from_secs(100));
+        assert_eq!(asked.len(), 10);
+        let asked = run(&mut contacts, &World { is_alone: false, present: Vec::new() }, Duration::from_secs(200));
+        assert!(asked.iter().filter(|(_, to)| *to == addr(2)).count() >= 80, "{asked:?}");
+    }
+
+    #[test]
+    fn a_seed_that_answers_for_another_address_is_not_asked_again_at_once() {
+        let mut rng = Xoshiro256PlusPlus::seed_from_u64(1);
+        let mut contacts = Contacts::new(addr(1), Time::ZERO);
+        contacts.set_seeds(vec![addr(2)], Time::ZERO);
+        let (world, now) = (World { is_alone: false, present: vec![addr(3)] }, Time::ZERO + RETRY_ADDRESS_EVERY);
+        let asked = contacts.due(now, &world, &mut rng);
+        assert!(contacts.take_answer(addr(2), asked[0].1, now).is_some());
+        assert_eq!(contacts.next_wake(&world), Some(now + RETRY_ADDRESS_EVERY));
     }
 
     #[test]

@@ -216,17 +216,23 @@ pub struct Member {
     pub wire: (u8, u8),
     /// The tags that the member has set.
     pub tags: MemberTags,
+    /// Whether the member is down and its process is known to have ended: its port was closed, or an operator removed
+    /// it. Its instances are then never kept as last known good ones.
+    pub has_ended: bool,
 }
 
-/// Leaves out empty tags. Recordings contain a hash of this text, and those of releases without tags must still replay.
+/// Leaves out fields that releases lack, unless they are set: recordings contain a hash of this text.
 impl fmt::Debug for Member {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { peer, name, zone, state, last_heard, software, wire, tags } = self;
+        let Self { peer, name, zone, state, last_heard, software, wire, tags, has_ended } = self;
         let mut fields = f.debug_struct("Member");
         fields.field("peer", peer).field("name", name).field("zone", zone).field("state", state);
         fields.field("last_heard", last_heard).field("software", software).field("wire", wire);
         if !tags.is_empty() {
             fields.field("tags", tags);
+        }
+        if *has_ended {
+            fields.field("has_ended", has_ended);
         }
         fields.finish()
     }
@@ -244,6 +250,7 @@ impl Member {
             software: Arc::from(""),
             wire: (0, 0),
             tags: MemberTags::default(),
+            has_ended: false,
         }
     }
 

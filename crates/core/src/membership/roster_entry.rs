@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::membership::status_update::MemberStatus;
+use crate::membership::status_update::{Finding, MemberStatus};
 use crate::membership::{LastHeard, Member, MemberState, Peer};
 use crate::records::MemberRecord;
 use crate::time::Time;
@@ -69,6 +69,16 @@ impl RosterEntry {
         Self { peer, state, since: now, status, reported, is_report_outdated, ..self }
     }
 
+    /// Whether the member is taken to run. One that is unreachable only because it loses packets still answers.
+    pub(crate) fn is_alive(&self) -> bool {
+        self.state.is_present() && (self.state != MemberState::Unreachable || self.status.finding == Finding::Lossy)
+    }
+
+    /// Whether the process of the member is known to have ended, so that no partition explains its silence.
+    pub(crate) const fn has_ended(&self) -> bool {
+        self.status.has_ended
+    }
+
     /// Whether the program was last told that the member is present, in this start or an earlier one.
     pub(crate) fn is_reported_present(&self) -> bool {
         self.reported.is_some() && self.reported_state.is_present()
@@ -98,6 +108,7 @@ impl RosterEntry {
             software: Arc::clone(&record.software),
             wire: record.wire,
             tags: record.tags.clone(),
+            has_ended: self.reported_state == MemberState::Down && self.has_ended(),
         }))
     }
 

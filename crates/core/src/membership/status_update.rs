@@ -137,12 +137,22 @@ pub struct MemberStatus {
     pub since: Time,
     /// Whether the subject is unreachable, and was reported within [`RELAPSE_WITHIN`] after its last return.
     pub(crate) is_relapse: bool,
+    /// Whether the process of the subject is known to have ended: its port is closed, or an operator says so.
+    pub(crate) has_ended: bool,
 }
 
 impl MemberStatus {
     /// The status of a member `id` that was never reported as unreachable.
     pub const fn never_unreachable(id: NodeId, now: Time) -> Self {
-        Self { incarnation: 0, finding: Finding::Clear, by: id, confirmations: 0, since: now, is_relapse: false }
+        Self {
+            incarnation: 0,
+            finding: Finding::Clear,
+            by: id,
+            confirmations: 0,
+            since: now,
+            is_relapse: false,
+            has_ended: false,
+        }
     }
 
     /// The incarnation if the member is unreachable, otherwise 0. Members compare it in their fingerprints.
@@ -182,6 +192,11 @@ impl MemberStatus {
             self.is_relapse = verdict.finding.is_failure() && (has_missed_return || self.has_returned_lately(now));
             self.since = now;
         }
+        self.has_ended = match verdict.finding {
+            Finding::Refused | Finding::Forgotten => true,
+            Finding::Down => self.has_ended,
+            Finding::Clear | Finding::Silent | Finding::Lossy => false,
+        };
         (self.incarnation, self.finding) = (verdict.turn, verdict.finding);
         (self.by, self.confirmations) = (verdict.by, verdict.witnesses);
         true

@@ -236,7 +236,8 @@ impl Node {
             }
         }
         let mut answer = self.begin_hello(DatagramKind::HelloBack, hello.cookie, 0);
-        let room = (HEADER_BYTES + body.len()).saturating_sub(answer.len());
+        // A Hello in clear can be longer than an answer may be, which leaves room for its seal.
+        let room = (HEADER_BYTES + body.len()).saturating_sub(answer.len()).min(answer.room());
         let others = self.settled_members(now, members_within(room));
         if !others.is_empty() {
             answer.members(&others).expect("they fit a Hello, and so its answer");

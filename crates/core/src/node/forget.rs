@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::Node;
 use crate::effect::{Event, ForgetRefusal, GoneReason, InputError, Outbox};
 use crate::membership::history::Observation;
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
@@ -70,6 +70,34 @@ impl Node {
         Ok(())
     }
 
+    /// Declares a member gone without asking others. It is refused only if this member has reason to believe that the
+    /// other one lives.
+    pub(super) fn force_forget(&mut self, now: Time, id: NodeId, out: &mut Outbox) -> Result<(), InputError> {
+        let entry = match self.may_forget(now, id) {
+            Ok(()) | Err(ForgetRefusal::CutOff | ForgetRefusal::Reachable { state: MemberState::Suspect }) => {
+                self.silent_entry(now, id).map_err(InputError::NotForgotten)?
+            }
+            Err(refusal) => return Err(InputError::NotForgotten(refusal)),
+        };
+        // The incarnation of a failure is odd.
+        let (peer, incarnation) = (entry.peer, entry.status.incarnation | 1);
+        self.history.add(now, id, Observation::ForgetRequested);
+        self.forgetting.requested.insert(id);
+        self.publish_update(now, &peer, (incarnation, Finding::Forgotten, 0), out);
+        self.end_isolation_if_last(now);
+        Ok(())
+    }
+
+    /// The entry of a present member from which no message has arrived lately.
+    fn silent_entry(&self, now: Time, id: NodeId) -> Result<&RosterEntry, ForgetRefusal> {
+        let entry = self.roster.get(id).ok_or(ForgetRefusal::Unknown { id })?;
+        match entry.evidence.last().map(|at| now.since(at)) {
+            _ if !entry.state.is_present() => Err(ForgetRefusal::Gone { state: entry.state }),
+            Some(ago) if ago < ALIVE_WITHIN => Err(ForgetRefusal::SentMessage { ago }),
+            _ => Ok(entry),
+        }
+    }
+
     fn may_forget(&self, now: Time, id: NodeId) -> Result<(), ForgetRefusal> {
         if self.has_left || id == self.config.id {
             return Err(ForgetRefusal::ThisMember);
@@ -77,15 +105,9 @@ impl Node {
         if self.is_cut_off() {
             return Err(ForgetRefusal::CutOff);
         }
-        let entry = self.roster.get(id).ok_or(ForgetRefusal::Unknown { id })?;
-        let heard = entry.evidence.last().map(|at| now.since(at));
-        match entry.state {
-            MemberState::Unreachable => match heard {
-                Some(ago) if ago < ALIVE_WITHIN => Err(ForgetRefusal::SentMessage { ago }),
-                _ => Ok(()),
-            },
-            state @ (MemberState::Reachable | MemberState::Suspect) => Err(ForgetRefusal::Reachable { state }),
-            state @ (MemberState::Down | MemberState::Left) => Err(ForgetRefusal::Gone { state }),
+        match self.roster.get(id).map(|entry| entry.state) {
+            Some(state @ (MemberState::Reachable | MemberState::Suspect)) => Err(ForgetRefusal::Reachable { state }),
+            _ => self.silent_entry(now, id).map(drop),
         }
     }
 
@@ -234,6 +256,21 @@ mod tests {
         let result = forget(&mut nodes, 1, 2);
         nodes.run(Duration::from_secs(10));
         assert!(result.is_ok() && outcomes(&nodes, 1) == [Ok(())], "{result:?} {:?}", outcomes(&nodes, 1));
+    }
+
+    #[test]
+    fn the_last_member_forgets_the_others_if_forced_and_is_not_cut_off_then() {
+        let mut nodes = TestNodes::joined(4);
+        nodes.run(Duration::from_secs(2));
+        let force = |nodes: &mut TestNodes, id| nodes.handle_input(addr(1), Input::ForceForget(NodeId(id)));
+        assert!(force(&mut nodes, 2).is_err(), "it is reachable");
+        (2..=4).for_each(|n| nodes.stop(n));
+        nodes.run(Duration::from_secs(35));
+        assert_eq!(forget(&mut nodes, 1, 2), Err(InputError::NotForgotten(ForgetRefusal::CutOff)));
+        (2..=4).for_each(|id| force(&mut nodes, id).expect("it is silent"));
+        assert_eq!(outcomes(&nodes, 1), [Ok(()), Ok(()), Ok(())]);
+        assert_eq!(nodes.node(1).known_addrs(), [], "it does not wait for them after a restart");
+        assert!(!nodes.node(1).is_cut_off() && nodes.node(1).partition_since().is_none());
     }
 
     #[test]

@@ -10,8 +10,8 @@ use super::Node;
 use super::open_requests::OpenRequest;
 use crate::effect::{Event, Fatal, Outbox, Warning};
 use crate::membership::join::PresentMembers;
-use crate::membership::roster::Roster;
-use crate::membership::{NodeId, Peer};
+use crate::membership::roster::{Roster, RosterEntry};
+use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::anti_entropy::{DELTA_BYTES_MAX, ROUNDS_MAX};
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, FrameRequest};
@@ -118,6 +118,10 @@ impl PresentMembers for KnownMembers<'_> {
 
     fn is_present_at(&self, addr: SocketAddr) -> bool {
         self.0.is_present_at(addr)
+    }
+
+    fn is_reached_at(&self, addr: SocketAddr) -> bool {
+        self.0.at(addr).any(|id| self.0.get(id).is_some_and(|entry| entry.state == MemberState::Reachable))
     }
 
     fn revision(&self) -> u64 {
@@ -241,8 +245,8 @@ impl Node {
     }
 
     pub(super) fn become_ready(&mut self, out: &mut Outbox) {
-        let may_answer =
-            |id: &NodeId| self.roster.get(*id).is_some_and(|entry| self.contacts.is_asking(entry.peer.addr));
+        let is_asked = |entry: &RosterEntry| entry.is_alive() && self.contacts.is_asking(entry.peer.addr);
+        let may_answer = |id: &NodeId| self.roster.get(*id).is_some_and(is_asked);
         if self.joining.is_joined && !self.joining.is_ready() && !self.joining.namesakes.keys().any(may_answer) {
             self.joining.become_ready(self.clock.now());
             out.events.push(Event::Ready);

@@ -54,6 +54,7 @@ impl Node {
             // Compare records with a member that was gone or unknown. It may know many members that this one does not,
             // for example after a partition.
             self.compare_with(now, peer, 0, out);
+            self.contacts.note_found(from, now);
         }
     }
 
@@ -183,7 +184,11 @@ impl Node {
         self.detector.forget(peer.id);
         self.roster.insert(peer, MemberState::Down, now);
         self.table.set_counted(peer.id, false);
-        self.contacts.remember(peer.addr);
+        if self.roster.get(peer.id).is_some_and(RosterEntry::has_ended) {
+            self.contacts.remember_ended(peer.addr);
+        } else {
+            self.contacts.remember(peer.addr);
+        }
         if let Some(shown) = self.report_state(peer.id, MemberState::Down) {
             out.events.push(Event::MemberDown(shown));
             self.report_services_down(peer.id, GoneReason::OwnerDown, out);
@@ -231,8 +236,8 @@ impl Node {
         }
     }
 
-    /// Removes a member, because another one lives at its address.
-    fn remove_replaced(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
+    /// Removes a member, because another one has its address or its name.
+    pub(super) fn remove_replaced(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
         let Some(entry) = self.roster.get(id) else { return };
         if entry.state.is_present() {
             self.counters.members_down += 1;

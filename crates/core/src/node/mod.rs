@@ -7,6 +7,7 @@
 //! - `own_records`: publishing the records of this member; `drain`: telling every member that this one takes no more
 //!   work
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
+//! - `successors`: members that take the name of a lost one
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
@@ -48,6 +49,7 @@ mod responder;
 #[cfg(test)]
 mod status_update_tests;
 mod status_updates;
+mod successors;
 mod survey;
 mod swim;
 #[cfg(test)]
@@ -66,7 +68,8 @@ use crate::detector::Detector;
 use crate::effect::{Event, Fatal, Input, InputError, Outbox, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
-use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster};
+use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster, RosterEntry};
+use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::anti_entropy::AntiEntropy;
 use crate::records::interner::Interner;
@@ -163,6 +166,8 @@ pub struct Node {
     swim: Swim,
     partition: SuspectedPartition,
     forgetting: Forgetting,
+    /// The revision of the roster at the last search for successors.
+    successors_revision: u64,
     history: History,
     measurement: Option<Measurement>,
 
@@ -211,6 +216,7 @@ impl Node {
             swim,
             partition: SuspectedPartition::default(),
             forgetting: Forgetting::default(),
+            successors_revision: 0,
             history: History::default(),
             measurement: None,
             table: RecordTable::new(),
@@ -263,6 +269,7 @@ impl Node {
             }
             Input::ChangeAddress(addr) => self.change_address(now, addr, out),
             Input::Forget(id) => self.forget(now, id, out),
+            Input::ForceForget(id) => self.force_forget(now, id, out),
             Input::Survey => self.begin_survey(now, out),
             Input::Canary => self.send_canary(now),
             Input::StartAlone => {
@@ -415,9 +422,12 @@ impl Node {
         self.table.counted().filter_map(digest).collect()
     }
 
-    /// The addresses of members that are worth remembering over a restart: all known ones that have not left.
+    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left or an
+    /// operator has removed them.
     pub fn known_addrs(&self) -> Vec<(NodeId, SocketAddr)> {
-        self.roster.iter().filter(|(_, e)| e.state != MemberState::Left).map(|(id, e)| (id, e.peer.addr)).collect()
+        let may_return =
+            |entry: &RosterEntry| entry.state != MemberState::Left && entry.status.finding != Finding::Forgotten;
+        self.roster.iter().filter(|(_, entry)| may_return(entry)).map(|(id, entry)| (id, entry.peer.addr)).collect()
     }
 
     /// The addresses that this member still tries, although no member has answered there. An address is given up when
@@ -512,6 +522,8 @@ impl Node {
         self.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
+        self.remove_predecessors(now, out);
+        self.end_isolation_if_last(now);
         self.check_long_unreachable(now);
         self.tick_swim(now, out);
         self.run_detector_actions(now, out);

@@ -1,5 +1,5 @@
 //! Network partitions: recognises when so many members are unreachable at once that the network is the likely cause,
-//! and tells the program. How each member was found to be unreachable does not matter here.
+//! and tells the program. Members whose processes are known to have ended do not count.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::Node;
 use super::overdue::OverdueMembers;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
 
@@ -23,11 +23,11 @@ const PARTITION_SHARE: usize = 4;
 /// small cluster are mostly further apart.
 const LOST_TOGETHER_WITHIN: Duration = Duration::from_secs(5);
 
-/// How long members that became unreachable together are not declared down.
+/// The default of [`partition_hold`](crate::detector::DetectorSettings::partition_hold).
 pub const PARTITION_HOLD: Duration = Duration::from_secs(72 * 3_600);
 
 /// How long two members that became unreachable together are not declared down. Two members may just as well have
-/// crashed, so this time is shorter than [`PARTITION_HOLD`].
+/// crashed, so they are held for this time at most.
 pub const PAIR_HOLD: Duration = Duration::from_secs(600);
 
 /// The network partition that this member suspects, if it does.
@@ -48,13 +48,13 @@ impl SuspectedPartition {
     }
 
     /// How long a member that is unreachable is not declared down, because a partition is the likely cause.
-    fn hold(&self, id: NodeId) -> Duration {
+    fn hold(&self, id: NodeId, partition_hold: Duration) -> Duration {
         if !self.lost_together.contains(&id) {
             Duration::ZERO
         } else if self.lost_together.len() > PARTITION_MEMBERS_MIN {
-            PARTITION_HOLD
+            partition_hold
         } else {
-            PAIR_HOLD
+            PAIR_HOLD.min(partition_hold)
         }
     }
 
@@ -94,9 +94,17 @@ impl Node {
     /// Whether a member may be declared down now. It may not while a partition is the likely cause of its silence, or
     /// while this member is cut off.
     pub(super) fn may_declare_down(&self, now: Time, id: NodeId) -> bool {
-        let hold = self.partition.hold(id) / self.config.tuning.forget_faster;
+        let tuning = &self.config.tuning;
+        let hold = self.partition.hold(id, tuning.detector.partition_hold) / tuning.forget_faster;
         let is_held = self.roster.get(id).is_some_and(|entry| now.since(entry.status.since) < hold);
         !self.has_left && !self.is_cut_off() && !is_held
+    }
+
+    /// Ends the isolation of this member if all others are known to be gone.
+    pub(super) fn end_isolation_if_last(&mut self, now: Time) {
+        if self.is_cut_off() && self.roster.present().all(RosterEntry::has_ended) {
+            self.detector.note_message(now);
+        }
     }
 
     /// Checks whether a network partition is suspected now, and tells the program when that is over.
@@ -125,13 +133,13 @@ impl Node {
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
 fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
-    let present = roster.present_len();
-    if present - roster.reachable_len() < PARTITION_MEMBERS_MIN {
+    if roster.present_len() - roster.reachable_len() < PARTITION_MEMBERS_MIN {
         return BTreeSet::new();
     }
     let mut zones = BTreeMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
-    let mut lost = Vec::new();
-    for entry in roster.present() {
+    let (mut lost, mut present) = (Vec::new(), 0);
+    for entry in roster.present().filter(|entry| !entry.has_ended()) {
+        present += 1;
         let zone = entry.reported_record().map_or("", |record| &*record.zone);
         let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
@@ -210,6 +218,18 @@ mod tests {
         let together: Vec<_> = largest_together(lost.collect()).iter().map(|id| id.0).collect();
         assert_eq!(together, [1, 2, 3, 4]);
         assert_eq!(largest_together(Vec::new()), []);
+    }
+
+    #[test]
+    fn silent_members_are_held_for_the_time_that_is_set() {
+        let mut nodes = TestNodes::joined(8);
+        (1..=5).for_each(|n| nodes.node_mut(n).config.tuning.detector.partition_hold = Duration::from_secs(100));
+        nodes.run(Duration::from_secs(2));
+        (6..=8).for_each(|n| nodes.stop(n));
+        nodes.run(Duration::from_secs(95));
+        assert_eq!(nodes.node(1).digest().live_members, 8);
+        nodes.run(Duration::from_secs(25));
+        assert_eq!((nodes.node(1).digest().live_members, nodes.node(1).partition_since()), (5, None));
     }
 
     /// Five of 16 members are lost together. Each of the others in turn gets two of the reports late.

@@ -59,6 +59,7 @@ impl Reports {
             software: record.software,
             wire: record.wire,
             tags: record.tags,
+            has_ended: false,
         });
         let is_first = self.own.replace(member.clone()).is_none();
         out.events.push(match (record.has_left, is_first) {

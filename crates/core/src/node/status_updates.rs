@@ -37,6 +37,10 @@ const FINAL_CHECKS_AT_ONCE: usize = 4;
 /// its observer. On average one member does that each second.
 const CHECKED_BY_ANY_AFTER: u32 = 3;
 
+/// The final check of a member with a closed port begins after this share of `evict_after`, so that the member is down
+/// when that time is over.
+const ENDED_CHECKED_AT: f64 = 0.9;
+
 /// What a node knows of a member's reachability.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Reachability {
@@ -198,10 +202,12 @@ impl Node {
         let standing = entry.status;
         let is_forgotten = finding == Finding::Down && self.forgetting.is_requested(peer.id);
         let finding = if is_forgotten { Finding::Forgotten } else { finding };
-        // Another member must confirm that a member is down. If none does, this member may itself be cut off.
+        // Another member or a closed port must confirm that a member is down. Otherwise this one may be cut off.
+        let is_confirmed = witnesses > 0 || standing.has_ended;
         let turn = match (finding, standing.finding.is_failure()) {
             (Finding::Forgotten, true) => standing.incarnation,
-            (Finding::Down, true) if self.may_declare_down(now, peer.id) && witnesses > 0 => standing.incarnation,
+            (Finding::Down, true) if self.may_declare_down(now, peer.id) && is_confirmed => standing.incarnation,
+            (Finding::Refused, true) if standing.finding == Finding::Silent => standing.incarnation,
             (Finding::Silent | Finding::Refused | Finding::Lossy, false)
                 if self.is_ready() && standing.incarnation < INCARNATION_MAX =>
             {
@@ -231,7 +237,7 @@ impl Node {
     }
 
     /// Publishes a finding of this member.
-    fn publish_update(
+    pub(super) fn publish_update(
         &mut self,
         now: Time,
         peer: &Peer,
@@ -388,6 +394,7 @@ impl Node {
 
     fn apply_update(&mut self, now: Time, verdict: &StatusUpdate, out: &mut Outbox) {
         let id = verdict.subject;
+        let was_reachable = self.roster.is_reachable(id);
         if !self.roster.apply_update(verdict, now) {
             return;
         }
@@ -398,7 +405,7 @@ impl Node {
                 self.mark_down(now, peer, out);
             }
             Finding::Silent | Finding::Refused | Finding::Lossy => {
-                self.counters.members_unreachable += 1;
+                self.counters.members_unreachable += u64::from(was_reachable);
                 self.detector.bring_round_forward(now, &mut self.rng);
                 // If the host has refused a quorum of members, no refutation is to be expected.
                 let wait = match verdict.finding {
@@ -436,6 +443,7 @@ impl Node {
             let standing = entry.status;
             // If messages from a member arrive now and then, it is in trouble, but not gone.
             let silent_since = entry.evidence.last().map_or(standing.since, |heard| heard.max(standing.since));
+            let wait = if standing.has_ended { wait.mul_f64(ENDED_CHECKED_AT) } else { wait };
             standing.finding.is_failure() && now.since(silent_since) >= wait && self.may_declare_down(now, *id)
         };
         let behind_us = self.roster.successors().take_while(|(_, state)| *state == MemberState::Unreachable);

@@ -87,6 +87,7 @@ pub const SETTINGS: &[Setting] = &[
     count("probe_attempts", 1, 8, |t| FieldMut::Count(&mut t.detector.probe_attempts)),
     count("indirect_probes", 3, 7, |t| FieldMut::Count(&mut t.detector.indirect_probes)),
     span("evict_after", 1_000, 86_400_000, |t| FieldMut::Span(&mut t.detector.evict_after)),
+    span("partition_hold", 1_000, 30 * 86_400_000, |t| FieldMut::Span(&mut t.detector.partition_hold)),
 ];
 
 /// Describes a setting that is a time span. The range is in milliseconds.
@@ -203,7 +204,7 @@ impl Setting {
 
     fn unreadable(&self, found: &str) -> SettingError {
         let expected = match self.range.0 {
-            SettingValue::Span(_) => "a number with us, ms, s or m, such as 500ms",
+            SettingValue::Span(_) => "a number with us, ms, s, m, h or d, such as 500ms",
             SettingValue::Count(_) => "a whole number",
         };
         SettingError::Unreadable { name: self.name, expected, found: found.to_owned() }
@@ -225,7 +226,7 @@ impl fmt::Display for SettingValue {
 }
 
 fn parse_span(text: &str) -> Option<Duration> {
-    let span = parse_duration(text, DurationSyntax::Decimal, &["us", "ms", "s", "m", "min"])?;
+    let span = parse_duration(text, DurationSyntax::Decimal, &["us", "ms", "s", "m", "min", "h", "d"])?;
     // Round to whole microseconds, the smallest unit that `Display` writes. So a written value is read back unchanged.
     Some(Duration::from_micros((span.as_nanos() as u64 + 500) / 1_000))
 }

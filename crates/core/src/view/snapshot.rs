@@ -39,7 +39,8 @@ impl ServiceInstance {
     /// Whether the instance serves according to its owner, but the owner does not answer or its lease has run out. Such
     /// an instance is called last known good. [`is_kept`](Self::is_kept) says whether to use it anyway.
     pub fn is_last_known_good(&self) -> bool {
-        !self.is_healthy() && (self.instance.status.is_serving() || self.instance.has_only_lost_its_lease())
+        let may_serve = self.instance.status.is_serving() || self.instance.has_only_lost_its_lease();
+        may_serve && !self.is_healthy() && !self.member.has_ended
     }
 
     /// Whether the owner does not answer, and the instance is kept for use if no healthy one is left; see

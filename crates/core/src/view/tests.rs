@@ -22,6 +22,7 @@ fn member(id: u64, state: MemberState) -> Arc<Member> {
         software: "".into(),
         wire: (1, 1),
         tags: Default::default(),
+        has_ended: false,
     })
 }
 

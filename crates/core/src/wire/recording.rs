@@ -108,6 +108,7 @@ pub(crate) enum RecordedInput {
     SetTags(MemberTags),
     /// The members, and the time in nanoseconds.
     Measure(Vec<NodeId>, u64),
+    ForceForget(NodeId),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -140,6 +141,7 @@ impl RecordedInput {
             Input::ChangeAddress(addr) => Self::Readdress(*addr),
             Input::Leave => Self::Leave,
             Input::Forget(id) => Self::Forget(*id),
+            Input::ForceForget(id) => Self::ForceForget(*id),
             Input::Survey => Self::Survey,
             Input::Canary => Self::Canary,
             Input::StartAlone => Self::StartAlone,
@@ -171,6 +173,7 @@ impl RecordedInput {
             Self::Readdress(addr) => Input::ChangeAddress(*addr),
             Self::Leave => Input::Leave,
             Self::Forget(id) => Input::Forget(*id),
+            Self::ForceForget(id) => Input::ForceForget(*id),
             Self::Survey => Input::Survey,
             Self::Canary => Input::Canary,
             Self::StartAlone => Input::StartAlone,
@@ -331,6 +334,7 @@ mod tests {
             (RecordedInput::Confirm("k".into(), 7), &[b"\x01k\x07"]),
             (RecordedInput::SetTags("k=v".parse().expect("valid tags")), &[b"\x01\x01k\x01v"]),
             (RecordedInput::Measure(vec![NodeId(7)], 8), &[b"\x01\x07\x08"]),
+            (RecordedInput::ForceForget(NodeId(7)), &[b"\x07"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

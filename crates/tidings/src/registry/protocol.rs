@@ -52,6 +52,11 @@ impl Builder {
         self.set("evict_after", SettingValue::Span(time))
     }
 
+    /// How long members that fell silent together are not declared down, 1 s to 30 days.
+    pub fn partition_hold(self, time: Duration) -> Self {
+        self.set("partition_hold", SettingValue::Span(time))
+    }
+
     /// Gives every single setting at once, so the profile and `detect_within` change none of them. It also replaces the
     /// protocol settings of [`from_env`](Self::from_env). Methods such as [`probe_timeout`](Self::probe_timeout) win
     /// over it.
@@ -135,8 +140,9 @@ mod tests {
     fn each_method_sets_the_setting_of_its_name() {
         assert_eq!(resolved(builder()), Tuning::default());
         let set = builder().probe_interval(ms(700)).probe_timeout(ms(90)).probe_attempts(5).indirect_probes(4);
-        let all =
-            ["probe_interval=700ms", "probe_timeout=90ms", "probe_attempts=5", "indirect_probes=4", "evict_after=9s"];
+        let set = set.partition_hold(ms(7_200_000));
+        let probes = ["probe_interval=700ms", "probe_timeout=90ms", "probe_attempts=5", "indirect_probes=4"];
+        let all = [&probes[..], &["evict_after=9s", "partition_hold=2h"]].concat();
         assert_eq!(all.len(), SETTINGS.len(), "a new setting needs a method");
         assert_eq!(resolved(set.evict_after(ms(9_000))), of_agent(Profile::Lan, None, &all));
     }
