@@ -172,7 +172,8 @@ pub(super) async fn run(
 
 /// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.
 fn outcome(registry: &Registry, status: ExitStatus) -> Result<Exit, CliFailure> {
-    let has_failed = status.code().is_some_and(|code| ![0, 130, 143].contains(&code));
+    // SIGINT, SIGKILL and SIGTERM end a command on purpose. Any other signal is a crash.
+    let has_failed = ![0, 130, 137, 143].contains(&exit_code(status));
     match registry.status() {
         Status::Stopped(reason) if reason != StopReason::Left => Err(reason.into()),
         _ if registry.has_drain_timed_out() && !has_failed => {
