@@ -853,6 +853,7 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("GET", "/v2/history", "/v2/history?after=1", None, 200),
         ("GET", "/v2/history", "/v2/history?after=x", None, 400),
         ("POST", "/v2/members/{member}/forget", "/v2/members/b/forget", None, 409),
+        ("POST", "/v2/forget", "/v2/forget?force=true", None, 200),
         ("GET", "/v2/rtt", "/v2/rtt", None, 200),
         ("POST", "/v2/measure", "/v2/measure", Some(&json!({"duration_ms": 1_000})), 200),
         ("POST", "/v2/measure", "/v2/measure", Some(&json!({"duration_ms": 600_001})), 400),

@@ -17,6 +17,9 @@ use super::read::member_result;
 use super::registration_body::{millis, registration};
 use super::show::{rows, text};
 
+/// Extra time to wait while all unreachable members are forgotten. It is enough for some thousands.
+const FORGET_ALL_TIMEOUT: Duration = Duration::from_secs(600);
+
 /// Extra time to wait for requests that involve other members, such as to leave or to forget a member.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -167,12 +170,22 @@ pub(in crate::cli) struct LeaveArgs {
 ///
 /// A member that still runs is not removed.
 #[derive(Debug, clap::Args)]
+#[command(override_usage = "tidings forget [OPTIONS] <MEMBER>\n       tidings forget [OPTIONS] --unreachable")]
 pub(in crate::cli) struct ForgetArgs {
     #[command(flatten)]
     common: Common,
 
     /// The name or id of the member
-    member: String,
+    #[arg(required_unless_present = "unreachable")]
+    member: Option<String>,
+
+    /// Remove all unreachable members
+    #[arg(long, conflicts_with = "member")]
+    unreachable: bool,
+
+    /// Ask no other member, and go ahead even if the agent is cut off. For the last member of a cluster.
+    #[arg(long)]
+    force: bool,
 }
 
 pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), CliFailure> {
@@ -306,7 +319,12 @@ pub(super) async fn leave(args: LeaveArgs, output: &Output) -> Result<(), CliFai
 
 pub(super) async fn forget(args: ForgetArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let path = format!("/v2/members/{}/forget", percent_encoded(&args.member));
+    let query = if args.force { "?force=true" } else { "" };
+    let Some(member) = args.member else {
+        let path = format!("/v2/forget{query}");
+        return screen.done(&api.send(Method::POST, &path, None, FORGET_ALL_TIMEOUT).await?).await;
+    };
+    let path = format!("/v2/members/{}/forget{query}", percent_encoded(&member));
     let asked = api.send(Method::POST, &path, None, EXTRA_TIMEOUT).await;
-    screen.done(&member_result(&api, &args.member, asked).await?).await
+    screen.done(&member_result(&api, &member, asked).await?).await
 }

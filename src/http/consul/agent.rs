@@ -448,6 +448,6 @@ pub(super) async fn force_leave(
     State(http): State<Arc<HttpState>>,
     Path(node): Path<String>,
 ) -> Result<Response, ErrorResponse> {
-    v2::forget(&http, &node).await?;
+    v2::forget::by_name(&http, &node, false).await?;
     Ok(empty_ok())
 }

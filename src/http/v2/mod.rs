@@ -2,6 +2,7 @@
 
 mod events;
 mod explain;
+pub(super) mod forget;
 mod history;
 mod json;
 mod measure;
@@ -36,7 +37,7 @@ use super::error_response::{ErrorResponse, with_type};
 use super::query::{QueryError, QueryString};
 use super::state::HttpState;
 use tidings::net::driver::unix_ms;
-use tidings::registry::{Drained, ForgetError, Stats, Target};
+use tidings::registry::{Drained, Stats, Target};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Endpoint;
 use tidings_core::view::{Service, Status, ViewReader};
@@ -151,7 +152,8 @@ pub(super) fn router(api: V2Api) -> Router<Arc<HttpState>> {
         .route("/v2/members/{member}/explain", get(explain::member))
         .route("/v2/members/{member}/instances/{instance}/explain", get(explain::instance))
         .route("/v2/history", get(history::history))
-        .route("/v2/members/{member}/forget", post(write::forget))
+        .route("/v2/members/{member}/forget", post(forget::one))
+        .route("/v2/forget", post(forget::unreachable))
         .route("/v2/rtt", get(read::rtt))
         .route("/v2/measure", post(measure::measure))
         .route("/v2/services", get(read::services))
@@ -267,16 +269,6 @@ pub(super) fn member(http: &HttpState, asked: &str) -> Result<Arc<Member>, Error
     let id = || u64::from_str_radix(asked, 16).ok().filter(|_| asked.len() == 16).map(NodeId);
     let found = named.or_else(|| id().and_then(|id| members.iter().find(|member| member.peer.id == id)));
     found.cloned().ok_or_else(|| ErrorResponse::not_found(format!("no member {asked:?} is known")))
-}
-
-/// Finds an unreachable member by name or id, and declares it gone at the request of an operator.
-pub(super) async fn forget(http: &HttpState, asked: &str) -> Result<Arc<Member>, ErrorResponse> {
-    let member = member(http, asked)?;
-    match http.registry.forget(member.peer.id).await {
-        Ok(()) => Ok(member),
-        Err(ForgetError::Stopped(reason)) => Err(reason.into()),
-        Err(ForgetError::Refused(error)) => Err(ErrorResponse::new(StatusCode::CONFLICT, error.to_string())),
-    }
 }
 
 /// Resolves the targets of a join request. A target without a port gets the port of this agent. A target must be a

@@ -44,7 +44,7 @@ impl<S: Sync> FromRequestParts<S> for V2Query {
 }
 
 /// A boolean parameter: only `true` or `false`. An absent parameter is false.
-fn flag(query: &QueryString, name: &str) -> Result<bool, ErrorResponse> {
+pub(super) fn flag(query: &QueryString, name: &str) -> Result<bool, ErrorResponse> {
     match query.value(name) {
         None | Some("false") => Ok(false),
         Some("true") => Ok(true),

@@ -41,7 +41,7 @@ fn ok(value: &impl Serialize) -> Response {
     answer(StatusCode::OK, value)
 }
 
-fn done(text: impl Into<String>) -> Response {
+pub(super) fn done(text: impl Into<String>) -> Response {
     ok(&json!({ "schema_version": SCHEMA_VERSION, "done": text.into() }))
 }
 
@@ -405,14 +405,6 @@ fn drained_json(drained: &Drained) -> Value {
 pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
     http.registry.leave().await.map_err(|error| ErrorResponse::from(error.reason))?;
     Ok(done("the agent has left the cluster"))
-}
-
-pub(super) async fn forget(
-    State(http): State<Arc<HttpState>>,
-    Path(asked): Path<String>,
-) -> Result<Response, ErrorResponse> {
-    let member = super::forget(&http, &asked).await?;
-    Ok(done(format!("member {:?} ({}) is forgotten", &*member.name, member.peer.id)))
 }
 
 pub(super) async fn join(

@@ -10,6 +10,7 @@ mod environment;
 mod explain;
 #[cfg(test)]
 pub(crate) mod fixture;
+mod force_forget;
 mod handle;
 mod health;
 mod key_confirmation;

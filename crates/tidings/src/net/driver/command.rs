@@ -75,6 +75,8 @@ pub(crate) enum DriverCommand {
     TimeStallsClosely,
     /// Forget a member that is unreachable.
     Forget(NodeId, oneshot::Sender<Result<(), InputError>>),
+    /// Forget a silent member without asking others.
+    ForceForget(NodeId, oneshot::Sender<Result<(), InputError>>),
     /// Send a reply after this time. Handles use it because the program's own runtime may have no timers.
     After(Duration, oneshot::Sender<()>),
     /// Stop, because a task panicked.

@@ -432,11 +432,11 @@ impl EffectRunner {
         self.events.members_changed()
     }
 
-    /// Asks the node to forget a member. `done` gets the result.
-    pub(super) fn forget(&mut self, id: NodeId, done: oneshot::Sender<Result<(), InputError>>) {
+    /// Passes on an input that asks the node to forget a member. `done` gets the result.
+    pub(super) fn forget(&mut self, id: NodeId, input: Input, done: oneshot::Sender<Result<(), InputError>>) {
         // The waiter is added before the input is handled, because the result may come at once.
         self.events.add_forget_waiter(id, done);
-        if let Err(error) = self.handle_input(Input::Forget(id)) {
+        if let Err(error) = self.handle_input(input) {
             self.events.refuse_to_forget(id, error);
         }
     }

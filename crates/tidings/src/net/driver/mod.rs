@@ -566,7 +566,8 @@ impl Driver {
             }
             DriverCommand::Measure(request) => self.measurer.begin(self.shared.clock.now(), request, &mut self.effects),
             DriverCommand::TimeStallsClosely => self.stalls.allow_close_timing(),
-            DriverCommand::Forget(id, done) => self.effects.forget(id, done),
+            DriverCommand::Forget(id, done) => self.effects.forget(id, Input::Forget(id), done),
+            DriverCommand::ForceForget(id, done) => self.effects.forget(id, Input::ForceForget(id), done),
             DriverCommand::After(span, done) => drop(tokio::spawn(reply_after(span, done))),
         }
     }
