@@ -25,7 +25,7 @@ pub const DRAIN_TIMED_OUT_TAG: &str = "tidings-drain-timed-out";
 const TAG_SPREADS_WITHIN: Duration = Duration::from_millis(250);
 
 impl Registry {
-    /// Whether a drain of this member was not clean, whoever began it.
+    /// Whether any drain of this member timed out before it was complete.
     #[doc(hidden)]
     pub fn has_drain_timed_out(&self) -> bool {
         self.driver().shared().has_drain_timed_out.load(Ordering::Relaxed)
