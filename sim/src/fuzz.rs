@@ -30,8 +30,11 @@ pub use crate::compat::paths::fuzz::*;
 const NODES_MIN: usize = 5;
 const NODES_MAX: usize = 60;
 
-/// Maximum number of faults in a random scenario.
+/// Maximum number of faults in a random scenario, beside a restart of seed hosts.
 const STEPS_MAX: usize = 8;
+
+/// Share of the random scenarios with [`FaultKind::Crash`] in which seed hosts restart.
+const SEED_RESTART_SHARE: f64 = 0.7;
 
 /// Maximum number of runs for the reduction of one failing scenario.
 const SHRINK_RUNS_MAX: usize = 60;
@@ -51,7 +54,7 @@ const SETTLE_AFTER_FORGED_GOSSIP: Span = Span::from_secs(180);
 /// A kind of fault in random scenarios.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum FaultKind {
-    /// Processes crash, and start again with or without their data directories.
+    /// Processes crash, and start again with or without their data directories. This includes one or all seed hosts.
     Crash,
     /// Processes crash for good.
     Death,
@@ -220,7 +223,7 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
         |step: &&Step| step.leave.is_some() || ((step.crash.is_some() || step.kill.is_some()) && step.lasts.is_none());
     let joins = timeline.iter().any(|step| step.join.is_some());
     let left_alone = if joins { timeline.iter().filter(is_for_good).count() + 1 } else { 1 };
-    Scenario {
+    let mut scenario = Scenario {
         mode: ModeName::Tidings,
         lasts: Span::from_secs(secs),
         known_to_fail: None,
@@ -260,7 +263,26 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
             stays: Span::from_secs(5),
         },
         expect: Vec::new(),
+    };
+    if kinds.contains(&FaultKind::Crash) && rng.random_bool(SEED_RESTART_SHARE) {
+        scenario.timeline.push(Spanned::new(0..0, seed_restart(secs, scenario.topology.seeds, rng)));
+        scenario.timeline.sort_by_key(|step| step.get_ref().at);
     }
+    scenario
+}
+
+/// One seed host, or all of them, crash and start again. Most are back before the others have declared them down.
+fn seed_restart(secs: u64, seeds: usize, rng: &mut Xoshiro256PlusPlus) -> Step {
+    let hosts: Vec<_> = if rng.random_bool(0.5) { (0..seeds).collect() } else { vec![rng.random_range(0..seeds)] };
+    let hosts = Some(HostSelector::of(&hosts));
+    let away_ms_max = if rng.random_bool(0.5) { 3_000 } else { 60_000 };
+    let step = Step {
+        at: Span::from_millis(rng.random_range(0..secs * 1_000)),
+        lasts: Some(Span::from_millis(rng.random_range(200..away_ms_max))),
+        with: Some(if rng.random_bool(0.5) { RestartWith::Data } else { RestartWith::Nothing }),
+        ..Step::default()
+    };
+    if rng.random_bool(0.5) { Step { kill: hosts, ..step } } else { Step { crash: hosts, ..step } }
 }
 
 /// The timeline steps of one random fault of this kind.
@@ -452,6 +474,19 @@ mod tests {
             let text = draw(seed, &[]).to_toml();
             assert_eq!(text, draw(seed, &[]).to_toml());
             Scenario::parse(&text, "drawn").unwrap_or_else(|error| panic!("seed {seed}: {error}\n{text}"));
+        }
+    }
+
+    #[test]
+    fn all_seed_hosts_restart_in_some_scenarios_with_and_without_their_data() {
+        let restarts_all = |scenario: &Scenario, with| {
+            let seeds = Some(HostSelector::of(&Vec::from_iter(0..scenario.topology.seeds)));
+            let mut steps = scenario.timeline.iter().map(Spanned::get_ref);
+            steps.any(|step| step.with == Some(with) && (step.crash == seeds || step.kill == seeds))
+        };
+        for with in [RestartWith::Data, RestartWith::Nothing] {
+            assert!((0..200).any(|seed| restarts_all(&draw(seed, &[]), with)));
+            assert!(!(0..200).any(|seed| restarts_all(&draw(seed, &[FaultKind::Crash]), with)));
         }
     }
 

@@ -39,7 +39,7 @@ const ENDINGS: [(&[&str], &str); 10] = [
     (&["_min", "_max"], "read_healthy read_healthy_after read_stale read_stale_after"),
     (&["_p95"], "told_in_moments"),
     (&["_p50", "_p99"], "canary_told_to_took"),
-    (&["_mean"], "bytes_in_worst_s packets_in_worst_s streams_per_min"),
+    (&["_mean"], "bytes_in_worst_s packets_at_end packets_in_worst_s streams_per_min"),
     (&["_mean", "_p99", "_max"], "bytes_per_s packets_per_s"),
 ];
 

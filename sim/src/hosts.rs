@@ -31,6 +31,7 @@ const TERM_WORDS_MAX: usize = 16;
 /// | `any 5`, `any 10%`, `any zone` | random running hosts, or one random zone |
 /// | `half` | half of the hosts, at random |
 /// | `down` | the hosts on which no process runs |
+/// | `last added` | the host with the highest number so far, such as the one of the last `join` |
 /// | `slow` | the hosts of the group with this name |
 /// | `not slow` | all hosts except those of the term after `not` |
 /// | `observers of slow` | the hosts whose members probe a host of the term after `of` |
@@ -50,6 +51,7 @@ enum HostTerm {
     AnyShare(f64),
     AnyZone,
     Down,
+    LastAdded,
     Group(String),
     Not(Box<Self>),
     ObserversOf(Box<Self>),
@@ -101,6 +103,7 @@ impl KnownHosts {
         let count = self.count;
         match term {
             HostTerm::All | HostTerm::Down => Ok(count),
+            HostTerm::LastAdded => Ok(1),
             HostTerm::Range(_, last) if *last >= count => {
                 Err(HostSelectorError::NoSuchHost { host: *last, count }.to_string())
             }
@@ -195,6 +198,7 @@ impl HostTerm {
             Self::Any(wanted) => draw(world, count, *wanted, rng)?,
             Self::AnyShare(share) => draw(world, count, ((count as f64 * share).round() as usize).max(1), rng)?,
             Self::Down => (0..count).filter(|&host| world.node(host).is_none()).collect(),
+            Self::LastAdded => count.checked_sub(1).into_iter().collect(),
             Self::Group(name) => {
                 groups.get(name).cloned().ok_or_else(|| HostSelectorError::NoSuchGroup(name.clone()))?
             }
@@ -263,6 +267,7 @@ impl FromStr for HostTerm {
             "all" => Ok(Self::All),
             "half" => Ok(Self::AnyShare(0.5)),
             "down" => Ok(Self::Down),
+            "last added" => Ok(Self::LastAdded),
             name if !name.is_empty() && name.chars().all(|c| c.is_alphanumeric() || c == '_') => {
                 Ok(Self::Group(name.to_owned()))
             }
@@ -354,6 +359,7 @@ mod tests {
         assert_eq!(chosen("any 30%").map(|hosts| hosts.len()), Ok(3));
         assert_eq!(chosen("half").map(|hosts| hosts.len()), Ok(5));
         assert_eq!(chosen("down"), Ok(Vec::new()));
+        assert_eq!(chosen("last added"), Ok(vec![9]));
     }
 
     #[test]

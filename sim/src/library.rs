@@ -90,6 +90,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("seeds-dead", include_str!("../scenarios/seeds-dead.toml")),
     ("seeds-restart", include_str!("../scenarios/seeds-restart.toml")),
     ("semi-detached", include_str!("../scenarios/semi-detached.toml")),
+    ("short-lived", include_str!("../scenarios/short-lived.toml")),
     ("short-pauses", include_str!("../scenarios/short-pauses.toml")),
     ("short-split", include_str!("../scenarios/short-split.toml")),
     ("single-crash", include_str!("../scenarios/single-crash.toml")),

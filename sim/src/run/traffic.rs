@@ -1,10 +1,14 @@
 //! Measures what the members send during the timeline of a scenario.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use super::metrics::RunMetrics;
 use crate::report::quantile;
 use crate::world::{HostTraffic, World};
+
+/// How many of the last samples show the traffic at the end of the timeline. Single seconds differ too much.
+const LAST_SAMPLES: usize = 10;
 
 /// What the hosts have sent since the beginning of the timeline.
 #[derive(Default)]
@@ -17,6 +21,8 @@ pub(super) struct TrafficMeter {
     /// The largest packet rate and the largest byte rate between two samples: per second, mean over the running
     /// members.
     peak: (f64, f64),
+    /// The packet rates of the last samples, in the same unit.
+    last_packet_rates: VecDeque<f64>,
 }
 
 impl TrafficMeter {
@@ -37,6 +43,8 @@ impl TrafficMeter {
             let (sent, node_s) = (sent - before, running as f64 * every.as_secs_f64());
             self.peak.0 = self.peak.0.max(sent.packets() as f64 / node_s);
             self.peak.1 = self.peak.1.max(sent.bytes() as f64 / node_s);
+            self.last_packet_rates.push_front(sent.packets() as f64 / node_s);
+            self.last_packet_rates.truncate(LAST_SAMPLES);
         }
     }
 
@@ -59,6 +67,10 @@ impl TrafficMeter {
         }
         metrics.record("packets_in_worst_s_mean", self.peak.0);
         metrics.record("bytes_in_worst_s_mean", self.peak.1);
+        let last = &self.last_packet_rates;
+        if !last.is_empty() {
+            metrics.record("packets_at_end_mean", last.iter().sum::<f64>() / last.len() as f64);
+        }
         let streams: u64 = sent.iter().map(|sent| sent.streams).sum();
         metrics.record("streams_per_min_mean", streams as f64 / hosts as f64 / span * 60.0);
         let changes = world.report_log().followed();

@@ -20,6 +20,8 @@ pub(super) struct ViewSampler {
     wrong_view_node_s: f64,
     /// Sum over all members of the seconds for which they ran.
     node_s: f64,
+    /// Sum over all members of the seconds in which they suspected a partition.
+    partition_node_s: f64,
     outages: Outages,
     dead: DeadMembers,
     /// Number of view changes when watermarks were last checked. They are checked again only after a further change.
@@ -29,7 +31,7 @@ pub(super) struct ViewSampler {
 }
 
 impl ViewSampler {
-    /// Counts the wrong views. The last sample was `every` ago.
+    /// Counts the wrong views, and the members that suspect a partition. The last sample was `every` ago.
     pub(super) fn sample(&mut self, world: &World, every: Duration) {
         let members = check::true_members(world);
         let mut running = 0_u32;
@@ -40,6 +42,8 @@ impl ViewSampler {
         }
         self.node_s += f64::from(running) * every.as_secs_f64();
         self.wrong_view_node_s += wrong as f64 * every.as_secs_f64();
+        let suspecting = world.running().filter_map(|(_, node)| node.as_tidings()?.partition_since());
+        self.partition_node_s += suspecting.count() as f64 * every.as_secs_f64();
     }
 
     /// Checks whether healthy members are missing from views.
@@ -77,6 +81,7 @@ impl ViewSampler {
 
     pub(super) fn record(&self, world: &World, metrics: &mut RunMetrics) {
         metrics.record("wrong_view_node_s", self.wrong_view_node_s);
+        metrics.record("partition_node_s", self.partition_node_s);
         metrics.record("well_out_max_s", self.outages.longest().as_secs_f64());
         let hours = self.node_s / 3_600.0;
         if hours > 0.0 {
