@@ -247,3 +247,35 @@ fn a_configured_check_keeps_its_status_over_a_restart() {
         "a check of another kind starts anew"
     );
 }
+
+#[cfg(unix)]
+#[test]
+fn a_planned_restart_keeps_the_services_and_a_stop_removes_them() {
+    let [seed_dir, dir] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+    let seed = Agent::start("seed", seed_dir.path(), &[]);
+    let join = ["--join", seed.addr.as_str(), "--restart-timeout", "10m"];
+    let retired = ["--service", "name=retired,addr=127.0.0.1:82"];
+    let first = Agent::start("a", dir.path(), &[&join[..], &PAYMENTS, &retired].concat());
+    seed.until("/v2/services/payments", 200);
+    seed.until("/v2/services/retired", 200);
+
+    first.process.signal("USR2");
+    assert!(first.process.end().success());
+    assert_eq!(seed.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
+    let (_, members, _) = output(&mut tidings_at(&seed.http, &["members"]));
+    assert!(members.contains("restarting"), "{members}");
+
+    let second = Agent::start("a", dir.path(), &[&join[..], &PAYMENTS].concat());
+    let gone = seed.process.until("service_down", |_| true);
+    assert_eq!((&gone["service"], &gone["reason"]), (&"retired".into(), &"member_restarted".into()));
+    assert_eq!(seed.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
+
+    second.process.signal("TERM");
+    assert_eq!(seed.process.until("service_down", |_| true)["reason"], "member_left");
+}
+
+#[test]
+fn a_restart_timeout_beyond_the_limit_is_refused() {
+    let (code, _, stderr) = output(&mut node("a", &["--restart-timeout", "11m"]));
+    assert!(code == Some(2) && stderr.contains("11m") && stderr.contains("the limit is 10m"), "{stderr}");
+}

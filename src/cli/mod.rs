@@ -31,6 +31,7 @@ mod notify;
 mod output;
 mod printer;
 mod reload;
+mod restart;
 #[cfg(unix)]
 mod run;
 mod setting;

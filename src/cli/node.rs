@@ -1,9 +1,11 @@
 //! `tidings node`: runs a member and prints its view of the cluster.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
+use std::time::Duration;
 
-use tidings::net::signals::{Hangup, Signals};
-use tidings::registry::Registry;
+use tidings::net::signals::Hangup;
+use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServer;
@@ -23,6 +25,7 @@ use super::notify::{Notify, ProcessLifetime};
 use super::output::{Closed, Output, print_to_stderr};
 use super::printer::{PrintMode, Printer, REDRAW_EVERY};
 use super::reload::{NodeSettings, ReloadTarget};
+use super::restart::{self, EndSignals, Ending};
 
 /// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to end.
 pub(super) async fn run(args: NodeArgs, shown: Vec<ConfigEntry>, output: &Output) -> Result<(), CliFailure> {
@@ -57,7 +60,7 @@ async fn run_until_left(
     output: &Output,
 ) -> Result<(), CliFailure> {
     let uncaught = |e| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {e}"));
-    let mut signals = Signals::install().map_err(uncaught)?;
+    let mut signals = EndSignals::install().map_err(uncaught)?;
     let hangup = Hangup::install().map_err(uncaught)?;
     let plans = args.plans(shown)?;
     let settings = NodeSettings::of_process(args, plans.http.as_ref().and_then(|plan| plan.tokens.clone()))?;
@@ -78,6 +81,7 @@ async fn run_until_left(
         }
     }
     agent.offers.discard_saved_levels();
+    agent.registry.announce_restored();
     let servers = agent.open(plans).await?;
     let me = OwnMember {
         cluster: Arc::from(args.cluster.as_str()),
@@ -92,40 +96,54 @@ async fn run_until_left(
     let mut reloading = Reloading { hangup, settings, notify: &notify, http: servers.http.as_ref() };
     let counts = servers.dns.as_ref().map(DnsServer::counts);
     let isolated = isolation::too_long(&agent, args.isolation.exit_after_isolation);
-    let ended = async {
-        tokio::select! {
-            result = show(args, mode, (&agent, counts.as_ref()), &me, &mut reloading, output) => match result {
-                Ok(()) => return Ok(()),
-                Err(PrintEnd::Failed(failure)) => return Err(failure),
-                Err(PrintEnd::Closed) => {}
-            },
-            failure = isolated => {
-                leave_without_drain(&agent.registry).await;
-                return Err(failure);
-            }
-            _ = signals.next() => {}
-            () = output.closed() => {}
+    let ending = tokio::select! {
+        result = show(args, mode, (&agent, counts.as_ref()), &me, &mut reloading, output) => match result {
+            Ok(()) => ControlFlow::Break(Ok(())),
+            Err(PrintEnd::Failed(failure)) => ControlFlow::Break(Err(failure)),
+            Err(PrintEnd::Closed) => ControlFlow::Continue(Ending::Stop),
+        },
+        failure = isolated => {
+            leave_without_drain(&agent.registry).await;
+            ControlFlow::Break(Err(failure))
         }
-        tokio::spawn(async move {
-            let second = signals.next().await;
-            flush_log();
-            second.exit_now()
-        });
-        notify.stopping(args.drain_timeout + LEAVE_WAIT_MAX);
-        // The member may have taken a new id since the start.
-        let me = OwnMember { peer: agent.registry.peer(), ..me.clone() };
-        let ended = end(args, mode, &agent.registry, &me, output);
-        match tokio::time::timeout(args.drain_timeout + LEAVE_WAIT_MAX, ended).await {
-            Ok(ended) => ended,
-            Err(_) => {
-                let message = format!("could not leave the cluster within {} s", LEAVE_WAIT_MAX.as_secs());
-                Err(CliFailure::new(Exit::Failed, message))
-            }
+        ending = signals.next() => ControlFlow::Continue(ending),
+        () = output.closed() => ControlFlow::Continue(Ending::Stop),
+    };
+    let ending = match ending {
+        ControlFlow::Continue(ending) => ending,
+        ControlFlow::Break(result) => {
+            servers.close().await;
+            return result;
         }
+    };
+    tokio::spawn(async move {
+        let second = signals.stop.next().await;
+        flush_log();
+        second.exit_now()
+    });
+    // A drain that has begun cannot be taken back.
+    let is_restart = ending == Ending::Restart && !agent.registry.gate().is_closed();
+    if let Some(within) = is_restart.then(|| restart::back_within(args)).flatten() {
+        let limit = CONFIRM_WAIT_MAX + LEAVE_WAIT_MAX;
+        notify.stopping(limit);
+        // The servers close first: once the member has left, its own view lacks the instances that the others keep.
+        servers.close().await;
+        return leave_within(limit, restart::leave(&agent.registry, within)).await;
     }
-    .await;
+    let limit = args.drain_timeout + LEAVE_WAIT_MAX;
+    notify.stopping(limit);
+    // The member may have taken a new id since the start.
+    let me = OwnMember { peer: agent.registry.peer(), ..me };
+    let ended = leave_within(limit, end(args, mode, &agent.registry, &me, output)).await;
     servers.close().await;
     ended
+}
+
+async fn leave_within(limit: Duration, leave: impl Future<Output = Result<(), CliFailure>>) -> Result<(), CliFailure> {
+    tokio::time::timeout(limit, leave).await.unwrap_or_else(|_| {
+        let message = format!("could not leave the cluster within {} s", LEAVE_WAIT_MAX.as_secs());
+        Err(CliFailure::new(Exit::Failed, message))
+    })
 }
 
 /// What a reload after SIGHUP needs.

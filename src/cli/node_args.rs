@@ -80,7 +80,7 @@ Exit codes: see tidings --help.";
 /// a line.
 ///
 /// SIGTERM or SIGINT drains the member, leaves the cluster and ends with code 0. A second signal ends the process at
-/// once.
+/// once. SIGUSR2 ends it for a restart: its services keep their calls meanwhile.
 ///
 /// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
 /// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
@@ -144,6 +144,13 @@ pub(super) struct NodeArgs {
     /// until the other members have confirmed this. With 0s the member leaves at once.
     #[arg(long, env = "TIDINGS_DRAIN_TIMEOUT", value_name = "TIME", default_value = "5s", value_parser = parse_span)]
     pub(super) drain_timeout: Duration,
+
+    /// How long the other members keep the services after SIGUSR2, until the agent is back [default: 30s]
+    ///
+    /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
+    #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = super::restart::parse_timeout)]
+    #[arg(hide_short_help = true)]
+    pub(super) restart_timeout: Option<Duration>,
 
     /// The location of the member, such as a rack or an availability zone
     #[arg(long, env = "TIDINGS_ZONE", value_parser = |name: &str| checked("zone", name))]

@@ -91,7 +91,8 @@ pub(super) struct RunCommandArgs {
 fn option(option: Arg) -> Arg {
     let is_for_few = matches!(option.get_help_heading(), Some("Protocol" | "Security" | "HTTP" | "DNS"));
     // `run` refuses these.
-    let is_refused = ["output", "control", "exit_after_isolation"].contains(&option.get_id().as_str());
+    let is_refused =
+        ["output", "control", "exit_after_isolation", "restart_timeout"].contains(&option.get_id().as_str());
     dev::with_default_name(option).hide_short_help(is_for_few).hide(is_refused)
 }
 
@@ -109,6 +110,9 @@ pub(super) async fn run(
     }
     if args.node.isolation.exit_after_isolation.is_some() {
         return Err(CliFailure::new(Exit::Usage, "run has no --exit-after-isolation: it ends with its command"));
+    }
+    if args.node.restart_timeout.is_some() {
+        return Err(CliFailure::new(Exit::Usage, "run has no --restart-timeout: its command ends with it"));
     }
     args.node.service.splice(0..0, args.service_port.take());
     match (args.node.service.as_mut_slice(), args.check.is_empty()) {

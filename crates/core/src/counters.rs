@@ -221,6 +221,10 @@ counters! {
     isolations,
     /// Members that left the cluster.
     members_left,
+    /// Planned restarts of other members that ended with their instances registered again.
+    restarts_completed,
+    /// Planned restarts of other members that took longer than they had announced.
+    restarts_timed_out,
     /// Internal errors. Each is a bug.
     bugs,
 }

@@ -30,6 +30,8 @@ pub(super) struct MemberJson<'a> {
     software: &'a str,
     wire: [u8; 2],
     tags: &'a MemberTags,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    restarting: bool,
 }
 
 /// An instance in a `/v2` response, with the state of its member.
@@ -125,6 +127,7 @@ impl<'a> MemberJson<'a> {
             software: &member.software,
             wire: [member.wire.0, member.wire.1],
             tags: &member.tags,
+            restarting: member.back_within.is_some(),
         }
     }
 }

@@ -52,6 +52,7 @@ impl DetectorBench {
                 software: "".into(),
                 has_left: false,
                 tags: Default::default(),
+                restart: Default::default(),
             };
             self.roster.set_reported(NodeId(id), Arc::new(said));
         }

@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::StreamFailure;
 use crate::membership::NodeId;
-use crate::records::{Instance, Key, MemberTags};
+use crate::records::{Instance, Key, MemberTags, RestartPhase};
 
 /// Something that happens to a node.
 #[derive(Clone, Hash, Debug)]
@@ -90,4 +90,7 @@ pub enum Input<'a> {
     /// Like [`Forget`](Self::Forget), but no other member needs to confirm it. This is for the last member of a
     /// cluster, which cannot tell the end of all others from a failure of its own link.
     ForceForget(NodeId),
+    /// The program publishes where it stands in a planned restart. After an announcement it should
+    /// [`Confirm`](Self::Confirm) the member's own record, and then [`Leave`](Self::Leave).
+    SetRestart(RestartPhase),
 }

@@ -14,6 +14,7 @@ use std::hash::{Hash, Hasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -219,12 +220,15 @@ pub struct Member {
     /// Whether the member is down and its process is known to have ended: its port was closed, or an operator removed
     /// it. Its instances are then never kept as last known good ones.
     pub has_ended: bool,
+    /// Set if the member has announced a planned restart: the longest time that it will be away. The member stays
+    /// reachable in the view meanwhile, and its instances keep their calls.
+    pub back_within: Option<Duration>,
 }
 
 /// Leaves out fields that releases lack, unless they are set: recordings contain a hash of this text.
 impl fmt::Debug for Member {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { peer, name, zone, state, last_heard, software, wire, tags, has_ended } = self;
+        let Self { peer, name, zone, state, last_heard, software, wire, tags, has_ended, back_within } = self;
         let mut fields = f.debug_struct("Member");
         fields.field("peer", peer).field("name", name).field("zone", zone).field("state", state);
         fields.field("last_heard", last_heard).field("software", software).field("wire", wire);
@@ -233,6 +237,9 @@ impl fmt::Debug for Member {
         }
         if *has_ended {
             fields.field("has_ended", has_ended);
+        }
+        if let Some(back_within) = back_within {
+            fields.field("back_within", back_within);
         }
         fields.finish()
     }
@@ -251,6 +258,7 @@ impl Member {
             wire: (0, 0),
             tags: MemberTags::default(),
             has_ended: false,
+            back_within: None,
         }
     }
 

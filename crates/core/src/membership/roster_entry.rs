@@ -1,10 +1,11 @@
 //! What is known of one member, and what the program was told about it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use crate::membership::status_update::{Finding, MemberStatus};
 use crate::membership::{LastHeard, Member, MemberState, Peer};
-use crate::records::MemberRecord;
+use crate::records::{MemberRecord, RestartPhase};
 use crate::time::Time;
 
 /// What is known of a member.
@@ -109,6 +110,10 @@ impl RosterEntry {
             wire: record.wire,
             tags: record.tags.clone(),
             has_ended: self.reported_state == MemberState::Down && self.has_ended(),
+            back_within: match record.restart {
+                RestartPhase::Announced { seconds } => Some(Duration::from_secs(seconds.into())),
+                RestartPhase::None | RestartPhase::Restored => None,
+            },
         }))
     }
 

@@ -166,11 +166,11 @@ impl Node {
         }
     }
 
-    /// Groups own instances by the datagrams that they fit into: only `instance`, or all if it is `None`.
+    /// Groups own records by the datagrams that they fit into: only `instance`, or all instances if it is `None`.
     fn group_by_datagram(&self, instance: Option<&Key>) -> Vec<Vec<Key>> {
         let mut parcels: Vec<Vec<Key>> = Vec::new();
         let mut room = 0;
-        let is_told = |key: &Key| !key.is_member() && instance.is_none_or(|instance| instance == key);
+        let is_told = |key: &Key| instance.map_or(!key.is_member(), |instance| instance == key);
         for (key, _, _) in self.table.live(self.config.id).filter(|(key, _, _)| is_told(key)) {
             let Some(record) = self.own_record(key) else { continue };
             match parcels.last_mut().filter(|_| record.len() <= room) {

@@ -102,6 +102,7 @@ fn member(peer: Peer, has_left: bool) -> Vec<u8> {
         software: Arc::from("0"),
         has_left,
         tags: Default::default(),
+        restart: Default::default(),
     };
     let bytes = encode_member(&said).expect("small");
     Record::encode(

@@ -7,7 +7,7 @@
 //! - `own_records`: publishing the records of this member; `drain`: telling every member that this one takes no more
 //!   work
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
-//! - `successors`: members that take the name of a lost one
+//! - `successors`: members that take the name of a lost one; `restart`: members that have left to restart
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
@@ -46,6 +46,7 @@ mod records;
 mod report_tests;
 mod reports;
 mod responder;
+mod restart;
 #[cfg(test)]
 mod status_update_tests;
 mod status_updates;
@@ -106,6 +107,8 @@ pub use queue_lengths::QueueLengths;
 use records::OrphanRecords;
 pub use records::{ORPHAN_BYTES_MAX, ORPHANS_MAX};
 use reports::Reports;
+use restart::AwaitedRestarts;
+pub use restart::RESTART_WAIT_MAX;
 pub use status_updates::Reachability;
 use survey::FingerprintSurvey;
 pub use survey::{ASK_AGAIN_AFTER, Agreement, SURVEYED_AT_ONCE};
@@ -181,6 +184,7 @@ pub struct Node {
     canaries: Canaries,
 
     reports: Reports,
+    restarts: AwaitedRestarts,
 }
 
 impl Node {
@@ -227,6 +231,7 @@ impl Node {
             survey: None,
             canaries: Canaries::default(),
             reports: Reports::new(),
+            restarts: AwaitedRestarts::default(),
         }
     }
 
@@ -236,6 +241,7 @@ impl Node {
     /// See [`InputError`], which says what changed. The outbox is complete even if there is an error.
     pub fn handle(&mut self, now: Time, input: Input<'_>, out: &mut Outbox) -> Result<(), InputError> {
         let now = self.clock.advance(now);
+        let first_event = out.events.len();
         if self.clock.begin() {
             if let Input::SetTags(tags) = &input {
                 self.own_records.begin_with_tags(tags.clone());
@@ -280,9 +286,11 @@ impl Node {
             Input::Leave => self.leave(now, out),
             Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out),
             Input::SetTags(tags) => self.set_tags(now, tags, out),
+            Input::SetRestart(phase) => self.set_restart(now, phase, out),
             Input::Measure(members, lasts) => self.begin_measurement(now, &members, lasts),
         };
         self.finish_input(now, out);
+        self.hold_back_departures(now, first_event, out);
         self.count_sent(out);
         result
     }
@@ -519,6 +527,7 @@ impl Node {
     }
 
     fn run_housekeeping(&mut self, now: Time, out: &mut Outbox) {
+        self.end_restarts(now, out);
         self.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);

@@ -8,7 +8,7 @@ use crate::effect::{InputError, Outbox, Warning};
 use crate::membership::Peer;
 use crate::rate_limit::TokenBucket;
 use crate::records::table::{MergeResult, RECORDS_MAX, RECORDS_PER_OWNER_MAX};
-use crate::records::{Instance, Key, MemberRecord, MemberTags, Version};
+use crate::records::{Instance, Key, MemberRecord, MemberTags, RestartPhase, Version};
 use crate::time::Time;
 use crate::wire::{OWN_VERSION_MAX, Proof, Record, RecordBody, WireError, encode_instance, encode_member};
 
@@ -17,7 +17,7 @@ pub const OWN_CHANGES_PER_SECOND: u32 = 1_000;
 /// Burst size of the rate limit [`OWN_CHANGES_PER_SECOND`].
 pub const OWN_CHANGES_AT_ONCE: u32 = 20_000;
 
-/// The latest version of this member's own records, the rate limit on changes, and the member's tags.
+/// The latest version of this member's own records, the rate limit on changes, and what it says of itself.
 #[derive(Debug)]
 pub(super) struct OwnRecords {
     version: Version,
@@ -26,12 +26,13 @@ pub(super) struct OwnRecords {
     last_change: Option<(Key, Version, u8)>,
     change_limit: TokenBucket,
     tags: MemberTags,
+    restart: RestartPhase,
 }
 
 impl OwnRecords {
     pub(super) fn new(now: Time) -> Self {
         let change_limit = TokenBucket::new(OWN_CHANGES_PER_SECOND, OWN_CHANGES_AT_ONCE, now);
-        Self { version: 0, last_change: None, change_limit, tags: MemberTags::default() }
+        Self { version: 0, last_change: None, change_limit, tags: MemberTags::default(), restart: RestartPhase::None }
     }
 
     /// Sets the tags for the first record of this member.
@@ -116,6 +117,16 @@ impl Node {
         Ok(())
     }
 
+    pub(super) fn set_restart(&mut self, now: Time, phase: RestartPhase, out: &mut Outbox) -> Result<(), InputError> {
+        if self.has_left {
+            return Err(InputError::HasLeft);
+        }
+        self.own_records.restart = phase;
+        self.publish_self(now, false, out);
+        self.flush(now, out);
+        Ok(())
+    }
+
     fn check_may_change(&mut self, now: Time) -> Result<(), InputError> {
         if self.has_left {
             return Err(InputError::HasLeft);
@@ -135,7 +146,7 @@ impl Node {
         self.own_records.restart();
     }
 
-    /// Publishes this member's own record: at the start, with each new generation or new tags, and when it leaves.
+    /// Publishes this member's own record: at the start, when a part of it changes, and when it leaves.
     pub(super) fn publish_self(&mut self, now: Time, has_left: bool, out: &mut Outbox) {
         let me = self.peer();
         self.own_status.begin_generation(me.generation, now);
@@ -150,6 +161,8 @@ impl Node {
             software: Arc::from(env!("CARGO_PKG_VERSION")),
             has_left,
             tags: self.own_records.tags.clone(),
+            // The largest record has no room for both.
+            restart: if has_left { RestartPhase::None } else { self.own_records.restart },
         };
         let bytes = encode_member(&record).expect("a member record of checked parts is small");
         self.publish_change(now, Key::member(), RecordBody::Live(bytes), out);

@@ -146,6 +146,7 @@ fn own_record(peer: &Peer) -> RecordBody {
         software: Arc::from("0"),
         has_left: false,
         tags: Default::default(),
+        restart: Default::default(),
     };
     RecordBody::Live(encode_member(&record).expect("small"))
 }

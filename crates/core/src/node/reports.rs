@@ -60,6 +60,7 @@ impl Reports {
             wire: record.wire,
             tags: record.tags,
             has_ended: false,
+            back_within: None,
         });
         let is_first = self.own.replace(member.clone()).is_none();
         out.events.push(match (record.has_left, is_first) {

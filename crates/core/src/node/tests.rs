@@ -480,6 +480,7 @@ fn a_claim_of_the_largest_epoch_ends_no_process_and_costs_no_instance() {
             software: "".into(),
             has_left: false,
             tags: Default::default(),
+            restart: Default::default(),
         };
         let said = crate::wire::encode_member(&claim).expect("small");
         send_forged_record(&mut nodes, told, Owner { id: NodeId(2), epoch: EPOCH_MAX }, "", 1, &said);

@@ -91,6 +91,23 @@ pub struct MemberRecord {
     pub has_left: bool,
     /// The tags of the member.
     pub tags: MemberTags,
+    /// Where the member stands in a planned restart.
+    pub restart: RestartPhase,
+}
+
+/// Where a member stands in a planned restart.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
+pub enum RestartPhase {
+    /// The member says nothing about a restart.
+    #[default]
+    None,
+    /// The member is about to leave, and will be back in time.
+    Announced {
+        /// The longest time that the member will be away.
+        seconds: u16,
+    },
+    /// The member has started again, and its earlier records hold all the instances that outlast a restart.
+    Restored,
 }
 
 /// The content of a live record.

@@ -441,6 +441,7 @@ mod tests {
             software: "".into(),
             has_left: false,
             tags: Default::default(),
+            restart: Default::default(),
         })
         .expect("small")
     }

@@ -23,6 +23,7 @@ fn member(id: u64, state: MemberState) -> Arc<Member> {
         wire: (1, 1),
         tags: Default::default(),
         has_ended: false,
+        back_within: None,
     })
 }
 

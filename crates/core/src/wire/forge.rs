@@ -57,6 +57,7 @@ pub fn forge(
             software,
             has_left: false,
             tags: Default::default(),
+            restart: Default::default(),
         };
         RecordBody::Live(super::encode_member(&said).expect("small"))
     };

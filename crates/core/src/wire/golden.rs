@@ -10,7 +10,7 @@ use bytes::Bytes;
 use super::*;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{Epoch, Generation, NodeId, Peer};
-use crate::records::{Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, Owner, RecordContent};
+use crate::records::{Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, Owner, RecordContent, RestartPhase};
 
 /// If this environment variable is set, the tests write the golden files instead of comparing with them.
 const WRITE: &str = "TIDINGS_GOLDEN";
@@ -303,9 +303,19 @@ fn the_records_of_version_1_are_these_bytes() {
         software: text("0.1.0"),
         has_left: true,
         tags: Default::default(),
+        restart: Default::default(),
     };
     let tagged = MemberRecord { tags: "a=,role=db".parse().unwrap(), ..member.clone() };
-    for (what, member) in [("member", member), ("member with tags", tagged)] {
+    let in_phase = |restart| MemberRecord { restart, has_left: false, ..member.clone() };
+    let restarting = in_phase(RestartPhase::Announced { seconds: 30 });
+    let restored = in_phase(RestartPhase::Restored);
+    let members = [
+        ("member", member),
+        ("member with tags", tagged),
+        ("member restarts", restarting),
+        ("member is back", restored),
+    ];
+    for (what, member) in members {
         let bytes = encode_member(&member).unwrap();
         vectors.note(what, &bytes);
         assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(member))));

@@ -12,7 +12,9 @@ use super::future_version;
 use super::{WireError, put, split, take, take_all};
 use crate::membership::Generation;
 use crate::records::limits::RECORD_BYTES_MAX;
-use crate::records::{Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, MemberTags, RecordContent};
+use crate::records::{
+    Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, MemberTags, RecordContent, RestartPhase,
+};
 
 const KIND_MEMBER: u8 = 1;
 const KIND_INSTANCE: u8 = 2;
@@ -193,6 +195,9 @@ pub fn encode_member(member: &MemberRecord) -> Result<Bytes, WireError> {
     if !member.tags.is_empty() {
         fields.add(11, &member.tags)?;
     }
+    if member.restart != RestartPhase::None {
+        fields.add(12, &member.restart)?;
+    }
     fields.finish()
 }
 
@@ -285,6 +290,7 @@ fn decode_member(mut rest: &[u8]) -> Result<MemberRecord, WireError> {
         software: Arc::from(""),
         has_left: false,
         tags: MemberTags::default(),
+        restart: RestartPhase::None,
     };
     while !rest.is_empty() {
         let (tag, value) = next_field(&mut rest)?;
@@ -298,9 +304,10 @@ fn decode_member(mut rest: &[u8]) -> Result<MemberRecord, WireError> {
             7 => member.wire = take_all(value, "wire versions")?,
             8 => member.software = take_all(value, "software version")?,
             9 => member.has_left = take_all(value, "leave flag")?,
-            // Tags that break a rule of this version count as none. Members that do not know the field accept the
-            // record, and all members must agree on which records exist.
+            // Tags or a phase that break a rule of this version count as none. Members that do not know the field
+            // accept the record, and all members must agree on which records exist.
             11 => member.tags = take_all(value, "tags").unwrap_or_default(),
+            12 => member.restart = take_all(value, "restart").unwrap_or_default(),
             _ => {}
         }
     }
@@ -359,6 +366,7 @@ mod tests {
             software: "0.1.0".into(),
             has_left: true,
             tags: "role=db".parse().expect("valid tags"),
+            restart: RestartPhase::None,
         }
     }
 
@@ -384,12 +392,16 @@ mod tests {
             tags: MemberTags::new([("k", "v".repeat(MemberTags::BYTES_MAX - 2))]).expect("valid tags"),
             ..member()
         };
-        let mut bytes = encode_member(&largest).expect("small").to_vec();
-        let mut key = FieldsWriter::new(KIND_MEMBER);
-        key.add(10, &[7_u8; 64].as_slice()).expect("small");
-        bytes.extend_from_slice(&key.finish().expect("small")[1..]);
-        assert!(bytes.len() <= INLINE_BYTES_MAX, "{} bytes", bytes.len());
-        assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(largest))));
+        let restart = RestartPhase::Announced { seconds: u16::MAX };
+        let restarting = MemberRecord { has_left: false, restart, ..largest.clone() };
+        for largest in [largest, restarting] {
+            let mut bytes = encode_member(&largest).expect("small").to_vec();
+            let mut key = FieldsWriter::new(KIND_MEMBER);
+            key.add(10, &[7_u8; 64].as_slice()).expect("small");
+            bytes.extend_from_slice(&key.finish().expect("small")[1..]);
+            assert!(bytes.len() <= INLINE_BYTES_MAX, "{} bytes", bytes.len());
+            assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(largest))));
+        }
     }
 
     #[test]

@@ -15,7 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{FRAME_BYTES_MAX, WireError, put, record_content, take_all};
 use crate::effect::{Input, StreamFailure};
 use crate::membership::NodeId;
-use crate::records::{Key, MemberTags};
+use crate::records::{Key, MemberTags, RestartPhase};
 
 /// The first bytes of every recording. The last of them is the version of the format.
 pub(crate) const RECORDING_MAGIC: [u8; 8] = *b"tidings\x01";
@@ -109,6 +109,7 @@ pub(crate) enum RecordedInput {
     /// The members, and the time in nanoseconds.
     Measure(Vec<NodeId>, u64),
     ForceForget(NodeId),
+    SetRestart(RestartPhase),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -142,6 +143,7 @@ impl RecordedInput {
             Input::Leave => Self::Leave,
             Input::Forget(id) => Self::Forget(*id),
             Input::ForceForget(id) => Self::ForceForget(*id),
+            Input::SetRestart(phase) => Self::SetRestart(*phase),
             Input::Survey => Self::Survey,
             Input::Canary => Self::Canary,
             Input::StartAlone => Self::StartAlone,
@@ -174,6 +176,7 @@ impl RecordedInput {
             Self::Leave => Input::Leave,
             Self::Forget(id) => Input::Forget(*id),
             Self::ForceForget(id) => Input::ForceForget(*id),
+            Self::SetRestart(phase) => Input::SetRestart(*phase),
             Self::Survey => Input::Survey,
             Self::Canary => Input::Canary,
             Self::StartAlone => Input::StartAlone,
@@ -335,6 +338,7 @@ mod tests {
             (RecordedInput::SetTags("k=v".parse().expect("valid tags")), &[b"\x01\x01k\x01v"]),
             (RecordedInput::Measure(vec![NodeId(7)], 8), &[b"\x01\x07\x08"]),
             (RecordedInput::ForceForget(NodeId(7)), &[b"\x07"]),
+            (RecordedInput::SetRestart(RestartPhase::Restored), &[b"\x02"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

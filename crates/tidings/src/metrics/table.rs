@@ -92,6 +92,12 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
         ],
         "Changes of other members' states that this one saw.",
     ),
+    counters(
+        "tidings_member_restarts",
+        "result",
+        &[("restarts_completed", "completed"), ("restarts_timed_out", "timed_out")],
+        "Planned restarts of other members, during which this one kept their instances.",
+    ),
     counter("tidings_isolations", "Times that this member became isolated."),
     counter("tidings_stalls", "Times that this process stalled so long that its probes did not count."),
     counter("tidings_renewals", "Times this member was wrongly declared dead and began a new generation."),

@@ -19,6 +19,7 @@ mod metrics;
 mod protocol;
 mod pulse;
 mod registration;
+mod restart;
 mod serve;
 mod tags;
 mod watch;

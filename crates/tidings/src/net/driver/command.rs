@@ -18,7 +18,7 @@ use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, InputError};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
-use tidings_core::records::{Instance, Key, MemberTags};
+use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
 use tidings_core::wire::{Story, StorySubject};
 
 /// What handles ask the driver to do.
@@ -61,6 +61,8 @@ pub(crate) enum DriverCommand {
     Keys(Option<KeyChange>, oneshot::Sender<Result<KeysStatus, KeysError>>),
     /// Change the tags of this member, and report all its tags.
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
+    /// Publish where this member stands in a planned restart.
+    SetRestart(RestartPhase),
     /// Report the metrics.
     Stats(oneshot::Sender<Stats>),
     /// Report why a member is believed to be in its current state.

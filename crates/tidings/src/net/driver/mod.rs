@@ -548,6 +548,7 @@ impl Driver {
             }
             DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
             DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
+            DriverCommand::SetRestart(phase) => drop(self.effects.handle_input(Input::SetRestart(phase))),
             DriverCommand::Stats(done) => {
                 let mut stats = self.effects.stats();
                 if let Some(data_dir) = &self.data_dir {

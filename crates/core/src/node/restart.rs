@@ -1,0 +1,245 @@
+//! Planned restarts. A member announces that it will be back within a time, and leaves. The protocol sees a usual
+//! leave, so the member is neither suspected nor waited for. Only the program is not told: it keeps the member and its
+//! instances until the next start has registered its own, or the time is over. BGP's graceful restart (RFC 4724) keeps
+//! routes in the same way.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Node;
+use crate::effect::{Event, GoneReason, Outbox};
+use crate::membership::{Epoch, Member, MemberState, NodeId};
+use crate::records::{Instance, Key, Owner, RestartPhase};
+use crate::time::Time;
+
+/// The longest time for which the instances of a restarting member are kept. No member checks them meanwhile.
+pub const RESTART_WAIT_MAX: Duration = Duration::from_secs(600);
+
+/// The members that have announced a restart. There is at most one entry for each member that the program lists.
+#[derive(Default, Debug)]
+pub(super) struct AwaitedRestarts(BTreeMap<NodeId, AwaitedRestart>);
+
+#[derive(Debug)]
+struct AwaitedRestart {
+    /// The start that has announced the restart.
+    epoch: Epoch,
+    until: Time,
+    /// Whether the program was told of a later start.
+    is_back: bool,
+    /// The instances that the program still has, although their records are gone.
+    instances: BTreeMap<Key, Arc<Instance>>,
+    /// The events that tell of the member's end. The program gets them only if the member does not come back.
+    departure: Vec<Event>,
+}
+
+impl Node {
+    /// Holds back the events from the index `first` on that would take a restarting member from the program.
+    pub(super) fn hold_back_departures(&mut self, now: Time, first: usize, out: &mut Outbox) {
+        if self.restarts.0.is_empty() && !out.events[first..].iter().any(is_announcement) {
+            return;
+        }
+        for event in out.events.split_off(first) {
+            self.restarts.pass_on(now, event, &mut out.events);
+        }
+    }
+
+    /// Ends the wait for the members that are restored, and for those whose time is over.
+    pub(super) fn end_restarts(&mut self, now: Time, out: &mut Outbox) {
+        let ended = |(id, restart): (&NodeId, &AwaitedRestart)| {
+            let is_restored = restart.is_back && self.is_restored(*id);
+            (is_restored || now >= restart.until).then_some((*id, is_restored))
+        };
+        for (id, is_restored) in self.restarts.0.iter().filter_map(ended).collect::<Vec<_>>() {
+            self.counters.restarts_completed += u64::from(is_restored);
+            self.counters.restarts_timed_out += u64::from(!is_restored);
+            self.restarts.release(id, &mut out.events);
+        }
+    }
+
+    /// Whether a member says that it has registered its instances again, and none of them is missing here.
+    fn is_restored(&self, id: NodeId) -> bool {
+        let Some(entry) = self.roster.get(id) else { return false };
+        let said_at = self.table.version(Owner { id, epoch: entry.peer.epoch() }, &Key::member());
+        entry.reported_record().is_some_and(|record| record.restart == RestartPhase::Restored)
+            && self.table.digest(id, 0).is_some_and(|digest| digest.watermark >= said_at)
+    }
+}
+
+impl AwaitedRestarts {
+    /// Adds to `events` what the program learns of `event` now.
+    fn pass_on(&mut self, now: Time, event: Event, events: &mut Vec<Event>) {
+        match &event {
+            Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member) => {
+                self.follow(now, member, events);
+            }
+            Event::MemberLeft(member) | Event::MemberForgotten(member) => match self.still_away(member.peer.id) {
+                Some(restart) => return restart.departure.push(event),
+                None => self.release(member.peer.id, events),
+            },
+            Event::ServiceDown { owner, instance, reason: GoneReason::OwnerLeft | GoneReason::OwnerRestarted } => {
+                if let Some(restart) = self.still_away(*owner) {
+                    restart.instances.insert(instance.id.clone(), Arc::clone(instance));
+                    return;
+                }
+            }
+            Event::ServiceUp { owner, instance } => {
+                if let Some(before) = self.0.get_mut(owner).and_then(|restart| restart.instances.remove(&instance.id)) {
+                    if before != *instance {
+                        events.push(Event::ServiceChanged { owner: *owner, before, instance: Arc::clone(instance) });
+                    }
+                    return;
+                }
+            }
+            _ => {}
+        }
+        events.push(event);
+    }
+
+    /// Begins, continues or ends the wait for a member, as its new state requires.
+    fn follow(&mut self, now: Time, member: &Member, events: &mut Vec<Event>) {
+        let id = member.peer.id;
+        let epoch = member.peer.epoch();
+        if let Some(restart) = self.0.get_mut(&id).filter(|restart| epoch > restart.epoch) {
+            restart.is_back = true;
+            restart.departure.clear();
+        }
+        if has_failed(member) {
+            return self.release(id, events);
+        }
+        let Some(within) = member.back_within else { return };
+        if self.still_away(id).is_none() {
+            let instances = self.0.remove(&id).map(|earlier| earlier.instances).unwrap_or_default();
+            let until = now + within.min(RESTART_WAIT_MAX);
+            self.0.insert(id, AwaitedRestart { epoch, until, is_back: false, instances, departure: Vec::new() });
+        }
+    }
+
+    fn still_away(&mut self, id: NodeId) -> Option<&mut AwaitedRestart> {
+        self.0.get_mut(&id).filter(|restart| !restart.is_back)
+    }
+
+    /// Tells the program all that was held back about a member.
+    fn release(&mut self, owner: NodeId, events: &mut Vec<Event>) {
+        let Some(restart) = self.0.remove(&owner) else { return };
+        let reason = if restart.is_back { GoneReason::OwnerRestarted } else { GoneReason::OwnerLeft };
+        events.extend(restart.instances.into_values().map(|instance| Event::ServiceDown { owner, instance, reason }));
+        events.extend(restart.departure);
+    }
+}
+
+fn is_announcement(event: &Event) -> bool {
+    matches!(event, Event::MemberUp(member) | Event::MemberChanged(member) if member.back_within.is_some())
+}
+
+/// A crash is no planned restart, whatever the member has announced.
+fn has_failed(member: &Member) -> bool {
+    matches!(member.state, MemberState::Unreachable | MemberState::Down)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::tests::{TestNodes, addr, config};
+    use super::*;
+    use crate::effect::Input;
+    use crate::view::View;
+
+    const WITHIN: Duration = Duration::from_secs(20);
+
+    fn register(nodes: &mut TestNodes, id: &str, port: u16) {
+        let instance = Instance::new("web", addr(port)).expect("valid").with_id(id);
+        nodes.handle_input(addr(2), Input::Register(Arc::new(instance))).expect("accepted");
+    }
+
+    /// Member 2 has the instances `a`, `b` and `c`, and has announced a restart.
+    fn announced(members: u16) -> TestNodes {
+        let mut nodes = TestNodes::joined(members);
+        [("a", 81), ("b", 82), ("c", 83)].into_iter().for_each(|(id, port)| register(&mut nodes, id, port));
+        nodes
+            .handle_input(addr(2), Input::SetRestart(RestartPhase::Announced { seconds: WITHIN.as_secs() as u16 }))
+            .expect("accepted");
+        nodes.run(Duration::from_secs(1));
+        nodes
+    }
+
+    fn leave(nodes: &mut TestNodes) {
+        nodes.handle_input(addr(2), Input::Leave).expect("accepted");
+        nodes.run(Duration::from_millis(100));
+        nodes.stop(2);
+    }
+
+    /// The ports of the healthy instances in the view of member 1, after each of its events that changes them.
+    fn healthy_ports(nodes: &TestNodes) -> Vec<Vec<u16>> {
+        let mut view = View::new();
+        view.set_ready();
+        let mut seen = Vec::new();
+        for event in nodes.events_of(1) {
+            view.apply(event);
+            for service in view.publish() {
+                seen.push(service.healthy().iter().map(|one| one.instance.address.port).collect::<Vec<_>>());
+            }
+        }
+        seen.dedup();
+        seen.into_iter().skip_while(|ports| ports.len() < 3).collect()
+    }
+
+    #[test]
+    fn instances_keep_their_calls_until_the_next_start_has_replaced_them() {
+        for members in [2, 5] {
+            let mut nodes = announced(members);
+            leave(&mut nodes);
+            nodes.run(Duration::from_secs(8));
+            nodes.start(config(2, 2, &[1]));
+            nodes.run(Duration::from_secs(2));
+            register(&mut nodes, "a", 81);
+            register(&mut nodes, "b", 92);
+            nodes.run(Duration::from_secs(2));
+            assert_eq!(healthy_ports(&nodes), [[81, 82, 83], [81, 92, 83]]);
+            nodes.handle_input(addr(2), Input::SetRestart(RestartPhase::Restored)).expect("accepted");
+            nodes.run(Duration::from_secs(2));
+            assert_eq!(healthy_ports(&nodes)[2..], [[81, 92]]);
+            nodes.run(2 * WITHIN);
+            assert_eq!(healthy_ports(&nodes).len(), 3);
+            assert!(!nodes.events_of(1).any(|event| matches!(event, Event::MemberLeft(_) | Event::CutOff(_))));
+            let counters = nodes.node(1).counters();
+            assert_eq!((counters.restarts_completed, counters.members_unreachable), (1, 0));
+        }
+    }
+
+    #[test]
+    fn a_member_that_does_not_come_back_has_left_when_its_time_is_over() {
+        let mut nodes = announced(3);
+        leave(&mut nodes);
+        nodes.run(WITHIN - Duration::from_secs(2));
+        assert_eq!(healthy_ports(&nodes), [[81, 82, 83]]);
+        nodes.run(Duration::from_secs(3));
+        assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()));
+        assert_eq!(nodes.events_of(1).filter(|event| matches!(event, Event::MemberLeft(_))).count(), 1);
+        assert_eq!(nodes.node(1).counters().restarts_timed_out, 1);
+    }
+
+    #[test]
+    fn a_crash_before_or_after_the_restart_ends_the_calls_at_once() {
+        for is_back in [false, true] {
+            let mut nodes = announced(5);
+            if is_back {
+                leave(&mut nodes);
+                nodes.start(config(2, 2, &[1]));
+                nodes.run(Duration::from_secs(2));
+            }
+            nodes.stop(2);
+            nodes.run(Duration::from_secs(3));
+            assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()), "back: {is_back}");
+        }
+    }
+
+    #[test]
+    fn a_stop_after_the_restart_removes_the_instances_that_were_kept() {
+        let mut nodes = announced(3);
+        leave(&mut nodes);
+        nodes.start(config(2, 2, &[1]));
+        nodes.run(Duration::from_secs(1));
+        leave(&mut nodes);
+        assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()));
+    }
+}
