@@ -23,7 +23,8 @@ pub enum Input<'a> {
         bytes: &'a [u8],
     },
     /// The host at this address said that no process has the port, in answer to a datagram that this node has just
-    /// sent there (ICMP "port unreachable"). The driver has checked that the error quotes that datagram.
+    /// sent there (ICMP "port unreachable"), or another process has refused it. The driver has checked that the answer
+    /// quotes that datagram.
     PortClosed(SocketAddr),
     /// There is reason to doubt that a member is alive, but no proof: a connection to it was closed, or a call was
     /// refused. The node probes it at once.

@@ -158,7 +158,7 @@ impl Node {
                 self.on_fingerprints(now, from, sender, theirs, out);
                 Ok(())
             }
-            Section::Hello(_) | Section::Members(_) | Section::Refusal(_) | Section::Unknown(_) => {
+            Section::Hello(_) | Section::Members(_) | Section::Refusal(_) | Section::Quote(_) | Section::Unknown(_) => {
                 self.counters.unknown_sections += 1;
                 Ok(())
             }

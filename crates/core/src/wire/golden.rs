@@ -193,6 +193,15 @@ fn the_sections_of_version_1_are_these_bytes() {
     vectors.check("sections.txt", include_str!("golden/sections.txt"));
 }
 
+#[test]
+fn a_refusal_with_a_quote_is_these_bytes() {
+    let mut bytes = encode_key_refusal(1, &peer());
+    DatagramQuote(*b"0123456789abcdef").add_to_refusal(&mut bytes);
+    let mut vectors = Vectors::default();
+    vectors.note("refusal with a quote", &bytes);
+    vectors.check("quote.txt", include_str!("golden/quote.txt"));
+}
+
 fn delta() -> Delta {
     Delta {
         owner: owner(),

@@ -23,8 +23,8 @@ pub enum DatagramKind {
     Hello = 0x02,
     /// The answer to a Hello. It is never larger than the Hello.
     HelloBack = 0x03,
-    /// Tells the sender why its datagram was not accepted. The receiver of a refusal only counts it and gives a
-    /// warning.
+    /// Tells the sender why its datagram was not accepted. The receiver counts it and gives a warning. It trusts a
+    /// refusal only for its [quote](super::DatagramQuote).
     Refusal = 0x04,
 }
 

@@ -21,6 +21,7 @@ mod golden;
 mod header;
 mod keyring;
 mod probe;
+mod quote;
 mod record;
 mod record_content;
 mod recording;
@@ -46,6 +47,7 @@ pub(crate) use frame::{
 pub use header::{DatagramKind, HEADER_BYTES, Header, cluster_tag};
 pub use keyring::{KeyringMessage, decode_ring, encode_ring, is_about_keys};
 pub(crate) use probe::{HeartbeatRequest, Probe, SuspicionNotice};
+pub use quote::{DatagramQuote, QUOTE_BYTES};
 #[cfg(test)]
 pub(crate) use record::VERSION_MAX;
 pub(crate) use record::{BodyRef, OWN_VERSION_MAX, content_hash};

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::header::Header;
 use super::probe::Probe;
+use super::quote::DatagramQuote;
 use super::record::Record;
 use super::swim::SwimMessage;
 use super::{WireError, split, take, take_all};
@@ -26,6 +27,7 @@ pub(super) const TAG_RECEIPT: u8 = 10;
 pub(super) const TAG_CANARY: u8 = 11;
 pub(super) const TAG_MEMBERS: u8 = 12;
 pub(super) const TAG_SWIM: u8 = 13;
+pub(super) const TAG_QUOTE: u8 = 14;
 // Tag 5 is reserved for signatures. Tag 1 had another meaning in 948440e.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
@@ -104,6 +106,8 @@ pub(crate) enum Section {
     },
     Hello(Hello),
     Refusal(DatagramRefusal),
+    /// Follows a refusal, and names the datagram that was refused.
+    Quote(DatagramQuote),
     /// Records that the sender owns. Once the receiver has them, it confirms the notice by its number.
     Notice {
         number: u32,
@@ -170,6 +174,7 @@ impl<'a> Sections<'a> {
             // `DatagramBuilder::hello`.
             TAG_HELLO => take(&mut { bytes }, "hello").map(Section::Hello),
             TAG_REFUSAL => take_all(bytes, "refusal").map(Section::Refusal),
+            TAG_QUOTE => take_all(bytes, "quote").map(DatagramQuote).map(Section::Quote),
             tag => Ok(Section::Unknown(tag)),
         }
     }

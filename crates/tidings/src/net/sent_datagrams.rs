@@ -1,12 +1,12 @@
-//! Remembers the beginnings of the datagrams that were sent last. An ICMP error that quotes one of them is genuine,
-//! because only the receiver's host and the routers before it have seen the encrypted bytes.
+//! Remembers the beginnings of the datagrams that were sent last. An ICMP error or a refusal that quotes one of them is
+//! genuine, because only the receiver's host and the routers before it have seen the encrypted bytes.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use tidings_core::time::Time;
-use tidings_core::wire::HEADER_BYTES;
+use tidings_core::wire::{DatagramQuote, HEADER_BYTES, QUOTE_BYTES};
 
 /// How many datagrams are remembered. An error arrives within a round trip, and a member sends a few hundred datagrams
 /// in its busiest second.
@@ -17,7 +17,7 @@ const REMEMBERED_FOR: Duration = Duration::from_secs(1);
 
 /// How many bytes of a datagram an error must quote: the header, which others can guess, and 16 encrypted bytes. Linux
 /// quotes 500 bytes and more.
-const QUOTED_MIN: usize = HEADER_BYTES + 16;
+const QUOTED_MIN: usize = HEADER_BYTES + QUOTE_BYTES;
 
 /// The datagrams that were sent last.
 #[derive(Default, Debug)]
@@ -55,7 +55,16 @@ impl SentDatagrams {
     /// datagram was just sent to this address. Each datagram is found only once, so an error cannot be replayed.
     pub(super) fn take_receiver(&mut self, now: Time, to: SocketAddr, quoted: &[u8]) -> Option<u64> {
         let quoted = beginning(quoted);
-        let index = self.0.iter().position(|sent| (sent.to, sent.beginning) == (to, quoted))?;
+        self.take(now, |sent| (sent.to, sent.beginning) == (to, quoted))
+    }
+
+    /// Like [`take_receiver`](Self::take_receiver), for the quote in a refusal from the address `to`.
+    pub(super) fn take_refused(&mut self, now: Time, to: SocketAddr, quote: DatagramQuote) -> Option<u64> {
+        self.take(now, |sent| sent.to == to && sent.beginning.0[HEADER_BYTES..] == quote.0)
+    }
+
+    fn take(&mut self, now: Time, is_quoted: impl Fn(&SentDatagram) -> bool) -> Option<u64> {
+        let index = self.0.iter().position(is_quoted)?;
         self.0.remove(index).filter(|sent| now.since(sent.at) <= REMEMBERED_FOR)?.nonce
     }
 }
@@ -82,5 +91,22 @@ mod tests {
         assert_eq!(sent.take_receiver(Time::ZERO, to(1), &other), None);
         (0..REMEMBERED).for_each(|_| sent.note(Time::ZERO, to(2), Some(8), &datagram));
         assert_eq!(sent.take_receiver(Time::ZERO, to(1), &datagram), None, "it was sent long ago");
+    }
+
+    #[test]
+    fn a_refusal_counts_once_if_it_quotes_a_fresh_datagram_to_a_member_at_its_address() {
+        let to = |last| SocketAddr::from(([10, 0, 0, last], 7900));
+        let mut sent = SentDatagrams::default();
+        let datagram: Vec<u8> = (0..90).collect();
+        let quote = DatagramQuote::of(&datagram).expect("it is long enough");
+        sent.note(Time::ZERO, to(1), Some(7), &datagram);
+        assert_eq!(sent.take_refused(Time::ZERO, to(1), DatagramQuote([0; QUOTE_BYTES])), None, "a guess");
+        assert_eq!(sent.take_refused(Time::ZERO, to(2), quote), None, "another address");
+        assert_eq!(sent.take_refused(Time::ZERO, to(1), quote), Some(7));
+        assert_eq!(sent.take_refused(Time::ZERO, to(1), quote), None, "a replay");
+        sent.note(Time::ZERO, to(1), Some(7), &datagram);
+        assert_eq!(sent.take_refused(Time::ZERO + REMEMBERED_FOR * 2, to(1), quote), None, "too late");
+        sent.note(Time::ZERO, to(1), None, &datagram);
+        assert_eq!(sent.take_refused(Time::ZERO, to(1), quote), None, "a Hello is for no certain member");
     }
 }

@@ -39,7 +39,7 @@ use tidings_core::rate_limit::WarningLimiter;
 use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
-use tidings_core::wire::{Story, StorySubject, is_about_keys};
+use tidings_core::wire::{DatagramQuote, Story, StorySubject, is_about_keys};
 
 /// Limit on outgoing requests that are open at a time. More fail as refused.
 const REQUESTS_OPEN_MAX: usize = 64;
@@ -142,6 +142,12 @@ impl EffectRunner {
     /// Like [`handle_input`](Self::handle_input), but only the next [`publish_events`](Self::publish_events)
     /// publishes the events.
     fn handle_unpublished(&mut self, input: Input<'_>) -> Result<(), InputError> {
+        self.handle_quoting(input, None)
+    }
+
+    /// Like [`handle_unpublished`](Self::handle_unpublished). If the node answers with a refusal, `quote` is added to
+    /// it. The node cannot do that, because it never sees encrypted bytes.
+    fn handle_quoting(&mut self, input: Input<'_>, quote: Option<DatagramQuote>) -> Result<(), InputError> {
         let now = self.shared.clock.now();
         if let Some(recorder) = &mut self.recorder {
             recorder.before(now, &input);
@@ -153,6 +159,9 @@ impl EffectRunner {
         // The outbox is taken out of `self`, because running its effects changes other parts of `self`. It is put back
         // so that its memory is used again.
         let mut outbox = std::mem::take(&mut self.outbox);
+        if let Some(quote) = quote {
+            outbox.datagrams.iter_mut().for_each(|datagram| quote.add_to_refusal(&mut datagram.bytes));
+        }
         self.run_effects(&mut outbox);
         outbox.clear();
         self.outbox = outbox;
@@ -173,10 +182,15 @@ impl EffectRunner {
             Some(OldMemberAction::Ask(hello)) => return self.send_as_is(from, &hello),
             None => {}
         }
+        if self.proves_address_reused(now, from, bytes) {
+            let _ = self.handle_unpublished(Input::PortClosed(from));
+        }
+        // Opening overwrites the body.
+        let quote = DatagramQuote::of(bytes);
         let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
         match opened {
             Ok(Opened { bytes, is_other_key }) => {
-                if let Err(error) = self.handle_unpublished(Input::Datagram { from, bytes })
+                if let Err(error) = self.handle_quoting(Input::Datagram { from, bytes }, quote)
                     && let Some(warning) = OldMembers::explain(from, bytes, &error)
                 {
                     self.warn(now, from, warning);
@@ -185,7 +199,7 @@ impl EffectRunner {
                     self.keys.exchange_if_due(from, now);
                 }
             }
-            Err(OpenError::Key { problem, is_hello }) => self.refuse(from, problem, is_hello),
+            Err(OpenError::Key { problem, is_hello }) => self.refuse(from, problem, is_hello, quote),
             Err(_) => {}
         }
     }
@@ -206,14 +220,28 @@ impl EffectRunner {
         let _ = self.handle_unpublished(input);
     }
 
-    fn refuse(&mut self, from: SocketAddr, problem: KeyProblem, is_hello: bool) {
+    /// Whether a datagram proves that another process has the address of a member, which is as good as a closed port:
+    /// it is a refusal of that process, and quotes a datagram that was just sent to the member. A member that refuses
+    /// in person, because it lacks our key, still runs.
+    fn proves_address_reused(&mut self, now: Time, from: SocketAddr, datagram: &[u8]) -> bool {
+        let Some((refusal, quote)) = DatagramQuote::in_refusal(datagram) else { return false };
+        let Some(receiver) = self.sent.take_refused(now, from, quote) else { return false };
+        let members = self.shared.reader.members();
+        let is_listed = |nonce| members.iter().any(|member| (member.peer.addr, member.peer.nonce) == (from, nonce));
+        is_listed(receiver) && !is_listed(refusal.nonce)
+    }
+
+    fn refuse(&mut self, from: SocketAddr, problem: KeyProblem, is_hello: bool, quote: Option<DatagramQuote>) {
         // A datagram that is no Hello and does not open was most likely sealed for an earlier start of this member.
         // That is no mistake of its sender.
         if matches!(problem, KeyProblem::DoesNotOpen { .. }) && !is_hello {
             return;
         }
         let now = self.shared.clock.now();
-        if let Some(refusal) = self.seal.refusal(&self.node.peer(), now) {
+        if let Some(mut refusal) = self.seal.refusal(&self.node.peer(), now) {
+            if let Some(quote) = quote {
+                quote.add_to_refusal(&mut refusal);
+            }
             self.send_as_is(from, &refusal);
         }
         self.warn(now, from, Warning::Key { from, problem });
