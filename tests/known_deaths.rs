@@ -171,3 +171,21 @@ fn the_last_member_forgets_silent_ones_only_if_forced() {
     assert_eq!(kept(&http), 0);
     assert_eq!(request(&http, "GET", "/readyz", "", &Value::Null).expect("an answer").0, 200);
 }
+
+#[test]
+fn a_silent_member_that_is_down_is_kept_and_a_fault_until_it_is_forgotten() {
+    let flags = ["--tuning", "evict_after=2s"];
+    let (agent, http, _others) = cluster(&flags);
+    let services = ["--service", "id=1,name=web,addr=127.0.0.1:1", "--service", "id=2,name=web,addr=127.0.0.1:2"];
+    let (silent, _) = Process::node("e", &[&["--join", &addr_of(&http, "a")], &services[..], &flags].concat());
+    for _ in 0..2 {
+        agent.until("service_up", |line| line["member"] == "e");
+    }
+    silent.signal("STOP");
+    agent.until("member_down", |line| line["member"] == "e");
+    let is_fault = || output(&mut tidings_at(&http, &["doctor"])).1.contains("down: e");
+    assert_eq!((kept(&http), is_fault()), (2, true));
+    let (code, stdout, stderr) = output(&mut tidings_at(&http, &["forget", "--unreachable"]));
+    assert!(code == Some(0) && stdout.contains("forgot 1 of 1"), "{stdout}{stderr}");
+    assert_eq!((kept(&http), is_fault()), (0, false));
+}

@@ -270,7 +270,8 @@ fn named(names: &[String]) -> String {
 
 fn about_members(report: &mut DoctorReport, members: &Value) {
     let mut by_state = BTreeMap::<String, Vec<String>>::new();
-    for member in rows(members, "/members") {
+    // A member that is known to have ended is in no answer, like one that has left.
+    for member in rows(members, "/members").into_iter().filter(|member| member["ended"] != true) {
         by_state.entry(text(member, "/state")).or_default().push(text(member, "/member"));
     }
     let reachable = by_state.remove("reachable").unwrap_or_default().len();
@@ -283,7 +284,7 @@ fn about_members(report: &mut DoctorReport, members: &Value) {
         let first = names.first().map(String::as_str).unwrap_or_default();
         let (result, next) = match state.as_str() {
             "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
-            "down" => (Grade::Wrong, format!("start it again, or ignore this: {first} stays listed for ten minutes")),
+            "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };
         report.say(result, "members", format!("{} {state}: {}", names.len(), named(&names)), next);
@@ -596,8 +597,9 @@ mod tests {
             report.findings.iter().any(|finding| text(finding, "/next").contains(&command))
         };
         assert!(forgets("c"), "{:?}", report.findings);
-        assert!(!forgets("d"), "an agent refuses to forget a member that is down already");
-        let well = json!({ "members": [member("a", "reachable"), member("b", "left")] });
+        assert!(forgets("d"), "the instances of a silent member may be kept while it is down");
+        let ended = json!({ "member": "c", "state": "down", "ended": true });
+        let well = json!({ "members": [member("a", "reachable"), member("b", "left"), ended] });
         assert_eq!(found(|report| about_members(report, &well)), [("ok".to_owned(), "all 1 are reachable".to_owned())]);
     }
 

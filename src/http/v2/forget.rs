@@ -77,14 +77,16 @@ pub(super) async fn unreachable(
     Err(refused(format!("{forgotten}; {}", refusals.join("; "))))
 }
 
-/// The members that count as unreachable. An agent that is cut off reaches none, whatever their states are.
+/// The members that count as unreachable, or are down without proof. An agent that is cut off reaches none, whatever
+/// their states are.
 fn lost_members(http: &HttpState, is_forced: bool) -> Vec<Arc<Member>> {
     let (me, is_isolated) = (http.registry.peer().id, http.reader.is_isolated());
     let is_lost = |member: &&Arc<Member>| match member.state {
         MemberState::Unreachable => true,
         MemberState::Suspect => is_forced,
         MemberState::Reachable => is_isolated && member.peer.id != me,
-        MemberState::Down | MemberState::Left => false,
+        MemberState::Down => !member.has_ended,
+        MemberState::Left => false,
     };
     http.reader.members().iter().filter(is_lost).cloned().collect()
 }

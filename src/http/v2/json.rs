@@ -23,6 +23,9 @@ pub(super) struct MemberJson<'a> {
     addr: String,
     zone: &'a str,
     state: MemberState,
+    /// Whether the member is down, and its process is known to have ended.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    ended: bool,
     is_self: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) evidence_ms: Option<u64>,
@@ -121,6 +124,7 @@ impl<'a> MemberJson<'a> {
             addr: member.peer.addr.to_string(),
             zone: &member.zone,
             state: member.state,
+            ended: member.has_ended,
             is_self: member.peer.id == http.registry.id(),
             evidence_ms: evidence_ms(http, member),
             generation: member.peer.generation.to_string(),

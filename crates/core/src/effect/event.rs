@@ -16,7 +16,8 @@ pub enum Event {
     MemberUp(Arc<Member>),
     /// A member changed its address or its tags, or its state changed while it stayed present.
     MemberChanged(Arc<Member>),
-    /// A member is down: it is gone without having left.
+    /// A member is down: it is gone without having left. The event comes once more if an operator forgets the member
+    /// afterwards, so that it [has ended](Member::has_ended).
     MemberDown(Arc<Member>),
     /// A member left the cluster.
     MemberLeft(Arc<Member>),

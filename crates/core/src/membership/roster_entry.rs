@@ -80,6 +80,11 @@ impl RosterEntry {
         self.status.has_ended
     }
 
+    /// Whether the member is down only because it fell silent. Self-preservation may still keep its instances.
+    pub(crate) fn is_down_without_proof(&self) -> bool {
+        self.state == MemberState::Down && !self.has_ended()
+    }
+
     /// Whether the program was last told that the member is present, in this start or an earlier one.
     pub(crate) fn is_reported_present(&self) -> bool {
         self.reported.is_some() && self.reported_state.is_present()

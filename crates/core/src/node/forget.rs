@@ -55,6 +55,10 @@ impl Node {
     /// asked once more whether they reach it. [`Event::Forgetting`] tells the result.
     pub(super) fn forget(&mut self, now: Time, id: NodeId, out: &mut Outbox) -> Result<(), InputError> {
         self.may_forget(now, id).map_err(InputError::NotForgotten)?;
+        if self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof) {
+            // It has had its final check.
+            return self.force_forget(now, id, out);
+        }
         if self.forgetting.is_requested(id) {
             return Ok(());
         }
@@ -88,11 +92,13 @@ impl Node {
         Ok(())
     }
 
-    /// The entry of a present member from which no message has arrived lately.
+    /// The entry of a member that is present, or down without proof, and from which no message has arrived lately.
     fn silent_entry(&self, now: Time, id: NodeId) -> Result<&RosterEntry, ForgetRefusal> {
         let entry = self.roster.get(id).ok_or(ForgetRefusal::Unknown { id })?;
         match entry.evidence.last().map(|at| now.since(at)) {
-            _ if !entry.state.is_present() => Err(ForgetRefusal::Gone { state: entry.state }),
+            _ if !entry.state.is_present() && !entry.is_down_without_proof() => {
+                Err(ForgetRefusal::Gone { state: entry.state })
+            }
             Some(ago) if ago < ALIVE_WITHIN => Err(ForgetRefusal::SentMessage { ago }),
             _ => Ok(entry),
         }
@@ -109,6 +115,14 @@ impl Node {
             Some(state @ (MemberState::Reachable | MemberState::Suspect)) => Err(ForgetRefusal::Reachable { state }),
             _ => self.silent_entry(now, id).map(drop),
         }
+    }
+
+    /// Handles an operator's word that a member has ended, which was down already. The program is told again that it is
+    /// down, now with [`has_ended`](crate::membership::Member::has_ended), so its instances are not kept any longer.
+    pub(super) fn on_down_member_forgotten(&mut self, id: NodeId, out: &mut Outbox) {
+        let Some(entry) = self.roster.get(id) else { return };
+        self.contacts.remember_ended(entry.peer.addr);
+        out.events.extend(entry.reported_member().map(Event::MemberDown));
     }
 
     /// Ends a request to forget a member without success: the member `by` reaches it, or too few members could tell.
@@ -202,6 +216,24 @@ mod tests {
         assert!(told.last().is_some_and(|line| line.contains("removed it")), "{told:?}");
         let refused = forget(&mut nodes, 2, 4).expect_err("it is down").to_string();
         assert_eq!(refused, "it is down already");
+    }
+
+    #[test]
+    fn a_silent_member_that_is_down_already_has_ended_everywhere_after_an_operator_says_so() {
+        let mut nodes = TestNodes::joined(7);
+        let others = [1, 2, 3, 5, 6, 7];
+        let has_ended = |nodes: &TestNodes, n| {
+            nodes.events_of(n).any(|event| matches!(event, Event::MemberDown(member) if member.has_ended))
+        };
+        nodes.run(Duration::from_secs(2));
+        nodes.stop(4);
+        nodes.run(Duration::from_secs(60));
+        assert_eq!(states(&nodes, &others, 4), [MemberState::Down; 6]);
+        assert_eq!(others.map(|n| has_ended(&nodes, n)), [false; 6]);
+        forget(&mut nodes, 1, 4).expect("its instances may still be kept");
+        nodes.run(Duration::from_secs(2));
+        assert_eq!(outcomes(&nodes, 1), [Ok(())]);
+        assert_eq!(others.map(|n| has_ended(&nodes, n)), [true; 6]);
     }
 
     #[test]

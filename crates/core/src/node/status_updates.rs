@@ -13,6 +13,7 @@ use crate::detector::{DetectorAction, Rtt, refutation_wait};
 use crate::effect::{Event, Outbox};
 use crate::histogram::Histogram;
 use crate::membership::history::{HistoryEvent, Observation};
+use crate::membership::roster::RosterEntry;
 use crate::membership::status_update::{Finding, INCARNATION_MAX, MemberStatus, StatusUpdate};
 use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::settings::estimate::{Conditions, Estimate};
@@ -324,7 +325,8 @@ impl Node {
     fn apply_if_credible(&mut self, now: Time, verdict: &StatusUpdate, is_fresh: bool, out: &mut Outbox) -> bool {
         let Some(entry) = self.roster.get(verdict.subject) else { return false };
         let (peer, state, evidence) = (entry.peer, entry.state, entry.evidence.last());
-        if peer.generation != verdict.generation || !state.is_present() || !entry.status.is_replaced_by(verdict) {
+        let is_open = state.is_present() || (state == MemberState::Down && verdict.finding == Finding::Forgotten);
+        if peer.generation != verdict.generation || !is_open || !entry.status.is_replaced_by(verdict) {
             return false;
         }
         let StatusUpdate { finding, turn, by, witnesses, .. } = *verdict;
@@ -333,7 +335,7 @@ impl Node {
         let is_weak = usize::from(witnesses) < QUORUM.min(others);
         let is_strange = self.roster.get(by).is_none_or(|entry| entry.state == MemberState::Unreachable);
         let is_hearsay = self.is_ready() && (!is_fresh || (is_strange && by != self.config.id));
-        let is_accused = entry.status.finding.is_failure();
+        let is_accused = entry.status.finding.is_failure() || state == MemberState::Down;
         let is_contested = match finding {
             Finding::Clear => false,
             // One report is not enough to declare a member down. The member must be unreachable here as well, others
@@ -395,11 +397,13 @@ impl Node {
     fn apply_update(&mut self, now: Time, verdict: &StatusUpdate, out: &mut Outbox) {
         let id = verdict.subject;
         let was_reachable = self.roster.is_reachable(id);
+        let was_down_without_proof = self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof);
         if !self.roster.apply_update(verdict, now) {
             return;
         }
         self.detector.forget(id);
         match verdict.finding {
+            Finding::Forgotten if was_down_without_proof => self.on_down_member_forgotten(id, out),
             Finding::Down | Finding::Forgotten => {
                 let Some(peer) = self.roster.get(id).map(|entry| entry.peer) else { return };
                 self.mark_down(now, peer, out);
