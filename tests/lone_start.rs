@@ -264,6 +264,10 @@ fn a_planned_restart_keeps_the_services_and_a_stop_removes_them() {
     assert_eq!(seed.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
     let (_, members, _) = output(&mut tidings_at(&seed.http, &["members"]));
     assert!(members.contains("restarting"), "{members}");
+    for command in [&["explain", "a"][..], &["doctor"], &["forget", "a"]] {
+        let (_, stdout, stderr) = output(&mut tidings_at(&seed.http, command));
+        assert!(format!("{stdout}{stderr}").contains("restarting"), "{command:?}: {stdout}{stderr}");
+    }
 
     let second = Agent::start("a", dir.path(), &[&join[..], &PAYMENTS].concat());
     let gone = seed.process.until("service_down", |_| true);

@@ -68,14 +68,15 @@ async fn run_until_left(
     // each of its instances is deregistered.
     let agent = tokio::select! {
         agent = Agent::start(args) => agent?,
-        _ = signals.next() => return Ok(()),
+        // A restart waits until the start is complete. The others may keep instances that are yet to be registered.
+        _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),
     };
     tokio::select! {
         biased;
         // This waits for the disk.
         registered = agent.register_services(args) => registered?,
-        _ = signals.next() => {
+        _ = signals.stop.next() => {
             leave_without_drain(&agent.registry).await;
             return Ok(());
         }

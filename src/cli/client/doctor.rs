@@ -272,7 +272,7 @@ fn about_members(report: &mut DoctorReport, members: &Value) {
     let mut by_state = BTreeMap::<String, Vec<String>>::new();
     // A member that is known to have ended is in no answer, like one that has left.
     for member in rows(members, "/members").into_iter().filter(|member| member["ended"] != true) {
-        by_state.entry(text(member, "/state")).or_default().push(text(member, "/member"));
+        by_state.entry(super::show::member_state(member)).or_default().push(text(member, "/member"));
     }
     let reachable = by_state.remove("reachable").unwrap_or_default().len();
     by_state.remove("left");
@@ -283,6 +283,7 @@ fn about_members(report: &mut DoctorReport, members: &Value) {
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();
         let (result, next) = match state.as_str() {
+            "restarting" => (Grade::Warn, format!("wait until {first} is back before you restart another agent")),
             "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
             "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),

@@ -41,7 +41,8 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
         return Ok(());
     }
     let whole = member_result(&api, &args.name, asked).await?;
-    let [name, addr, state] = ["/member", "/addr", "/state"].map(|field| text(&whole["member"], field));
+    let [name, addr] = ["/member", "/addr"].map(|field| text(&whole["member"], field));
+    let state = super::show::member_state(&whole["member"]);
     show(&screen, format!("{name} at {addr} is {state}"), &whole).await?;
     // A service may have the name of a member.
     if screen.is_table() {

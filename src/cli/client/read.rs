@@ -7,10 +7,11 @@ use tidings_agent::compat;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::table::YELLOW;
 use super::super::{spec, table};
 use super::http::{AgentClient, percent_encoded};
-use super::show::{Column, Sheet, age, bold, column, dim, endpoint, micros, pairs, plain, rows, state, text, wide};
+use super::show::{
+    Column, Sheet, age, bold, column, dim, endpoint, member_state, micros, pairs, plain, rows, state, text, wide,
+};
 use super::{Common, ScopeArgs, Screen};
 
 /// Show every member with its state.
@@ -135,10 +136,7 @@ pub(super) const EVERY_SERVICE: &str = "/v2/services?namespace=*";
 
 pub(super) const MEMBERS: &[Column] = &[
     column("MEMBER", |row| bold(row, "/member")),
-    column("STATE", |row| match row["restarting"] == true && row["state"] == "reachable" {
-        true => ("restarting".to_owned(), YELLOW),
-        false => state(row, "/state"),
-    }),
+    column("STATE", |row| state(&member_state(row).into(), "")),
     column("HEARD", |row| match row["is_self"] == true {
         true => ("self".to_owned(), ""),
         false => age_if_lost(row, "/state"),

@@ -111,12 +111,18 @@ pub(super) fn dim(value: &Value, path: &str) -> Cell {
     (text(value, path), DIM)
 }
 
+/// The state of a member as people are told. One that restarts counts as reachable, although it is away.
+pub(super) fn member_state(member: &Value) -> String {
+    let is_restarting = member["restarting"] == true && member["state"] == "reachable";
+    if is_restarting { "restarting".to_owned() } else { text(member, "/state") }
+}
+
 /// Returns the state of a member or the status of an instance, in its colour.
 pub(super) fn state(value: &Value, path: &str) -> Cell {
     let text = text(value, path);
     let style = match text.as_str() {
         "reachable" | "passing" | "ready" | "ok" | "healthy" => GREEN,
-        "suspect" | "starting" | "warning" | "draining" | "joining" | "maintenance" | "warn" => YELLOW,
+        "suspect" | "starting" | "warning" | "draining" | "joining" | "restarting" | "maintenance" | "warn" => YELLOW,
         "left" | "info" | "skipped" => DIM,
         "" => "",
         _ => RED,

@@ -172,9 +172,6 @@ pub(in crate::cli) struct LeaveArgs {
 #[derive(Debug, clap::Args)]
 #[command(override_usage = "tidings forget [OPTIONS] <MEMBER>\n       tidings forget [OPTIONS] --unreachable")]
 pub(in crate::cli) struct ForgetArgs {
-    #[command(flatten)]
-    common: Common,
-
     /// The name or id of the member
     #[arg(required_unless_present = "unreachable")]
     member: Option<String>,
@@ -186,6 +183,9 @@ pub(in crate::cli) struct ForgetArgs {
     /// Ask no other member, and go ahead even if the agent is cut off. For the last member of a cluster.
     #[arg(long)]
     force: bool,
+
+    #[command(flatten)]
+    common: Common,
 }
 
 pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), CliFailure> {

@@ -37,6 +37,11 @@ pub(in crate::http) async fn by_name(
     is_forced: bool,
 ) -> Result<Arc<Member>, ErrorResponse> {
     let member = super::member(http, asked)?;
+    if let Some(within) = member.back_within.filter(|_| member.state == MemberState::Reachable) {
+        return Err(refused(format!(
+            "{asked:?} is restarting, and goes by itself unless it is back within {within:?}"
+        )));
+    }
     match forget(&http.registry, member.peer.id, is_forced).await {
         Ok(()) => Ok(member),
         Err(ForgetError::Stopped(reason)) => Err(reason.into()),

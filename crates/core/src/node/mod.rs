@@ -430,11 +430,13 @@ impl Node {
         self.table.counted().filter_map(digest).collect()
     }
 
-    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left or an
-    /// operator has removed them.
+    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left for good
+    /// or an operator has removed them.
     pub fn known_addrs(&self) -> Vec<(NodeId, SocketAddr)> {
-        let may_return =
-            |entry: &RosterEntry| entry.state != MemberState::Left && entry.status.finding != Finding::Forgotten;
+        let may_return = |entry: &RosterEntry| match entry.state {
+            MemberState::Left => self.restarts.awaits(entry.peer.id),
+            _ => entry.status.finding != Finding::Forgotten,
+        };
         self.roster.iter().filter(|(_, entry)| may_return(entry)).map(|(id, entry)| (id, entry.peer.addr)).collect()
     }
 

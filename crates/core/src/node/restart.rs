@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::Node;
 use crate::effect::{Event, GoneReason, Outbox};
-use crate::membership::{Epoch, Member, MemberState, NodeId};
+use crate::membership::{Member, MemberState, NodeId};
 use crate::records::{Instance, Key, Owner, RestartPhase};
 use crate::time::Time;
 
@@ -22,8 +22,8 @@ pub(super) struct AwaitedRestarts(BTreeMap<NodeId, AwaitedRestart>);
 
 #[derive(Debug)]
 struct AwaitedRestart {
-    /// The start that has announced the restart.
-    epoch: Epoch,
+    /// The member in the start that has announced the restart.
+    member: Arc<Member>,
     until: Time,
     /// Whether the program was told of a later start.
     is_back: bool,
@@ -67,6 +67,11 @@ impl Node {
 }
 
 impl AwaitedRestarts {
+    /// Whether the program still waits for this member.
+    pub(super) fn awaits(&self, id: NodeId) -> bool {
+        self.0.contains_key(&id)
+    }
+
     /// Adds to `events` what the program learns of `event` now.
     fn pass_on(&mut self, now: Time, event: Event, events: &mut Vec<Event>) {
         match &event {
@@ -97,10 +102,13 @@ impl AwaitedRestarts {
     }
 
     /// Begins, continues or ends the wait for a member, as its new state requires.
-    fn follow(&mut self, now: Time, member: &Member, events: &mut Vec<Event>) {
+    fn follow(&mut self, now: Time, member: &Arc<Member>, events: &mut Vec<Event>) {
         let id = member.peer.id;
-        let epoch = member.peer.epoch();
-        if let Some(restart) = self.0.get_mut(&id).filter(|restart| epoch > restart.epoch) {
+        let replaced = self.0.iter().filter(|(_, restart)| is_successor(member, &restart.member));
+        for replaced in replaced.map(|(id, _)| *id).collect::<Vec<_>>() {
+            self.release(replaced, events);
+        }
+        if let Some(restart) = self.0.get_mut(&id).filter(|restart| member.peer.epoch() > restart.member.peer.epoch()) {
             restart.is_back = true;
             restart.departure.clear();
         }
@@ -111,7 +119,8 @@ impl AwaitedRestarts {
         if self.still_away(id).is_none() {
             let instances = self.0.remove(&id).map(|earlier| earlier.instances).unwrap_or_default();
             let until = now + within.min(RESTART_WAIT_MAX);
-            self.0.insert(id, AwaitedRestart { epoch, until, is_back: false, instances, departure: Vec::new() });
+            let member = Arc::clone(member);
+            self.0.insert(id, AwaitedRestart { member, until, is_back: false, instances, departure: Vec::new() });
         }
     }
 
@@ -130,6 +139,12 @@ impl AwaitedRestarts {
 
 fn is_announcement(event: &Event) -> bool {
     matches!(event, Event::MemberUp(member) | Event::MemberChanged(member) if member.back_within.is_some())
+}
+
+/// Whether another member has taken the name or the address of the one that wanted to come back.
+fn is_successor(member: &Member, awaited: &Member) -> bool {
+    let has_its_place = member.name == awaited.name || member.peer.addr == awaited.peer.addr;
+    member.peer.id != awaited.peer.id && member.state == MemberState::Reachable && has_its_place
 }
 
 /// A crash is no planned restart, whatever the member has announced.
@@ -212,7 +227,9 @@ mod tests {
         leave(&mut nodes);
         nodes.run(WITHIN - Duration::from_secs(2));
         assert_eq!(healthy_ports(&nodes), [[81, 82, 83]]);
+        assert_eq!(nodes.node(1).known_addrs().len(), 2, "a restart of member 1 must know that 2 exists");
         nodes.run(Duration::from_secs(3));
+        assert_eq!(nodes.node(1).known_addrs().len(), 1);
         assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()));
         assert_eq!(nodes.events_of(1).filter(|event| matches!(event, Event::MemberLeft(_))).count(), 1);
         assert_eq!(nodes.node(1).counters().restarts_timed_out, 1);
@@ -231,6 +248,15 @@ mod tests {
             nodes.run(Duration::from_secs(3));
             assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()), "back: {is_back}");
         }
+    }
+
+    #[test]
+    fn a_successor_with_the_name_ends_the_wait() {
+        let mut nodes = announced(3);
+        leave(&mut nodes);
+        nodes.start(crate::node::Config { name: "n2".into(), ..config(9, 1, &[1]) });
+        nodes.run(Duration::from_secs(1));
+        assert_eq!(healthy_ports(&nodes).last(), Some(&Vec::new()));
     }
 
     #[test]
