@@ -109,7 +109,13 @@ impl Node {
             let (epoch, since) = (digest.owner.epoch, digest.watermark);
             // Ask the owner if possible, because it has all of its records. Any other member may miss the same ones.
             if let Some(with) = self.present(id).or_else(|| self.any_member()) {
-                self.request_missing_from(with, vec![DeltaRequest { id, epoch, since, whole: false }], 0, out);
+                let mut want = vec![DeltaRequest { id, epoch, since, whole: false }];
+                // The floor may come from a forged withdrawal. A request for what follows it tells the owner of it.
+                let floor = self.table.floor(id);
+                if with.id == id && floor > since {
+                    want.push(DeltaRequest { id, epoch, since: floor, whole: false });
+                }
+                self.request_missing_from(with, want, 0, out);
             }
         }
     }
@@ -216,6 +222,10 @@ impl Node {
                 self.add_requester(now, from, asker, out);
                 self.handle_member_list(now, &members, asker, out);
                 self.take_deltas(now, give, asker, out);
+                let own = want.iter().filter(|want| (want.id, want.epoch) == (self.config.id, self.peer().epoch()));
+                if let Some(known) = own.map(|want| want.since).max() {
+                    self.on_own_version(now, known, out);
+                }
                 FrameResponse::Traded { deltas: self.responder().deltas(&want) }
             }
             FrameRequest::Content { asker, owner, key, version } => {

@@ -430,8 +430,8 @@ impl Node {
         self.table.counted().filter_map(digest).collect()
     }
 
-    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left for good
-    /// or an operator has removed them.
+    /// The addresses of members that are worth remembering over a restart: all known ones, unless they have left for
+    /// good or an operator has removed them.
     pub fn known_addrs(&self) -> Vec<(NodeId, SocketAddr)> {
         let may_return = |entry: &RosterEntry| match entry.state {
             MemberState::Left => self.restarts.awaits(entry.peer.id),

@@ -391,6 +391,22 @@ fn a_forged_withdrawal_is_repaired_after_its_tombstone_has_expired() {
     assert_eq!(nodes.node(1).live_records(), nodes.node(2).live_records());
 }
 
+/// The owner compares its records only with its neighbours, so it does not see the forged version by itself.
+#[test]
+fn a_forged_withdrawal_that_has_expired_far_from_its_owner_is_repaired() {
+    let mut nodes = TestNodes::joined(12);
+    nodes.run(Duration::from_secs(2));
+    let owner = Owner { id: NodeId(2), epoch: 1 };
+    let observes = |a: u16, b: u16| nodes.node(a).observed() == Some(NodeId(b.into()));
+    let far = (3..=12).find(|n| !observes(2, *n) && !observes(*n, 2)).expect("most are no neighbours");
+    let (body, now) = (RecordBody::Gone, nodes.now);
+    let forged = Record { owner, key: Key::member(), version: 50, superseded: 0, body, proof: Proof::default() };
+    nodes.node_mut(far).table.merge(&forged, now);
+    nodes.node_mut(far).table.forget_tombstones(now + Duration::from_secs(1), Duration::ZERO);
+    nodes.run(Duration::from_secs(15));
+    assert!(nodes.is_agreed());
+}
+
 #[test]
 fn a_forged_record_with_a_version_that_its_owner_skipped_is_replaced() {
     let mut nodes = TestNodes::joined(4);

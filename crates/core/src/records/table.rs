@@ -350,6 +350,11 @@ impl RecordTable {
             .collect()
     }
 
+    /// The highest version of a deleted tombstone of an owner.
+    pub(crate) fn floor(&self, id: NodeId) -> Version {
+        self.owners.get(id).map_or(0, OwnerRecords::floor)
+    }
+
     /// The digest of one owner, even if the owner is down.
     pub(crate) fn digest(&self, id: NodeId, salt: u64) -> Option<OwnerDigest> {
         self.owners.get(id).map(|owned| owned.digest(id, salt))
