@@ -7,9 +7,12 @@
 //! - [`http`] serves the HTTP APIs: `/v2`, those of Consul, Eureka and etcd, xDS, metrics, and the web page.
 //! - [`dns`] answers DNS queries from the view.
 
+mod api;
+mod catalog;
 pub mod checks;
 #[doc(hidden)]
 pub mod compat;
+mod connections;
 pub mod dns;
 #[doc(hidden)]
 pub mod fallback;

@@ -103,20 +103,20 @@ const COMPAT_CALLERS: &[&str] = &[
     "crates/tidings/src/registry/environment.rs",
     "sim/src/scenario/settings.rs",
     "sim/src/sweep.rs",
-    "src/cli/config.rs",
-    "src/cli/control.rs",
+    "src/cli/settings/config.rs",
+    "src/cli/member/control.rs",
     "src/cli/mod.rs",
-    "src/cli/node_args.rs",
+    "src/cli/settings/node_args.rs",
     // Old routes, metrics, counters, events and JSON keys.
     "src/cli/client/diff.rs",
     "src/cli/client/doctor.rs",
     "src/cli/client/read.rs",
     "src/cli/client/template/template_data.rs",
     "src/cli/client/write.rs",
-    "src/cli/printer.rs",
-    "src/http/metrics/table.rs",
+    "src/cli/output/printer.rs",
+    "src/api/metrics/table.rs",
     "src/http/server.rs",
-    "src/http/v2/json.rs",
+    "src/api/v2/json.rs",
 ];
 
 /// So that old names stay in one place, and today's code can be read without them.

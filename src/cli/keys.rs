@@ -9,8 +9,8 @@ use tidings::net::key_file::{self, KeyFileError};
 use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
 
 use super::exit::{CliFailure, Exit, chain};
-use super::jsonl;
 use super::output::Output;
+use super::output::jsonl;
 
 /// Environment variable that holds a cluster key. There is no option for the key itself, because every user of the
 /// machine can see the arguments of a process.

@@ -1,44 +1,13 @@
 //! The command line of tidings: its commands and global options, the log, and the exit code.
 
-mod agent;
-mod changes;
-mod check;
 mod client;
-mod config;
-mod config_file;
-mod config_location;
-mod control;
-mod demo;
-mod dev;
-mod dns;
 mod exit;
-mod hcl;
-#[cfg(unix)]
-mod health_report;
 mod hints;
-mod http;
 mod import;
-#[cfg(unix)]
-mod init;
-mod isolation;
-mod jsonl;
 mod keys;
-#[cfg(unix)]
-mod machine_agent;
-mod node;
-mod node_args;
-mod notify;
+mod member;
 mod output;
-mod printer;
-mod reload;
-mod restart;
-#[cfg(unix)]
-mod run;
-mod setting;
-mod spec;
-mod table;
-mod tags;
-mod view;
+mod settings;
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -55,7 +24,11 @@ use tracing_subscriber::reload as reload_layer;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use self::exit::{CliFailure, Exit};
+#[cfg(unix)]
+use self::member::run;
+use self::member::{demo, dev, node};
 use self::output::Output;
+use self::settings::{config, node_args, spec};
 
 const STYLES: Styles = Styles::styled()
     .header(AnsiColor::Green.on_default().bold())
@@ -174,7 +147,7 @@ pub(crate) fn run(arguments: &[OsString]) -> Exit {
 /// For fuzzing: whether `text` is a valid configuration file.
 #[cfg(fuzzing)]
 pub(crate) fn reads_config(text: &str) -> bool {
-    config_file::reads(text, Cli::command)
+    settings::config_file::reads(text, Cli::command)
 }
 
 /// The format of log lines.

@@ -22,7 +22,7 @@ use super::rate_limit::network;
 use super::seen_names::NewNames;
 use super::wire::QUESTION_BYTES_MAX;
 use super::zone::DnsZone;
-use crate::http::connections::{ClientConnection, ClientConnections, max_connections};
+use crate::connections::{ClientConnection, ClientConnections, max_connections};
 use tidings::net::panics::Panics;
 use tidings::registry::{EventStream, Registry, WeakRegistry};
 

@@ -12,20 +12,20 @@ use tidings::net::tls::{self, Https, PemError};
 
 /// Counters of attempts to read the certificate files again.
 #[derive(Default, Debug)]
-pub(super) struct CertificateReloads {
+pub(crate) struct CertificateReloads {
     /// Times that the files had a new certificate, which was then used.
-    pub(super) taken: AtomicU64,
+    pub(crate) taken: AtomicU64,
     /// Times that the files could not be used, so that the previous certificate stayed.
-    pub(super) refused: AtomicU64,
+    pub(crate) refused: AtomicU64,
 }
 
 /// The certificate in use, and the files it came from.
 #[derive(Debug)]
-pub(super) struct ServerCertificate {
+pub(crate) struct ServerCertificate {
     files: HttpsFiles,
     client_authority: Option<PathBuf>,
     now: ArcSwap<Https>,
-    pub(super) reloads: CertificateReloads,
+    pub(crate) reloads: CertificateReloads,
 }
 
 impl ServerCertificate {
@@ -33,7 +33,7 @@ impl ServerCertificate {
     ///
     /// # Errors
     /// The files cannot be used.
-    pub(super) fn read(files: HttpsFiles, client_authority: Option<PathBuf>) -> Result<Self, PemError> {
+    pub(crate) fn read(files: HttpsFiles, client_authority: Option<PathBuf>) -> Result<Self, PemError> {
         let now = ArcSwap::from_pointee(tls::https(&files.certificate, &files.key, client_authority.as_deref())?);
         Ok(Self { files, client_authority, now, reloads: CertificateReloads::default() })
     }
@@ -43,7 +43,7 @@ impl ServerCertificate {
     ///
     /// # Errors
     /// The files cannot be used, or do not belong together. The previous certificate stays in use.
-    pub(super) fn reload(&self) -> Result<bool, PemError> {
+    pub(crate) fn reload(&self) -> Result<bool, PemError> {
         match tls::https(&self.files.certificate, &self.files.key, self.client_authority.as_deref()) {
             Ok(read) if read.chain == self.now.load().chain => {
                 // The authority of clients may have changed.
@@ -65,7 +65,7 @@ impl ServerCertificate {
     }
 
     /// Returns an acceptor for the TLS handshake of the next connection. It uses the current certificate.
-    pub(super) fn acceptor(&self) -> TlsAcceptor {
+    pub(crate) fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(Arc::clone(&self.now.load().config))
     }
 }

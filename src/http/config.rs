@@ -13,7 +13,7 @@ use crate::fallback::Fallback;
 use tidings::net::tls::PemError;
 
 /// Log target of the HTTP server.
-pub(super) const HTTP_LOG: &str = "tidings::http";
+pub(crate) const HTTP_LOG: &str = "tidings::http";
 
 /// The PEM files of a certificate and its private key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -175,7 +175,7 @@ impl ConfigEntry {
 
 /// Settings of the HTTP server that can change while it runs.
 #[derive(Debug)]
-pub(super) struct ReloadableConfig {
+pub(crate) struct ReloadableConfig {
     /// No code holds this lock across an `await`.
     now: RwLock<ReloadableValues>,
 }
@@ -188,7 +188,7 @@ struct ReloadableValues {
 }
 
 impl ReloadableConfig {
-    pub(super) fn new(tokens: Option<Tokens>, settings: Vec<ConfigEntry>, drain_timeout: Duration) -> Arc<Self> {
+    pub(crate) fn new(tokens: Option<Tokens>, settings: Vec<ConfigEntry>, drain_timeout: Duration) -> Arc<Self> {
         let (tokens, settings) = (tokens.map(Arc::new), Arc::from(settings));
         Arc::new(Self { now: RwLock::new(ReloadableValues { tokens, settings, drain_timeout }) })
     }
@@ -202,28 +202,28 @@ impl ReloadableConfig {
         change(&mut self.now.write().unwrap_or_else(PoisonError::into_inner));
     }
 
-    pub(super) fn tokens(&self) -> Option<Arc<Tokens>> {
+    pub(crate) fn tokens(&self) -> Option<Arc<Tokens>> {
         self.now().tokens.clone()
     }
 
-    pub(super) fn settings(&self) -> Arc<[ConfigEntry]> {
+    pub(crate) fn settings(&self) -> Arc<[ConfigEntry]> {
         Arc::clone(&self.now().settings)
     }
 
-    pub(super) fn drain_timeout(&self) -> Duration {
+    pub(crate) fn drain_timeout(&self) -> Duration {
         self.now().drain_timeout
     }
 
-    pub(super) fn set_tokens(&self, tokens: Tokens) {
+    pub(crate) fn set_tokens(&self, tokens: Tokens) {
         self.change(|now| now.tokens = Some(Arc::new(tokens)));
     }
 
-    pub(super) fn set_drain_timeout(&self, timeout: Duration) {
+    pub(crate) fn set_drain_timeout(&self, timeout: Duration) {
         self.change(|now| now.drain_timeout = timeout);
     }
 
     /// Replaces each displayed setting that has the same key as one of `changed`. The other settings stay.
-    pub(super) fn set_settings(&self, changed: Vec<ConfigEntry>) {
+    pub(crate) fn set_settings(&self, changed: Vec<ConfigEntry>) {
         self.change(|now| {
             let mut all: BTreeMap<String, ConfigEntry> =
                 changed.into_iter().map(|setting| (setting.key.clone(), setting)).collect();

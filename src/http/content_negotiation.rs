@@ -3,12 +3,12 @@
 
 /// One media range of an `Accept` header, with its parameters.
 #[derive(Clone, Copy, PartialEq, Debug)]
-pub(super) struct MediaRange<'a> {
+pub(crate) struct MediaRange<'a> {
     /// The media type as `type/subtype`; either part may be `*`.
-    pub(super) kind: &'a str,
+    pub(crate) kind: &'a str,
     params: &'a str,
     /// The weight `q`, in thousandths.
-    pub(super) quality: u16,
+    pub(crate) quality: u16,
 }
 
 impl<'a> MediaRange<'a> {
@@ -20,7 +20,7 @@ impl<'a> MediaRange<'a> {
     }
 
     /// The value of a parameter, such as `version`.
-    pub(super) fn param(&self, name: &str) -> Option<&'a str> {
+    pub(crate) fn param(&self, name: &str) -> Option<&'a str> {
         self.params.split(';').find_map(|pair| {
             let (key, value) = pair.split_once('=')?;
             key.trim().eq_ignore_ascii_case(name).then(|| value.trim().trim_matches('"'))
@@ -29,12 +29,12 @@ impl<'a> MediaRange<'a> {
 }
 
 /// The media ranges of an `Accept` header, in its order.
-pub(super) fn ranges(header: &str) -> impl Iterator<Item = MediaRange<'_>> {
+pub(crate) fn ranges(header: &str) -> impl Iterator<Item = MediaRange<'_>> {
     header.split(',').filter(|text| !text.trim().is_empty()).map(MediaRange::parse)
 }
 
 /// How much a client wants a media type, in thousandths; 0 means not at all. The most specific matching range decides.
-pub(super) fn quality(header: &str, kind: &str) -> u16 {
+pub(crate) fn quality(header: &str, kind: &str) -> u16 {
     let main = kind.split('/').next().unwrap_or_default();
     let exactness = |range: &MediaRange<'_>| match range.kind.split_once('/') {
         _ if range.kind.eq_ignore_ascii_case(kind) => 3,

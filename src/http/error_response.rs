@@ -14,13 +14,13 @@ use tidings_core::records::check_name;
 use tidings_core::view::StopReason;
 
 /// Version of the shape of `/v2` responses. Each response states it.
-pub(super) const SCHEMA_VERSION: u32 = 1;
+pub(crate) const SCHEMA_VERSION: u32 = 1;
 
 /// An error response.
 #[derive(Clone, Debug)]
-pub(super) struct ErrorResponse {
-    pub(super) status: StatusCode,
-    pub(super) text: String,
+pub(crate) struct ErrorResponse {
+    pub(crate) status: StatusCode,
+    pub(crate) text: String,
     /// The error code for programs; `None` if it follows from the status.
     kind: Option<&'static str>,
     /// Whether the connection is closed after the response, because the rest of the request body will not be read.
@@ -28,30 +28,30 @@ pub(super) struct ErrorResponse {
 }
 
 impl ErrorResponse {
-    pub(super) fn new(status: StatusCode, text: impl Into<String>) -> Self {
+    pub(crate) fn new(status: StatusCode, text: impl Into<String>) -> Self {
         Self { status, text: text.into(), kind: None, closes_connection: false }
     }
 
     /// Sets the error code for programs.
-    pub(super) fn with_code(self, kind: &'static str) -> Self {
+    pub(crate) fn with_code(self, kind: &'static str) -> Self {
         Self { kind: Some(kind), ..self }
     }
 
     /// Lets the connection be closed after the response.
-    pub(super) fn closing_connection(self) -> Self {
+    pub(crate) fn closing_connection(self) -> Self {
         Self { closes_connection: true, ..self }
     }
 
-    pub(super) fn bad_request(text: impl Into<String>) -> Self {
+    pub(crate) fn bad_request(text: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, text)
     }
 
-    pub(super) fn not_found(text: impl Into<String>) -> Self {
+    pub(crate) fn not_found(text: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, text)
     }
 
     /// The error as a JSON response of `/v2`.
-    pub(super) fn as_json(&self) -> Response {
+    pub(crate) fn as_json(&self) -> Response {
         #[derive(Serialize)]
         struct Inner<'a> {
             code: &'static str,
@@ -68,7 +68,7 @@ impl ErrorResponse {
 }
 
 /// Refuses a name that no service can have, because waiting for such a service is useless.
-pub(super) fn check_service(name: &str) -> Result<(), ErrorResponse> {
+pub(crate) fn check_service(name: &str) -> Result<(), ErrorResponse> {
     check_name("service", name).map_err(|error| ErrorResponse::bad_request(error.to_string()))
 }
 
@@ -89,12 +89,12 @@ fn code(status: StatusCode) -> &'static str {
 }
 
 /// A response with a value as JSON.
-pub(super) fn json(status: StatusCode, value: &impl Serialize) -> Response {
+pub(crate) fn json(status: StatusCode, value: &impl Serialize) -> Response {
     let text = serde_json::to_vec(value).expect("keys are text, and nothing in an answer can fail to serialize");
     with_type(status, "application/json", text)
 }
 
-pub(super) fn with_type(status: StatusCode, kind: &'static str, text: impl Into<Body>) -> Response {
+pub(crate) fn with_type(status: StatusCode, kind: &'static str, text: impl Into<Body>) -> Response {
     let mut response = Response::new(text.into());
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, HeaderValue::from_static(kind));
@@ -165,6 +165,6 @@ impl From<LocalServiceError> for ErrorResponse {
 }
 
 /// The response to a request whose path exists, but not for its method.
-pub(super) async fn method_not_allowed() -> ErrorResponse {
+pub(crate) async fn method_not_allowed() -> ErrorResponse {
     ErrorResponse::new(StatusCode::METHOD_NOT_ALLOWED, "not with this method")
 }

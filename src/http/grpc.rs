@@ -18,7 +18,7 @@ use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, En
 use tonic::{Status, Streaming};
 
 use super::error_response::with_type;
-use super::state::{GaugeGuard, HttpState};
+use crate::api::state::{GaugeGuard, HttpState};
 
 /// Maximum number of open gRPC streams.
 const GRPC_STREAMS_MAX: u64 = 16_384;
@@ -28,7 +28,7 @@ const NOTIFY_EVERY: Duration = Duration::from_millis(5);
 
 /// Answers a call that has one request and one response.
 #[cfg(feature = "etcd")]
-pub(super) fn reply(message: &impl Message) -> Response {
+pub(crate) fn reply(message: &impl Message) -> Response {
     let (sender, receiver) = mpsc::channel(1);
     sender.try_send(Ok(message.encode_to_vec())).expect("the channel is new");
     let mut response = response(receiver);
@@ -38,7 +38,7 @@ pub(super) fn reply(message: &impl Message) -> Response {
 
 /// Reads the request of a call that has only one.
 #[cfg(feature = "etcd")]
-pub(super) async fn request<M: Message + Default>(http: &HttpState, body: Body) -> Result<M, Status> {
+pub(crate) async fn request<M: Message + Default>(http: &HttpState, body: Body) -> Result<M, Status> {
     let bytes = super::request_json::read_in_time(body, &http.counters).await?;
     let message = messages(Body::from(bytes), super::BODY_BYTES_MAX).message().await?;
     decode(message.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
@@ -46,14 +46,14 @@ pub(super) async fn request<M: Message + Default>(http: &HttpState, body: Body) 
 
 /// Reads the only request of a call that needs no token. Such callers must not use up the bytes that all bodies share.
 #[cfg(feature = "etcd")]
-pub(super) async fn anonymous_request<M: Message + Default>(body: Body) -> Result<M, Status> {
+pub(crate) async fn anonymous_request<M: Message + Default>(body: Body) -> Result<M, Status> {
     let message = tokio::time::timeout(super::request_json::BODY_WAIT_MAX, messages(body, 1_024).message()).await;
     decode(message.unwrap_or(Ok(None))?.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
 }
 
 /// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, or the server
 /// closes.
-pub(super) fn stream<F>(
+pub(crate) fn stream<F>(
     http: &Arc<HttpState>,
     body: Body,
     request_bytes_max: usize,
@@ -91,13 +91,13 @@ async fn run_stream(http: &HttpState, serving: impl Future<Output = Result<(), S
 }
 
 /// Counts a refusal at a limit, and returns its error.
-pub(super) fn limited(http: &HttpState, what: &str, limit: usize) -> Status {
+pub(crate) fn limited(http: &HttpState, what: &str, limit: usize) -> Status {
     http.counters.grpc_limited.fetch_add(1, Ordering::Relaxed);
     Status::resource_exhausted(format!("the limit of {limit} {what} is reached; end some, or use another agent"))
 }
 
 /// A receiver that is notified after changes of the view. It is closed when the member has stopped.
-pub(super) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
+pub(crate) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
     let (mut events, (sender, receiver)) = (http.registry.events(), watch::channel(()));
     let (fallback, at_end) = (http.fallback.clone(), sender.clone());
     if fallback.is_active() {
@@ -117,25 +117,25 @@ pub(super) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
 }
 
 /// The server's side of a call with streams in both directions.
-pub(super) struct GrpcStream {
+pub(crate) struct GrpcStream {
     requests: Streaming<Bytes>,
     responses: mpsc::Sender<EncodedResponse>,
 }
 
 impl GrpcStream {
     /// The next request; `None` if the client sends no more. The future can be dropped without losing a request.
-    pub(super) async fn receive<M: Message + Default>(&mut self) -> Result<Option<M>, Status> {
+    pub(crate) async fn receive<M: Message + Default>(&mut self) -> Result<Option<M>, Status> {
         self.requests.message().await?.map(decode).transpose()
     }
 
     /// Sends a response. Waits while the client has not read earlier ones.
-    pub(super) async fn send(&mut self, message: &impl Message) -> Result<(), Status> {
+    pub(crate) async fn send(&mut self, message: &impl Message) -> Result<(), Status> {
         self.responses.send(Ok(message.encode_to_vec())).await.map_err(|_| Status::cancelled("the client is gone"))
     }
 
     /// Waits until the client reads no more responses.
     #[cfg(feature = "etcd")]
-    pub(super) fn closed(&self) -> impl Future<Output = ()> + use<> {
+    pub(crate) fn closed(&self) -> impl Future<Output = ()> + use<> {
         let responses = self.responses.clone();
         async move { responses.closed().await }
     }

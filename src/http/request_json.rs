@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::body;
 use super::error_response::ErrorResponse;
-use super::state::{HttpCounters, HttpState};
+use crate::api::state::{HttpCounters, HttpState};
 
 /// Maximum size of a request body, in bytes.
 pub const BODY_BYTES_MAX: usize = 512 * 1024;
@@ -21,10 +21,10 @@ pub const BODY_BYTES_MAX: usize = 512 * 1024;
 pub const BODIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// Longest time for receiving a request body.
-pub(super) const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
+pub(crate) const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// A request body parsed as JSON, whatever its content type. An empty body counts as an empty object.
-pub(super) struct RequestJson(pub(super) Value);
+pub(crate) struct RequestJson(pub(crate) Value);
 
 impl<S: Sync> FromRequest<S> for RequestJson
 where
@@ -39,7 +39,7 @@ where
 }
 
 /// Reads a request body within the limits of size and time.
-pub(super) async fn read_in_time(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
+pub(crate) async fn read_in_time(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
     tokio::time::timeout(BODY_WAIT_MAX, read(body, figures)).await.unwrap_or_else(|_| {
         let text = format!("the body took more than {} s", BODY_WAIT_MAX.as_secs());
         Err(ErrorResponse::new(StatusCode::REQUEST_TIMEOUT, text).closing_connection())

@@ -28,12 +28,12 @@ use super::auth::Tokens;
 use super::certificate::ServerCertificate;
 use super::config::{ConfigEntry, HTTP_LOG, ReloadableConfig};
 pub use super::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
-pub use super::connections::CONNECTIONS_MAX;
-use super::connections::{ClientConnection, ClientConnections, ClientOrigin, ConnectionCounters};
 use super::slow_clients::MinimumSpeedStream;
-use super::state::HttpState;
 use super::unsent::UnsentResponses;
+use crate::api::state::HttpState;
 use crate::compat;
+pub use crate::connections::CONNECTIONS_MAX;
+use crate::connections::{ClientConnection, ClientConnections, ClientOrigin, ConnectionCounters};
 use crate::services::LocalServices;
 use tidings::net::panics::Panics;
 
@@ -119,7 +119,7 @@ impl HttpServer {
         let (traffic, rules) = (Arc::clone(&http.connection_counters), Arc::clone(&http.config));
         let door = ConnectionHandler {
             connections: Arc::clone(&http.connections),
-            router: super::router(http),
+            router: crate::api::router(http),
             certificate: certificate.clone(),
             traffic,
             closing: closing.subscribe(),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
-use super::connections::ClientConnection;
+use crate::connections::ClientConnection;
 
 /// Time within which a client must read [`WRITE_BYTES_MIN`] bytes while more data waits for it.
 pub const WRITE_WAIT_MAX: Duration = Duration::from_secs(30);

@@ -9,8 +9,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use http_body_util::BodyExt as _;
 
-use super::connections::ConnectionCounters;
 use super::error_response::ErrorResponse;
+use crate::connections::ConnectionCounters;
 
 /// A connection gets no further responses while this many bytes wait for its client.
 const UNSENT_BYTES_MAX: u64 = 16 * 1024 * 1024;

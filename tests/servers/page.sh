@@ -24,5 +24,5 @@ need node nodejs npm npm chromium chromium
     lack "playwright-core and axe-core cannot be installed: $(tail -1 "$work/npm.log")"
 
 cp "$here/page/"*.mjs "$kept/"
-PAGE="$here/../../src/http/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
+PAGE="$here/../../src/api/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
     CHROMIUM="$(command -v chromium)" timeout 600 node "$kept/drive.mjs"

@@ -16,11 +16,11 @@ use tokio::time::Instant;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::{jsonl, table};
 use super::Common;
 use super::http::{ASK_DOCTOR, AgentClient, percent_encoded};
 use super::read::EVERY_SERVICE;
 use super::show::{Sheet, rows, state, text};
+use crate::cli::output::{jsonl, table};
 
 /// An answer of the agent that takes longer than this is reported as slow.
 const SLOW: Duration = Duration::from_millis(500);

@@ -4,11 +4,11 @@ use serde_json::{Value, json};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::table;
 use super::http::{AgentClient, percent_encoded};
 use super::read::member_result;
 use super::show::{Sheet, age, endpoint, rows, text};
 use super::{Common, Screen};
+use crate::cli::output::table;
 
 /// Maximum number of instances that are explained for one name.
 const EXPLAINED_MAX: usize = 10;

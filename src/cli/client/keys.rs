@@ -67,7 +67,7 @@ const KEYS: &[Column] = &[
     column("KEY", |row| plain(row, "/id")),
     column("SEALS", |row| (if row["in_use"] == true { "yes".to_owned() } else { String::new() }, "")),
     column("FINGERPRINT", |row| dim(row, "/fingerprint")),
-    column("ERROR", |row| (text(row, "/error"), super::super::table::RED)),
+    column("ERROR", |row| (text(row, "/error"), crate::cli::output::table::RED)),
 ];
 
 fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {

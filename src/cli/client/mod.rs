@@ -182,7 +182,7 @@ impl<'a> Screen<'a> {
     /// shown.
     async fn done(&self, answer: &Value) -> Result<(), CliFailure> {
         if self.is_table() {
-            self.line(super::table::printable(&show::text(answer, "/done"))).await;
+            self.line(super::output::table::printable(&show::text(answer, "/done"))).await;
             return Ok(());
         }
         let sheet = Sheet { whole: answer, rows: vec![answer], columns: &[], nothing: "", notice: None };

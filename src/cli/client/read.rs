@@ -7,12 +7,13 @@ use tidings_agent::compat;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::{spec, table};
 use super::http::{AgentClient, percent_encoded};
 use super::show::{
     Column, Sheet, age, bold, column, dim, endpoint, member_state, micros, pairs, plain, rows, state, text, wide,
 };
 use super::{Common, ScopeArgs, Screen};
+use crate::cli::output::table;
+use crate::cli::settings::spec;
 
 /// Show every member with its state.
 ///

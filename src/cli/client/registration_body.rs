@@ -138,8 +138,8 @@ fn put_tls(put: &mut impl FnMut(&str, Value), tls: &TlsVerification) {
 mod tests {
     use serde_json::json;
 
-    use super::super::super::{check, spec};
     use super::*;
+    use crate::cli::settings::{check, spec};
 
     fn asked(spec: &str) -> Result<Value, CliFailure> {
         registration(&spec::parse_offer(spec).expect("a spec"))

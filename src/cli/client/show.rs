@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use super::super::exit::{CliFailure, Exit};
-use super::super::table::{self, BOLD, Cell, DIM, GREEN, RED, YELLOW};
+use crate::cli::output::table::{self, BOLD, Cell, DIM, GREEN, RED, YELLOW};
 
 /// The format of an answer.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, clap::ValueEnum)]

@@ -8,9 +8,9 @@ use tidings::MemberTags;
 
 use super::super::exit::CliFailure;
 use super::super::output::Output;
-use super::super::tags::merged;
 use super::Common;
 use super::show::{Column, Sheet, bold, column, plain};
+use crate::cli::settings::tags::merged;
 
 const EXAMPLES: &str = "\
 Examples:

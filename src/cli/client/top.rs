@@ -16,11 +16,11 @@ use tokio::task::JoinHandle;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::parse_span;
-use super::super::table::{self, printable};
 use super::Common;
 use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
 use super::show::{Column, rows, text};
+use crate::cli::output::table::{self, printable};
 
 /// The maximum number of pressed keys that wait to be handled.
 const KEYS_WAITING_MAX: usize = 64;

@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::{jsonl, table};
 use super::read::{EVERY_SERVICE, instance_status, missing_index_failure, service_path};
 use super::show::{endpoint, rows, text};
 use super::{Common, ScopeArgs, Screen};
+use crate::cli::output::{jsonl, table};
 
 /// Print the instances of a service, and then each change.
 #[derive(Debug, clap::Args)]

@@ -10,12 +10,14 @@ use tidings_agent::services::ServiceDefinition;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::{check, parse_span, spec, table};
+use super::super::parse_span;
 use super::Common;
 use super::http::{AgentClient, percent_encoded};
 use super::read::member_result;
 use super::registration_body::{millis, registration};
 use super::show::{rows, text};
+use crate::cli::output::table;
+use crate::cli::settings::{check, spec};
 
 /// Extra time to wait while all unreachable members are forgotten. It is enough for some thousands.
 const FORGET_ALL_TIMEOUT: Duration = Duration::from_secs(600);

@@ -1,4 +1,4 @@
-//! The answer to `POST /v2/measure`. `src/http/openapi.json` describes its fields.
+//! The answer to `POST /v2/measure`. `src/api/v2/openapi.json` describes its fields.
 
 use std::collections::BTreeMap;
 

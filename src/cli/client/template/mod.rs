@@ -18,8 +18,9 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::super::{jsonl, parse_span};
+use super::super::parse_span;
 use super::http::{AgentClient, ApiArgs};
+use crate::cli::output::jsonl;
 use template_data::TemplateData;
 
 /// The maximum number of templates of one command line.

@@ -1,0 +1,225 @@
+//! `/v1/catalog`: nodes and the instances on them, healthy or not.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::conversion::ConsulShapes;
+use super::filter::{INSTANCES, NODES, ROWS};
+use super::query::ConsulQuery;
+use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
+use super::{ConsulApi, register};
+use crate::api::state::HttpState;
+use crate::catalog::index::WatchedSubject;
+use crate::checks::{Check, CheckKind, CheckOutcome};
+use crate::http::body::JsonBody;
+use crate::http::error_response::ErrorResponse;
+use crate::http::query::QueryString;
+use crate::http::request_json::RequestJson;
+use crate::services::{ExistingInstance, LocalInstance, LocalServiceError};
+use tidings_core::records::Key;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Members, Service};
+
+pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&ROWS)?;
+    let index = api.wait_for_change(WatchedSubject::Services, &query).await?;
+    let services = api.http.within(&query.scope).services();
+    if filter.is_absent() && !query.asks_for_node_meta() {
+        return Ok(query.answer(index, &ConsulShapes::tags(&services, |_| true)));
+    }
+    let names = ConsulShapes::tags(&services, |offered| {
+        let entry = api.shapes.entry(offered);
+        query.meets_node_meta(&entry.node) && filter.matches(&CatalogService::from(entry))
+    });
+    Ok(query.answer(index, &names))
+}
+
+pub(super) async fn service(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&ROWS)?;
+    let (index, is_stale) = api.wait_for_service(&name, &query).await?;
+    let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
+    let entries = api.shapes.entries_of(service.as_deref());
+    let rows = entries
+        .into_iter()
+        .filter(|entry| query.meets_node_meta(&entry.node) && has_tags(entry, &query.parameters))
+        .map(CatalogService::from)
+        .filter(|row| filter.matches(row));
+    let rows: Vec<_> = rows.collect();
+    if is_stale { query.stale_answer(&api, index, &rows) } else { Ok(query.answer(index, &rows)) }
+}
+
+/// Whether an instance has all requested tags. As in Consul, upper and lower case do not matter.
+pub(super) fn has_tags(entry: &ServiceEntry<'_>, query: &QueryString) -> bool {
+    let has = |tag: &str| entry.service.tags.iter().any(|own| own.eq_ignore_ascii_case(tag));
+    query.values("tag").all(has)
+}
+
+pub(super) async fn nodes(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&NODES)?;
+    let index = api.wait_for_change(WatchedSubject::Members, &query).await?;
+    let members = api.http.reader.members();
+    let services = api.http.reader.services();
+    let mut nodes: Vec<ConsulNode<'_>> = members.iter().map(|member| api.shapes.member(member)).collect();
+    nodes.extend(api.shapes.external_nodes(&services));
+    nodes.retain(|node| query.meets_node_meta(node) && filter.matches(node));
+    nodes.sort_by(|a, b| a.node.cmp(&b.node));
+    Ok(query.answer(index, &nodes))
+}
+
+/// Finds a node by name or id. Returns it with its instances in the requested scope; `None` if there is no such node.
+pub(super) fn on_node<'a>(
+    shapes: &'a ConsulShapes,
+    (services, members): (&'a [Arc<Service>], &'a Members),
+    scope: &LookupScope,
+    asked: &str,
+) -> Option<(ConsulNode<'a>, Vec<ServiceEntry<'a>>)> {
+    let is_it = |node: &ConsulNode<'_>| node.node == asked || node.id == asked;
+    let all = services.iter().flat_map(|service| service.all()).map(|offered| (offered, shapes.entry(offered)));
+    let on: Vec<_> = all.filter(|(_, entry)| is_it(&entry.node)).collect();
+    let node = members.iter().map(|member| shapes.member(member)).find(is_it);
+    let node = node.or_else(|| on.first().map(|(_, entry)| entry.node.clone()))?;
+    let meant = on.into_iter().filter(|(offered, _)| scope.takes_instance(&offered.instance));
+    Some((node, meant.map(|(_, entry)| entry).collect()))
+}
+
+pub(super) async fn node(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Serialize)]
+    #[serde(rename_all = "PascalCase")]
+    struct Answer<'a> {
+        node: ConsulNode<'a>,
+        services: BTreeMap<String, ConsulService<'a>>,
+    }
+    let filter = query.filter(&INSTANCES)?;
+    let index = api.wait_for_change(WatchedSubject::All, &query).await?;
+    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) else {
+        return Ok(query.answer(index, &Value::Null));
+    };
+    let on = on.into_iter().map(|entry| entry.service).filter(|service| filter.matches(service));
+    let services = on.map(|service| (service.id.to_string(), service)).collect();
+    Ok(query.answer(index, &Answer { node, services }))
+}
+
+pub(super) async fn node_services(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Serialize)]
+    #[serde(rename_all = "PascalCase")]
+    struct Answer<'a> {
+        node: Option<ConsulNode<'a>>,
+        services: Vec<ConsulService<'a>>,
+    }
+    let filter = query.filter(&INSTANCES)?;
+    let index = api.wait_for_change(WatchedSubject::All, &query).await?;
+    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let (node, on) = match on_node(&api.shapes, (&services, &members), &query.scope, &name) {
+        Some((node, on)) => (Some(node), on),
+        None => (None, Vec::new()),
+    };
+    let services = on.into_iter().map(|entry| entry.service).filter(|service| filter.matches(service)).collect();
+    Ok(query.answer(index, &Answer { node, services }))
+}
+
+pub(super) async fn datacenters(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
+    let index = api.wait_for_change(WatchedSubject::Members, &query).await?;
+    Ok(query.answer(index, &[&*api.http.datacenter]))
+}
+
+/// Registers an instance on an external node. For this agent's own node it works like a registration at the agent.
+pub(super) async fn register(
+    State(http): State<Arc<HttpState>>,
+    query: Result<ConsulQuery, ErrorResponse>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let query = query?;
+    let offer = register::catalog(&http, JsonBody::of(&said)?, query.parameters.value("ns"))?;
+    // A check that is registered again keeps its level. But clients of the catalog report a new level by registering
+    // the check again, so the level is applied separately.
+    let told = |check: &Check| {
+        (check.kind == CheckKind::Told && !check.id.is_empty()).then(|| (check.id.clone(), check.initial))
+    };
+    let words: Vec<_> = offer.checks.iter().filter_map(told).collect();
+    http.services.register(offer, ExistingInstance::KeepChecks).await?;
+    for (check, level) in words {
+        http.services.report(&check, CheckOutcome::new(level, "")).await?;
+    }
+    Ok(query.local(&true))
+}
+
+/// Removes one check, one instance, or all instances of an external node. Affects only what was registered at this
+/// agent.
+pub(super) async fn deregister(
+    State(http): State<Arc<HttpState>>,
+    query: Result<ConsulQuery, ErrorResponse>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let query = query?;
+    let body = JsonBody::of(&said)?;
+    let node = body.text("node")?.ok_or_else(|| ErrorResponse::bad_request("Node is missing"))?;
+    if let Some(check) = body.text("checkid")? {
+        let removed = match check_on(&http, node, check) {
+            Some(id) => http.services.remove_check(&id).await,
+            None => Ok(()),
+        };
+        return match removed {
+            Ok(()) | Err(LocalServiceError::UnknownCheck { .. }) => Ok(query.local(&true)),
+            Err(error) => Err(error.into()),
+        };
+    }
+    let on = http.services.instances();
+    let on: Vec<Key> =
+        on.iter().filter(|local| is_on(&http, local, node)).map(|local| local.instance.id.clone()).collect();
+    let wanted = match body.text("serviceid")? {
+        Some(id) => {
+            let keys = [id.to_owned(), format!("{node}/{id}")];
+            on.into_iter().filter(|key| keys.iter().any(|wanted| wanted == key.as_str())).collect()
+        }
+        // A request to remove this agent's whole node removes nothing. The agent itself leaves the cluster by
+        // `/v1/agent/leave`.
+        None if *node == **http.registry.name() => Vec::new(),
+        None => on,
+    };
+    for key in wanted {
+        match http.services.deregister(&key).await {
+            Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(query.local(&true))
+}
+
+/// Whether an instance registered at this agent runs on the node with this name.
+fn is_on(http: &HttpState, local: &LocalInstance, node: &str) -> bool {
+    match &local.external {
+        Some(external) => *external.node == *node,
+        None => *node == **http.registry.name(),
+    }
+}
+
+/// Finds a check by the id that clients use for it on its node. At this agent, ids of checks on external nodes begin
+/// with the name of the node.
+fn check_on(http: &HttpState, node: &str, asked: &str) -> Option<String> {
+    let is_there = |id: &String| {
+        let Some(check) = http.services.check(id) else { return false };
+        match &check.instance {
+            Some(instance) => http.services.instance(instance).is_some_and(|local| is_on(http, &local, node)),
+            None => *node == **http.registry.name(),
+        }
+    };
+    [format!("{node}/{asked}"), asked.to_owned()].into_iter().find(is_there)
+}

@@ -1,0 +1,393 @@
+//! Converts members, instances and checks to Consul's JSON objects. Knows nothing of requests.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::shape::{ConsulAddress, ConsulCheck, ConsulNode, ConsulService, ConsulWeights, ServiceEntry};
+use crate::catalog::index::{ScopedSubject, WatchedSubject};
+use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
+use tidings_core::membership::{Member, MemberState, NodeId};
+use tidings_core::records::{Host, Instance, InstanceStatus};
+use tidings_core::view::{KeepReason, Service, ServiceInstance, ViewReader};
+
+/// Id of the check that says whether a member is reachable. Clients of Consul know it.
+pub(super) const MEMBER_CHECK: &str = "serfHealth";
+/// Id of the check that a member has while it is in maintenance.
+pub(super) const MEMBER_MAINTENANCE: &str = "_node_maintenance";
+/// Prefix of the id of the check that an instance has while it is in maintenance. The id of the instance follows.
+pub(super) const SERVICE_MAINTENANCE: &str = "_service_maintenance:";
+/// Prefix of the id of a check that marks an instance as critical while it is starting or draining, although its own
+/// checks may pass. The id of the instance follows.
+const SERVICE_STATUS: &str = "_service_status:";
+
+/// Metadata key for the version of an instance. Consul has no field for the version, nor for the zone, the group and
+/// the protocol.
+pub(super) const META_VERSION: &str = "tidings-version";
+pub(super) const META_ZONE: &str = "tidings-zone";
+pub(super) const META_GROUP: &str = "tidings-group";
+pub(super) const META_PROTOCOL: &str = "tidings-protocol";
+
+/// Converts the current members, instances and checks to Consul's shapes.
+#[derive(Clone, Debug)]
+pub(super) struct ConsulShapes {
+    /// Reads the instances of all scopes.
+    pub(super) reader: ViewReader,
+    pub(super) offers: LocalServices,
+    pub(super) datacenter: Arc<str>,
+}
+
+impl ConsulShapes {
+    pub(super) fn own_id(&self) -> NodeId {
+        self.offers.registry().id()
+    }
+
+    /// A member in the shape of a Consul node.
+    pub(super) fn member<'a>(&'a self, member: &'a Member) -> ConsulNode<'a> {
+        let ip = member.peer.addr.ip().to_canonical();
+        let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
+        let tagged = ["lan", "wan"].into_iter().chain(family).map(|tag| (tag, ip.to_string()));
+        let mut meta: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect();
+        meta.insert("tidings-id", member.peer.id.to_string());
+        if !member.zone.is_empty() {
+            meta.insert("zone", member.zone.to_string());
+        }
+        ConsulNode {
+            id: uuid(member.peer.id),
+            node: Cow::Borrowed(&member.name),
+            address: ip.to_string(),
+            datacenter: Cow::Borrowed(&self.datacenter),
+            tagged_addresses: tagged.collect(),
+            meta,
+            create_index: member.peer.epoch().max(1),
+            modify_index: member.peer.epoch().max(1),
+        }
+    }
+
+    fn external<'a>(&'a self, external: &ExternalNode, offered: &ServiceInstance) -> ConsulNode<'a> {
+        let address = if external.address.is_empty() { host(&offered.instance) } else { external.address.to_string() };
+        ConsulNode {
+            id: uuid_of_name(&external.node),
+            node: Cow::Owned(external.node.to_string()),
+            tagged_addresses: ["lan", "wan"].into_iter().map(|tag| (tag, address.clone())).collect(),
+            address,
+            datacenter: Cow::Borrowed(&self.datacenter),
+            meta: BTreeMap::from([
+                ("external-node", "true".to_owned()),
+                ("tidings-agent", offered.member.name.to_string()),
+            ]),
+            create_index: offered.member.peer.epoch().max(1),
+            modify_index: offered.member.peer.epoch().max(1),
+        }
+    }
+
+    /// The check that says whether a member is reachable, with Consul's texts.
+    pub(super) fn member_check<'a>(&self, node: &ConsulNode<'a>, member: &Member) -> ConsulCheck<'a> {
+        let (status, output) = match is_alive(member.state) {
+            true => ("passing", "Agent alive and reachable"),
+            false => ("critical", "Agent not live or unreachable"),
+        };
+        let check = ConsulCheck::of_node(node, MEMBER_CHECK, "Serf Health Status", status);
+        ConsulCheck { output: Cow::Borrowed(output), ..check }
+    }
+
+    /// The checks of a member. For this agent's own member they include its maintenance and the checks defined for it.
+    pub(super) fn member_checks<'a>(&self, node: &ConsulNode<'a>, member: &Member) -> Vec<ConsulCheck<'a>> {
+        let mut checks = vec![self.member_check(node, member)];
+        if member.peer.id != self.own_id() {
+            return checks;
+        }
+        if let Some(maintenance) = self.offers.member_maintenance() {
+            let check = ConsulCheck::of_node(node, MEMBER_MAINTENANCE, "Node Maintenance Mode", "critical");
+            checks.push(ConsulCheck { notes: Cow::Owned(maintenance.reason.to_string()), ..check });
+        }
+        for local in self.offers.member_checks() {
+            let check = ConsulCheck::of_node(node, "", "", local.level.as_str());
+            checks.push(check.with_local(&local));
+        }
+        checks
+    }
+
+    /// All instances of a service, with their nodes and checks.
+    pub(super) fn entries<'a>(&'a self, service: &'a Service) -> Vec<ServiceEntry<'a>> {
+        let mut entries: Vec<_> = service.all().iter().map(|offered| self.entry(offered)).collect();
+        if service.kept() == Some(KeepReason::Saved) {
+            // These are to be called, and nothing is known against their members.
+            let checks = entries.iter_mut().flat_map(|entry| &mut entry.checks);
+            for check in checks.filter(|check| check.check_id == MEMBER_CHECK) {
+                (check.status, check.output) = ("passing", Cow::Borrowed("Stale: the agent reaches no other member"));
+            }
+        }
+        entries
+    }
+
+    /// All instances of a service, with their nodes and checks. Empty if there is no service.
+    pub(super) fn entries_of<'a>(&'a self, service: Option<&'a Service>) -> Vec<ServiceEntry<'a>> {
+        service.map(|service| self.entries(service)).unwrap_or_default()
+    }
+
+    pub(super) fn entry<'a>(&'a self, offered: &'a ServiceInstance) -> ServiceEntry<'a> {
+        let external = ExternalNode::of(&offered.instance);
+        let node = match &external {
+            Some(external) => self.external(external, offered),
+            None => self.member(&offered.member),
+        };
+        let local =
+            if offered.member.peer.id == self.own_id() { self.offers.instance(&offered.instance.id) } else { None };
+        let service = self.instance(offered, external.as_ref(), local.as_deref());
+        let mut checks = match &external {
+            // An external node has no check of its own. Only if the agent that registered the instance is gone, the
+            // check of that agent's member is shown.
+            Some(_) if is_alive(offered.member.state) => Vec::new(),
+            Some(_) => vec![self.member_check(&node, &offered.member)],
+            None => self.member_checks(&node, &offered.member),
+        };
+        let base = ConsulCheck {
+            service_id: service.id.clone(),
+            service_name: Cow::Borrowed(&offered.instance.service),
+            service_tags: service.tags.clone(),
+            namespace: service.namespace,
+            ..ConsulCheck::of_node(&node, "", "", "critical")
+        };
+        self.instance_checks(base, offered, local.as_deref(), &mut checks);
+        ServiceEntry { node, service, checks }
+    }
+
+    fn instance<'a>(
+        &'a self,
+        offered: &'a ServiceInstance,
+        external: Option<&ExternalNode>,
+        local: Option<&LocalInstance>,
+    ) -> ConsulService<'a> {
+        let instance = &*offered.instance;
+        let mut meta: BTreeMap<&str, &str> = instance.meta.iter().map(|(key, value)| (&**key, &**value)).collect();
+        for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
+            meta.remove(mark);
+        }
+        for (key, value) in [
+            (META_VERSION, &instance.version),
+            (META_ZONE, &instance.zone),
+            (META_GROUP, &instance.group),
+            (META_PROTOCOL, &instance.protocol),
+        ] {
+            if let Some(value) = value {
+                meta.entry(key).or_insert(value);
+            }
+        }
+        let mut tagged: BTreeMap<Cow<'_, str>, ConsulAddress> = instance
+            .addresses
+            .iter()
+            .map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress { address: at.host.to_string(), port: at.port }))
+            .collect();
+        if let Host::Ip(ip) = &instance.address.host {
+            let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
+            for tag in family {
+                let own = || ConsulAddress { address: ip.to_string(), port: instance.address.port };
+                tagged.entry(Cow::Borrowed(tag)).or_insert_with(own);
+            }
+        }
+        let passing = local.map_or(instance.weight, |local| local.weight);
+        let warning = local.and_then(|local| local.warning_weight).unwrap_or(passing);
+        ConsulService {
+            kind: "",
+            id: external.map_or(Cow::Borrowed(instance.id.as_str()), |external| Cow::Owned(external.id.to_string())),
+            service: &instance.service,
+            namespace: instance.namespace.as_deref(),
+            tags: instance.tags.iter().map(|tag| &**tag).collect(),
+            meta,
+            port: instance.address.port,
+            address: host(instance),
+            tagged_addresses: tagged,
+            weights: ConsulWeights { passing, warning },
+            enable_tag_override: false,
+            create_index: instance.registered_at.max(1),
+            modify_index: instance.registered_at.max(1),
+        }
+    }
+
+    /// Adds the checks of an instance to `checks`. For an instance of this agent, these are its real checks. For an
+    /// instance of another agent, one check stands for the published status.
+    fn instance_checks<'a>(
+        &self,
+        base: ConsulCheck<'a>,
+        offered: &'a ServiceInstance,
+        local: Option<&LocalInstance>,
+        checks: &mut Vec<ConsulCheck<'a>>,
+    ) {
+        let (status, id) = (&offered.instance.status, &base.service_id);
+        let real = local.map_or(&[][..], |local| &local.checks);
+        checks.extend(real.iter().map(|check| base.clone().with_local(check)));
+        let hidden = match local {
+            // Maintenance hides the instance's own status. The own status is known only for instances of this agent;
+            // those of other agents count as passing.
+            Some(local) => &local.own_status,
+            None if matches!(status, InstanceStatus::Maintenance(_)) => &InstanceStatus::Passing,
+            None => status,
+        };
+        if real.is_empty() {
+            checks.push(ConsulCheck {
+                check_id: Cow::Owned(format!("service:{id}")),
+                name: Cow::Owned(format!("Service '{}' check", offered.instance.service)),
+                status: status_word(hidden),
+                output: Cow::Borrowed(match hidden {
+                    InstanceStatus::Starting => "starting",
+                    InstanceStatus::Draining => "draining",
+                    _ => "",
+                }),
+                kind: "tidings",
+                ..base.clone()
+            });
+        } else if matches!(status, InstanceStatus::Starting | InstanceStatus::Draining) {
+            checks.push(ConsulCheck {
+                check_id: Cow::Owned(format!("{SERVICE_STATUS}{id}")),
+                name: Cow::Borrowed("Service Status"),
+                output: Cow::Borrowed(status.as_str()),
+                ..base.clone()
+            });
+        }
+        let reason = match (local.and_then(|local| local.maintenance.as_ref()), status) {
+            (Some(maintenance), _) => Some(Cow::Owned(maintenance.reason.to_string())),
+            // For an instance of this agent, the maintenance of the whole member is shown by a check of the member.
+            (None, InstanceStatus::Maintenance(reason)) if local.is_none() => Some(Cow::Borrowed(&**reason)),
+            _ => None,
+        };
+        if let Some(notes) = reason {
+            checks.push(ConsulCheck {
+                check_id: Cow::Owned(format!("{SERVICE_MAINTENANCE}{id}")),
+                name: Cow::Borrowed("Service Maintenance Mode"),
+                notes,
+                kind: "maintenance",
+                ..base
+            });
+        }
+    }
+
+    /// The names of the services that have an instance for which `is_such` holds, each with the tags of these
+    /// instances.
+    pub(super) fn tags(
+        services: &[Arc<Service>],
+        is_such: impl Fn(&ServiceInstance) -> bool,
+    ) -> BTreeMap<&str, Vec<&str>> {
+        let mut names = BTreeMap::new();
+        for service in services {
+            let mut found = service.all().iter().filter(|offered| is_such(offered)).peekable();
+            if found.peek().is_some() {
+                let tags: BTreeSet<&str> =
+                    found.flat_map(|offered| offered.instance.tags.iter().map(|tag| &**tag)).collect();
+                names.insert(&**service.name(), tags.into_iter().collect());
+            }
+        }
+        names
+    }
+
+    /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
+    pub(super) fn own_entries<'a>(&'a self, services: &'a [Arc<Service>]) -> impl Iterator<Item = ServiceEntry<'a>> {
+        let own = self.own_id();
+        let all = services.iter().flat_map(|service| service.all());
+        all.filter(move |offered| offered.member.peer.id == own && !offered.instance.meta.contains_key(EXTERNAL_NODE))
+            .map(|offered| self.entry(offered))
+    }
+
+    /// Whether responses about a subject contain data that only this agent has: its own checks.
+    pub(super) fn is_local(&self, ScopedSubject { subject, scope }: ScopedSubject<'_>) -> bool {
+        match subject {
+            WatchedSubject::Service(name) => {
+                let own = self.own_id();
+                let service = self.reader.scoped(scope.clone()).service(name);
+                service.is_some_and(|service| service.all().iter().any(|offered| offered.member.peer.id == own))
+            }
+            WatchedSubject::Services | WatchedSubject::Members => false,
+            WatchedSubject::Checks | WatchedSubject::All => true,
+        }
+    }
+
+    /// The external nodes, by name. A node with several instances is listed once.
+    pub(super) fn external_nodes<'a>(&'a self, services: &'a [Arc<Service>]) -> Vec<ConsulNode<'a>> {
+        let is_external = |offered: &&ServiceInstance| offered.instance.meta.contains_key(EXTERNAL_NODE);
+        let all = services.iter().flat_map(|service| service.all().iter().filter(is_external));
+        let nodes = all.map(|offered| self.entry(offered).node);
+        let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect();
+        by_name.into_values().collect()
+    }
+}
+
+/// The UUID that `/v1` reports for a member. It contains the 64 bits of the member's id, and the bits that mark a UUID
+/// of version 8 (RFC 9562).
+pub(super) fn uuid(id: NodeId) -> String {
+    let id = u128::from(id.0);
+    let bits = ((id >> 16) << 80) | (8 << 76) | (((id >> 4) & 0xfff) << 64) | (2 << 62) | ((id & 0xf) << 58);
+    uuid_text(bits | 0x0074_6964_696e_6773)
+}
+
+/// The UUID that `/v1` reports for an external node. It is derived from the node's name.
+fn uuid_of_name(name: &str) -> String {
+    let bits = xxh3_128(name.as_bytes());
+    uuid_text((bits & !(0xf << 76) & !(3 << 62)) | (8 << 76) | (2 << 62))
+}
+
+fn uuid_text(bits: u128) -> String {
+    let hex = format!("{bits:032x}");
+    [&hex[..8], &hex[8..12], &hex[12..16], &hex[16..20], &hex[20..]].join("-")
+}
+
+/// The worst of these statuses; `passing` if there are none.
+pub(super) fn worst<'s>(statuses: impl IntoIterator<Item = &'s str>) -> &'static str {
+    let rank = |status: &str| match status {
+        "passing" => 0,
+        "warning" => 1,
+        _ => 2,
+    };
+    ["passing", "warning", "critical"][statuses.into_iter().map(rank).max().unwrap_or(0)]
+}
+
+const fn status_word(status: &InstanceStatus) -> &'static str {
+    match status {
+        InstanceStatus::Passing => "passing",
+        InstanceStatus::Warning => "warning",
+        InstanceStatus::Starting
+        | InstanceStatus::Critical
+        | InstanceStatus::Draining
+        | InstanceStatus::Maintenance(_) => "critical",
+    }
+}
+
+/// Whether `/v1` reports a member as alive. A suspected member counts as alive until the suspicion is confirmed.
+pub(super) fn is_alive(state: MemberState) -> bool {
+    matches!(state, MemberState::Reachable | MemberState::Suspect)
+}
+
+fn host(instance: &Instance) -> String {
+    match &instance.address.host {
+        Host::Ip(ip) => ip.to_string(),
+        Host::Name(name) => name.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ids_of_members_become_uuids_that_differ_when_they_do() {
+        let bits = |text: &str| u128::from_str_radix(&text.replace('-', ""), 16).unwrap();
+        let mut seen = BTreeSet::new();
+        for shift in 0..64 {
+            let text = uuid(NodeId(1 << shift));
+            assert_eq!((text.len(), &text[14..15]), (36, "8"), "version 8: {text}");
+            assert_eq!(bits(&text) >> 62 & 3, 2, "the variant of RFC 9562: {text}");
+            assert!(seen.insert(text));
+        }
+        assert!(seen.insert(uuid(NodeId(u64::MAX))) && seen.insert(uuid(NodeId(0))));
+        assert!(seen.insert(uuid_of_name("rds")) && uuid_of_name("rds") == uuid_of_name("rds"));
+        assert_eq!(&uuid_of_name("rds")[14..15], "8");
+    }
+
+    #[test]
+    fn the_worst_of_none_is_passing() {
+        assert_eq!(worst([]), "passing");
+        assert_eq!(worst(["passing", "warning"]), "warning");
+        assert_eq!(worst(["critical", "warning"]), "critical");
+    }
+}

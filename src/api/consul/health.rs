@@ -1,0 +1,124 @@
+//! `/v1/health`: instances with their checks.
+
+use axum::extract::{Path, State};
+use axum::response::Response;
+
+use super::ConsulApi;
+use super::catalog::{has_tags, on_node};
+use super::conversion::uuid;
+use super::filter::{CHECKS, ENTRIES};
+use super::query::{ConsulQuery, with_index};
+use super::shape::{ConsulCheck, ServiceEntry};
+use crate::catalog::index::WatchedSubject;
+use crate::http::error_response::ErrorResponse;
+
+/// Kind of a cached response: all instances of a service. The next constant is the kind with passing instances only.
+const ALL: u8 = 0;
+const PASSING: u8 = 1;
+
+/// The query parameters with which a response about a service can be cached. All other parameters filter the response
+/// or change its format.
+const CACHEABLE_PARAMETERS: [&str; 9] =
+    ["index", "wait", "stale", "consistent", "cached", "passing", "dc", "token", "merge-central-config"];
+
+pub(super) async fn service(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&ENTRIES)?;
+    let is_passing = query.parameters.flag("passing")?;
+    let kind = if is_passing { PASSING } else { ALL };
+    let is_plain = query.parameters.has_only(&CACHEABLE_PARAMETERS);
+    let subject = WatchedSubject::Service(&name);
+    let (index, is_stale) = api.wait_for_service(&name, &query).await?;
+    let subject = subject.within(&query.scope);
+    if is_plain
+        && !is_stale
+        && let Some((index, body)) = api.indexes.cached_response(subject, kind)
+    {
+        return Ok(with_index(index, body));
+    }
+    let is_wanted = |entry: &ServiceEntry<'_>| {
+        (!is_passing || entry.checks.iter().all(|check| check.status == "passing"))
+            && query.meets_node_meta(&entry.node)
+            && has_tags(entry, &query.parameters)
+            && filter.matches(entry)
+    };
+    if is_stale {
+        let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
+        let entries: Vec<_> = api.shapes.entries_of(service.as_deref()).into_iter().filter(is_wanted).collect();
+        return query.stale_answer(&api, index, &entries);
+    }
+    let body = || {
+        let service = api.http.within(&query.scope).service(&name);
+        let entries = api.shapes.entries_of(service.as_deref());
+        query.json(&entries.into_iter().filter(is_wanted).collect::<Vec<_>>())
+    };
+    let (index, body) = if is_plain { api.indexes.cache_response(subject, kind, body) } else { (index, body()) };
+    Ok(with_index(index, body))
+}
+
+pub(super) async fn checks(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&CHECKS)?;
+    let index = api.wait_for_change(WatchedSubject::Service(&name), &query).await?;
+    let service = api.http.within(&query.scope).service(&name);
+    let entries = api.shapes.entries_of(service.as_deref());
+    let entries = entries.into_iter().filter(|entry| query.meets_node_meta(&entry.node));
+    let checks = entries.flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty());
+    Ok(query.answer(index, &checks.filter(|check| filter.matches(check)).collect::<Vec<_>>()))
+}
+
+pub(super) async fn node(
+    State(api): State<ConsulApi>,
+    Path(name): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    let filter = query.filter(&CHECKS)?;
+    let index = api.wait_for_change(WatchedSubject::All, &query).await?;
+    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let mut checks = Vec::new();
+    if let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) {
+        if let Some(member) = members.iter().find(|member| uuid(member.peer.id) == node.id) {
+            checks = api.shapes.member_checks(&node, member);
+        }
+        checks.extend(of_services(on));
+    }
+    checks.retain(|check| filter.matches(check));
+    Ok(query.answer(index, &checks))
+}
+
+/// The checks of instances. Checks of their node are left out, because they would be repeated for each instance.
+fn of_services<'a>(entries: Vec<ServiceEntry<'a>>) -> impl Iterator<Item = ConsulCheck<'a>> {
+    entries.into_iter().flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty())
+}
+
+pub(super) async fn state(
+    State(api): State<ConsulApi>,
+    Path(state): Path<String>,
+    query: ConsulQuery,
+) -> Result<Response, ErrorResponse> {
+    if !matches!(state.as_str(), "any" | "passing" | "warning" | "critical") {
+        return Err(ErrorResponse::bad_request(format!("a state is any, passing, warning or critical, not {state:?}")));
+    }
+    let filter = query.filter(&CHECKS)?;
+    let index = api.wait_for_change(WatchedSubject::Checks, &query).await?;
+    let (services, members) = (api.http.within(&query.scope).services(), api.http.reader.members());
+    let mut checks = Vec::new();
+    for member in members.iter() {
+        let node = api.shapes.member(member);
+        if query.meets_node_meta(&node) {
+            checks.extend(api.shapes.member_checks(&node, member));
+        }
+    }
+    for service in &services {
+        let entries = api.shapes.entries(service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
+        checks.extend(of_services(entries.collect()));
+    }
+    checks.retain(|check| (state == "any" || check.status == state) && filter.matches(check));
+    Ok(query.answer(index, &checks))
+}

@@ -1,0 +1,181 @@
+//! `/v1`: the part of Consul's API that clients need, written from its documentation. `docs/consul.md` lists the
+//! clients that work.
+
+mod agent;
+mod catalog;
+mod conversion;
+mod digest;
+mod filter;
+mod health;
+mod query;
+mod register;
+mod shape;
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use axum::Router;
+use axum::extract::{FromRef, Request};
+use axum::http::StatusCode;
+use axum::response::Response;
+use axum::routing::{get, put};
+use bytes::Bytes;
+
+use super::state::HttpState;
+use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
+use crate::http::error_response::{ErrorResponse, check_service, with_type};
+use conversion::ConsulShapes;
+use digest::digest;
+use query::ConsulQuery;
+pub use register::{consul_check, consul_service};
+use tidings::net::driver::unix_ms;
+
+const JSON: &str = "application/json";
+
+/// The namespace that Consul reports for instances without one.
+const NAMESPACE_DEFAULT: &str = "default";
+
+/// The state of the handlers of `/v1`.
+#[derive(Clone)]
+pub(super) struct ConsulApi {
+    http: Arc<HttpState>,
+    shapes: Arc<ConsulShapes>,
+    indexes: Arc<ChangeIndexes>,
+}
+
+impl FromRef<ConsulApi> for Arc<HttpState> {
+    fn from_ref(api: &ConsulApi) -> Self {
+        Arc::clone(&api.http)
+    }
+}
+
+impl ConsulApi {
+    pub(super) fn new(http: Arc<HttpState>) -> Self {
+        let (reader, services) = (http.reader.clone(), http.services.clone());
+        let shapes = ConsulShapes { reader, offers: services.clone(), datacenter: Arc::clone(&http.datacenter) };
+        let shapes = Arc::new(shapes);
+        let (hashed, local, changes) = (Arc::clone(&shapes), Arc::clone(&shapes), services.changes());
+        let local = LocalDataSource {
+            version: Box::new(move || *changes.borrow()),
+            output_version: Box::new(move || services.output_revision()),
+            has_local_data: Box::new(move |subject| local.is_local(subject)),
+        };
+        let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&hashed, subject));
+        let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local));
+        Self { http, shapes, indexes }
+    }
+
+    pub(super) fn indexes(&self) -> Arc<ChangeIndexes> {
+        Arc::clone(&self.indexes)
+    }
+
+    /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least
+    /// as new. Fails if this agent's view may be incomplete or outdated after the wait.
+    async fn wait_for_change(&self, subject: WatchedSubject<'_>, query: &ConsulQuery) -> Result<u64, ErrorResponse> {
+        if let WatchedSubject::Service(name) = subject {
+            check_service(name)?;
+        }
+        let index = self.http.wait_for_change(&self.indexes, subject.within(&query.scope), query.blocking).await;
+        self.http.require_current()?;
+        Ok(index)
+    }
+
+    /// Like [`wait_for_change`](Self::wait_for_change), for a lookup that the fallback can answer. Also returns whether
+    /// the answer is stale.
+    async fn wait_for_service(&self, name: &str, query: &ConsulQuery) -> Result<(u64, bool), ErrorResponse> {
+        check_service(name)?;
+        let subject = WatchedSubject::Service(name).within(&query.scope);
+        let index = self.http.wait_for_change(&self.indexes, subject, query.blocking).await;
+        let is_stale = self.http.fallback.is_active();
+        if !is_stale {
+            self.http.require_current()?;
+        }
+        Ok((index, is_stale))
+    }
+}
+
+/// All supported routes under `/v1`.
+pub(super) fn router(api: ConsulApi) -> Router<Arc<HttpState>> {
+    Router::new()
+        .route("/v1/catalog/services", get(catalog::services))
+        .route("/v1/catalog/service/{service}", get(catalog::service))
+        .route("/v1/catalog/nodes", get(catalog::nodes))
+        .route("/v1/catalog/node/{node}", get(catalog::node))
+        .route("/v1/catalog/node-services/{node}", get(catalog::node_services))
+        .route("/v1/catalog/datacenters", get(catalog::datacenters))
+        .route("/v1/catalog/register", put(catalog::register))
+        .route("/v1/catalog/deregister", put(catalog::deregister))
+        .route("/v1/health/service/{service}", get(health::service))
+        .route("/v1/health/checks/{service}", get(health::checks))
+        .route("/v1/health/node/{node}", get(health::node))
+        .route("/v1/health/state/{state}", get(health::state))
+        .route("/v1/status/leader", get(agent::leader))
+        .route("/v1/status/peers", get(agent::peers))
+        .route("/v1/agent/self", get(agent::agent_self))
+        .route("/v1/agent/members", get(agent::members))
+        .route("/v1/agent/metrics", get(agent::metrics))
+        .route("/v1/agent/services", get(agent::services))
+        .route("/v1/agent/service/{id}", get(agent::service))
+        .route("/v1/agent/checks", get(agent::checks))
+        .route("/v1/agent/health/service/name/{name}", get(agent::health_by_name))
+        .route("/v1/agent/health/service/id/{id}", get(agent::health_by_id))
+        .route("/v1/agent/service/register", put(agent::register))
+        .route("/v1/agent/service/deregister/{id}", put(agent::deregister))
+        .route("/v1/agent/service/maintenance/{id}", put(agent::service_maintenance))
+        .route("/v1/agent/maintenance", put(agent::maintenance))
+        .route("/v1/agent/check/register", put(agent::register_check))
+        .route("/v1/agent/check/deregister/{id}", put(agent::deregister_check))
+        .route("/v1/agent/check/pass/{id}", put(agent::pass))
+        .route("/v1/agent/check/warn/{id}", put(agent::warn))
+        .route("/v1/agent/check/fail/{id}", put(agent::fail))
+        .route("/v1/agent/check/update/{id}", put(agent::update))
+        .route("/v1/agent/join/{address}", put(agent::join))
+        .route("/v1/agent/leave", put(agent::leave))
+        .route("/v1/agent/force-leave/{node}", put(agent::force_leave))
+        .with_state(api)
+}
+
+/// The parts of Consul's API that are not supported, by the start of their path, each with the reason.
+const UNSUPPORTED: [(&str, &str); 22] = [
+    ("/v1/session/", "sessions are locks, and locks need consensus, which tidings does without"),
+    ("/v1/kv", "tidings keeps no keys and values: what members offer is all that it spreads"),
+    ("/v1/txn", "transactions need consensus, which tidings does without"),
+    ("/v1/event/", "tidings sends no user events; what happens to members and services is at /v2/events"),
+    ("/v1/query", "there are no prepared queries; ask /v1/health/service with a filter"),
+    ("/v1/connect/", "there is no service mesh here: tidings tells where services are and carries no traffic"),
+    ("/v1/discovery-chain/", "there is no service mesh here"),
+    ("/v1/config", "there are no central configuration entries; each agent has its own, see /v2/config"),
+    ("/v1/acl/", "there are no ACLs; an agent has tokens with the scopes read and write, in a file"),
+    ("/v1/operator/", "there are no servers to operate: every agent is a member like the others"),
+    ("/v1/coordinate/", "there are no network coordinates; measured round-trip times are at /v2/rtt"),
+    ("/v1/snapshot", "there is nothing to save: every member holds the whole view"),
+    ("/v1/peering", "clusters are not peered"),
+    ("/v1/namespace", "namespaces are a field of an instance, and not managed"),
+    ("/v1/partition", "there are no admin partitions"),
+    ("/v1/catalog/connect/", "there is no service mesh here"),
+    ("/v1/catalog/gateway-services/", "there is no service mesh here"),
+    ("/v1/health/connect/", "there is no service mesh here"),
+    ("/v1/health/ingress/", "there is no service mesh here"),
+    ("/v1/agent/connect/", "there is no service mesh here: tidings makes no certificates for services"),
+    ("/v1/agent/token/", "tokens are in the file that the agent was started with"),
+    ("/v1/agent/", "this call to the agent is not offered"),
+];
+
+/// Answers requests without a route: status 501 with the reason for unsupported parts of Consul's API, otherwise 404.
+pub(super) async fn fallback(request: Request) -> ErrorResponse {
+    let path = request.uri().path();
+    let reason = UNSUPPORTED.iter().find(|(first, _)| path.starts_with(first)).map(|(_, reason)| *reason);
+    match reason {
+        Some(reason) => ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, format!("not implemented: {reason}")),
+        None => ErrorResponse::not_found(format!("there is nothing at {path}")),
+    }
+}
+
+/// An empty response with status 200, which clients take for success.
+fn empty_ok() -> Response {
+    with_type(StatusCode::OK, JSON, Bytes::new())
+}
+
+fn owned(text: &str) -> Cow<'static, str> {
+    Cow::Owned(text.to_owned())
+}

@@ -1,0 +1,254 @@
+//! The keys that follow from the view, each with the revision at which it last changed here.
+//!
+//! Only the latest state of each key is kept, so a slow watcher costs no memory. Revisions are microseconds since the
+//! Unix epoch, so that they go on growing after a restart.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::{Bound, RangeBounds};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use tokio::sync::watch;
+
+use super::entry::EtcdEntry;
+use super::messages::{KeyValue, ResponseHeader};
+use crate::api::state::HttpState;
+use crate::http::grpc::view_changes;
+use tidings_core::view::{Service, ServiceInstance, ViewReader};
+
+/// Maximum number of deleted keys that are remembered for watchers that return.
+const DELETED_KEYS_MAX: usize = 16_384;
+
+/// How many of its latest revisions the agent can tell from those of other agents.
+const REVISIONS_KEPT: usize = 16_384;
+
+/// The keyspace of this agent. It follows the view.
+pub(super) struct SharedKeyspace {
+    reader: ViewReader,
+    keyspace: Mutex<Keyspace>,
+    revision: watch::Sender<i64>,
+}
+
+impl SharedKeyspace {
+    pub(super) fn start(http: &HttpState) -> Arc<Self> {
+        let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
+        let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
+        let mut keyspace = Keyspace { header, ..Keyspace::default() };
+        keyspace.next_revision();
+        // Watchers from before a restart must learn which of their keys were deleted in the meantime.
+        keyspace.update(http.registry.saved_view().map(|saved| saved.reader().services()).unwrap_or_default());
+        let (reader, revision) = (http.registry.reader(), watch::Sender::new(0));
+        let shared = Arc::new(Self { reader, keyspace: Mutex::new(keyspace), revision });
+        let (following, mut changes) = (Arc::clone(&shared), view_changes(http));
+        changes.mark_changed();
+        tokio::spawn(http.registry.panics().clone().fatal("informs etcd clients of changes", async move {
+            while changes.changed().await.is_ok() {
+                drop(following.read());
+            }
+        }));
+        shared
+    }
+
+    /// The keyspace, with all changes of the view so far. So a client reads what it has just written.
+    pub(super) fn read(&self) -> MutexGuard<'_, Keyspace> {
+        let mut keyspace = self.keyspace.lock().unwrap_or_else(PoisonError::into_inner);
+        let published = self.reader.published();
+        if keyspace.published.replace(published) != Some(published) {
+            keyspace.update(self.reader.services());
+            self.revision.send_if_modified(|known| std::mem::replace(known, keyspace.revision()) != *known);
+        }
+        keyspace
+    }
+
+    /// A receiver that is notified of each new revision.
+    pub(super) fn changes(&self) -> watch::Receiver<i64> {
+        self.revision.subscribe()
+    }
+}
+
+/// A key that exists, or was deleted.
+pub(super) struct StoredKey {
+    /// For a deleted key, only the key and the revision are set.
+    pub(super) kv: KeyValue,
+    /// What the last change replaced.
+    pub(super) previous: Option<KeyValue>,
+    /// The instance behind the key; `None` if the key is deleted.
+    pub(super) source: Option<ServiceInstance>,
+}
+
+#[derive(Default)]
+pub(super) struct Keyspace {
+    header: ResponseHeader,
+    keys: BTreeMap<Vec<u8>, StoredKey>,
+    /// All keys, by the revision of their last change.
+    by_revision: BTreeMap<i64, Vec<u8>>,
+    /// The revisions of the deleted keys.
+    deleted: BTreeSet<i64>,
+    latest_revisions: VecDeque<i64>,
+    /// The snapshots from which the keys are derived, and the number of their publication.
+    services: BTreeMap<Arc<str>, Arc<Service>>,
+    published: Option<u64>,
+}
+
+impl Keyspace {
+    pub(super) fn header(&self) -> Option<ResponseHeader> {
+        Some(self.header.clone())
+    }
+
+    pub(super) const fn revision(&self) -> i64 {
+        self.header.revision
+    }
+
+    /// Whether this is a recent revision of this agent. Any other number says nothing about what a client has seen.
+    pub(super) fn has_issued(&self, revision: i64) -> bool {
+        self.latest_revisions.binary_search(&revision).is_ok()
+    }
+
+    /// The keys of a range that exist, in order.
+    pub(super) fn range<'k>(&'k self, range: &KeyRange) -> impl Iterator<Item = &'k StoredKey> + use<'k> {
+        self.keys.range(range.0.clone()).map(|(_, stored)| stored).filter(|stored| stored.source.is_some())
+    }
+
+    /// The keys of a range that were changed or deleted after a revision, the oldest change first.
+    pub(super) fn changed_after(&self, revision: i64, range: &KeyRange) -> impl Iterator<Item = &StoredKey> {
+        let changed = self.by_revision.range((Bound::Excluded(revision), Bound::Unbounded));
+        changed.filter(|(_, key)| range.contains(key)).map(|(_, key)| &self.keys[key])
+    }
+
+    fn update(&mut self, services: Vec<Arc<Service>>) {
+        let mut before = std::mem::take(&mut self.services);
+        for service in services {
+            match before.remove(service.name()) {
+                Some(old) if Arc::ptr_eq(&old, &service) => {}
+                old => self.update_service(old.as_deref(), &service),
+            }
+            self.services.insert(Arc::clone(service.name()), service);
+        }
+        for (name, old) in before {
+            self.update_service(Some(&old), &Service::empty(&name));
+        }
+    }
+
+    fn update_service(&mut self, before: Option<&Service>, service: &Service) {
+        for one in service.unhealthy().iter().filter(|one| EtcdEntry::of(&one.instance).is_some()) {
+            // A deletion must have a previous value, even if this agent has never listed the key.
+            if !self.keys.contains_key(one.instance.id.as_str().as_bytes()) {
+                self.set(one.instance.id.as_str().as_bytes(), Some(one));
+            }
+        }
+        let known = before.into_iter().chain([service]).flat_map(Service::all);
+        let mut sources: BTreeMap<&str, Option<&ServiceInstance>> =
+            known.filter_map(|one| Some((EtcdEntry::of(&one.instance)?.key, None))).collect();
+        // After a client has moved, two agents have its key for a while. The later registration counts.
+        for one in service.all().iter().filter(|one| service.is_usable(one)) {
+            if let Some(source) = EtcdEntry::of(&one.instance).and_then(|entry| sources.get_mut(entry.key))
+                && source.is_none_or(|other| other.instance.registered_at < one.instance.registered_at)
+            {
+                *source = Some(one);
+            }
+        }
+        for (key, source) in sources {
+            self.set(key.as_bytes(), source);
+        }
+    }
+
+    /// Stores a key, or its deletion if `source` is `None`. That takes a revision only if clients see a difference.
+    fn set(&mut self, key: &[u8], source: Option<&ServiceInstance>) {
+        let read = |one: &ServiceInstance| {
+            EtcdEntry::of(&one.instance).map(|entry| (entry.value_for_readers(&one.instance).into_owned(), entry.lease))
+        };
+        let entry = source.and_then(read);
+        let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
+        if let Some(stored) = self.keys.get_mut(key)
+            && stored.source.is_some().then_some((&stored.kv.value[..], stored.kv.lease)) == content
+        {
+            stored.source = source.cloned();
+            return;
+        }
+        let previous = self.remove(key).filter(|stored| stored.source.is_some()).map(|stored| stored.kv);
+        let revision = self.next_revision();
+        let mut kv = KeyValue { key: key.to_vec(), mod_revision: revision, ..KeyValue::default() };
+        if let Some((value, lease)) = content {
+            (kv.value, kv.lease) = (value.to_vec(), lease);
+            (kv.create_revision, kv.version) =
+                previous.as_ref().map_or((revision, 1), |previous| (previous.create_revision, previous.version + 1));
+        } else {
+            self.note_deletion(revision);
+        }
+        self.by_revision.insert(revision, key.to_vec());
+        self.keys.insert(key.to_vec(), StoredKey { kv, previous, source: source.cloned() });
+    }
+
+    fn note_deletion(&mut self, revision: i64) {
+        if let Some(oldest) = self.deleted.first().filter(|_| self.deleted.len() == DELETED_KEYS_MAX) {
+            self.remove(&self.by_revision[oldest].clone());
+        }
+        self.deleted.insert(revision);
+    }
+
+    fn remove(&mut self, key: &[u8]) -> Option<StoredKey> {
+        let stored = self.keys.remove(key)?;
+        self.by_revision.remove(&stored.kv.mod_revision);
+        self.deleted.remove(&stored.kv.mod_revision);
+        Some(stored)
+    }
+
+    #[expect(clippy::disallowed_methods, reason = "revisions must grow across restarts")]
+    fn next_revision(&mut self) -> i64 {
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_micros() as i64);
+        self.header.revision = now.max(self.header.revision + 1);
+        if self.latest_revisions.len() == REVISIONS_KEPT {
+            self.latest_revisions.pop_front();
+        }
+        self.latest_revisions.push_back(self.header.revision);
+        self.header.revision
+    }
+}
+
+/// A range of keys.
+pub(super) struct KeyRange((Bound<Vec<u8>>, Bound<Vec<u8>>));
+
+impl KeyRange {
+    /// A range as etcd writes it: an empty `end` stands for the key alone, and a zero byte for no end.
+    pub(super) fn new(key: &[u8], end: &[u8]) -> Self {
+        // Bytes beyond the longest possible key change no comparison, and a watch would have to store them.
+        let cut = |bound: &[u8]| bound[..bound.len().min(tidings_core::records::limits::ID_BYTES_MAX + 1)].to_vec();
+        let end = match end {
+            [] => Bound::Included(cut(key)),
+            [0] => Bound::Unbounded,
+            _ => Bound::Excluded(cut(end.max(key))),
+        };
+        Self((Bound::Included(cut(key)), end))
+    }
+
+    pub(super) fn contains(&self, key: &[u8]) -> bool {
+        let (start, end) = &self.0;
+        RangeBounds::<[u8]>::contains(&(start.as_ref().map(Vec::as_slice), end.as_ref().map(Vec::as_slice)), key)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::collection::vec;
+
+    use super::*;
+
+    #[test]
+    fn only_the_latest_deletions_are_remembered() {
+        let mut keyspace = Keyspace::default();
+        (0..=DELETED_KEYS_MAX).for_each(|number| keyspace.set(number.to_string().as_bytes(), None));
+        assert_eq!(keyspace.changed_after(0, &KeyRange::new(b"", &[0])).count(), DELETED_KEYS_MAX);
+        assert!(!keyspace.keys.contains_key(&b"0"[..]) && keyspace.latest_revisions.len() == REVISIONS_KEPT);
+    }
+
+    proptest::proptest! {
+        #[test]
+        fn any_range_has_the_keys_that_it_has_in_etcd(from in vec(0..3_u8, 0..3), end in vec(0..3_u8, 0..3)) {
+            let (mut keyspace, key, range) = (Keyspace::default(), vec![1, 1], KeyRange::new(&from, &end));
+            keyspace.set(&key, None);
+            let is_within = if end.is_empty() { key == from } else { key >= from && (end == [0] || key < end) };
+            proptest::prop_assert_eq!(keyspace.changed_after(0, &range).count(), usize::from(is_within));
+            proptest::prop_assert_eq!(keyspace.range(&range).count(), 0);
+        }
+    }
+}

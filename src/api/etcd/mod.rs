@@ -1,0 +1,153 @@
+//! The part of etcd's API, version 3, with which programs register and find services. `docs/etcd.md` lists the calls.
+//!
+//! Each key is an instance with a lease. Its value travels in the metadata of the instance, so every agent can derive
+//! all keys from its view. The module is public only for tests and fuzzing.
+
+pub mod entry;
+mod keyspace;
+mod kv;
+mod lease;
+pub mod messages;
+mod watch;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Uri};
+use axum::response::Response;
+use axum::routing::post;
+use tonic::Status;
+
+use self::keyspace::SharedKeyspace;
+use self::lease::EtcdLeases;
+use self::messages::{AuthenticateRequest, AuthenticateResponse, EtcdMember, MemberListResponse, StatusResponse};
+use super::state::HttpState;
+use crate::connections::ClientOrigin;
+use crate::http::auth::TokenScope;
+use crate::http::grpc::{self, reply, request};
+
+/// The version of etcd whose API this agent follows. Some clients refuse servers with an old one.
+const ETCD_VERSION: &str = "3.5.0";
+
+/// Maximum size of a request on a stream of watches or keep-alives.
+const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
+
+pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let keyspace = SharedKeyspace::start(http);
+    let leases = EtcdLeases::restore(Arc::clone(http), Arc::clone(&keyspace));
+    Router::new()
+        .route("/etcdserverpb.{*method}", post(call))
+        .route("/v3lockpb.{*method}", post(call))
+        .route("/v3electionpb.{*method}", post(call))
+        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, leases }))
+}
+
+/// What all calls share.
+struct EtcdApi {
+    http: Arc<HttpState>,
+    keyspace: Arc<SharedKeyspace>,
+    leases: EtcdLeases,
+}
+
+async fn call(State(api): State<Arc<EtcdApi>>, call: Request) -> Response {
+    dispatch(api, call).await.unwrap_or_else(Status::into_http)
+}
+
+async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> {
+    let (head, body) = call.into_parts();
+    let (http, method) = (&Arc::clone(&api.http), head.uri.path().trim_start_matches("/etcdserverpb."));
+    match method {
+        "Auth/Authenticate" => return Ok(reply(&api.authenticate(grpc::anonymous_request(body).await?)?)),
+        "KV/Put" | "KV/DeleteRange" | "Lease/LeaseGrant" | "Lease/LeaseRevoke" | "Lease/LeaseKeepAlive" => {
+            api.authorize(&head.headers, TokenScope::Write)?;
+        }
+        _ => api.authorize(&head.headers, TokenScope::Read)?,
+    }
+    // Writes do not wait for the join. A client whose keep-alives fail for a whole TTL gives its lease up.
+    if method == "Watch/Watch" && http.knows_nothing() {
+        return Err(not_joined());
+    }
+    Ok(match method {
+        "KV/Range" => reply(&kv::range(&api, &request(http, body).await?)?),
+        "KV/Put" => reply(&kv::put(&api, &request(http, body).await?).await?),
+        "KV/DeleteRange" => reply(&kv::delete_range(&api, &request(http, body).await?).await?),
+        "KV/Txn" => reply(&kv::txn(&api, &request(http, body).await?, &head.headers).await?),
+        "Watch/Watch" => grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream)),
+        "Lease/LeaseGrant" => reply(&api.leases.grant(&request(http, body).await?)?),
+        "Lease/LeaseRevoke" => reply(&api.leases.revoke(request(http, body).await?).await?),
+        "Lease/LeaseTimeToLive" => reply(&api.leases.time_to_live(&request(http, body).await?)),
+        "Lease/LeaseKeepAlive" => {
+            let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
+            grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| async move {
+                api.leases.keep_alive(stream, origin).await
+            })
+        }
+        "Lease/LeaseLeases" => request(http, body).await.map(|()| reply(&api.leases.list()))?,
+        "Maintenance/Status" => request(http, body).await.map(|()| reply(&api.status()))?,
+        // `etcdctl endpoint health` asks for alarms. There are none.
+        "Maintenance/Alarm" => request(http, body).await.map(|()| reply(&()))?,
+        "Cluster/MemberList" => request(http, body).await.map(|()| reply(&api.members(&head.uri)))?,
+        _ if method.starts_with("/v3") => return Err(needs_consensus("locks and elections")),
+        _ => return Err(Status::unimplemented(format!("tidings is only a service registry: it has no {method}"))),
+    })
+}
+
+impl EtcdApi {
+    fn authorize(&self, headers: &HeaderMap, needed: TokenScope) -> Result<(), Status> {
+        let Some(tokens) = self.http.config.tokens() else { return Ok(()) };
+        let token = headers.get("token").or(headers.get("authorization")).and_then(|value| value.to_str().ok());
+        match tokens.scope(token.map(|token| token.strip_prefix("Bearer ").unwrap_or(token))) {
+            Some(scope) if scope >= needed => Ok(()),
+            None if token.is_some() => {
+                self.http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
+                // Clients recognise etcd's errors by their exact text.
+                Err(Status::unauthenticated("etcdserver: invalid auth token"))
+            }
+            _ => {
+                self.http.counters.forbidden.fetch_add(1, Ordering::Relaxed);
+                let text = format!("this needs a token with the scope {needed}; give it as the password of any user");
+                Err(Status::permission_denied(text))
+            }
+        }
+    }
+
+    /// Returns the password as the token for further calls. So it is also valid at other agents, and after a restart.
+    fn authenticate(&self, request: AuthenticateRequest) -> Result<AuthenticateResponse, Status> {
+        let token = match self.http.config.tokens() {
+            None => "none".to_owned(),
+            Some(tokens) if tokens.scope(Some(&request.password)).is_some() => request.password,
+            Some(_) => {
+                self.http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
+                return Err(Status::invalid_argument("etcdserver: authentication failed, invalid user ID or password"));
+            }
+        };
+        Ok(AuthenticateResponse { header: self.keyspace.read().header(), token })
+    }
+
+    fn status(&self) -> StatusResponse {
+        let header = self.keyspace.read().header();
+        StatusResponse { header, version: ETCD_VERSION.to_owned(), leader: self.http.registry.id().0, raft_term: 1 }
+    }
+
+    /// Lists only this agent. Clients replace their endpoints by this list, so its address must work for the caller.
+    fn members(&self, called: &Uri) -> MemberListResponse {
+        let authority = called.authority().filter(|authority| authority.port().is_some());
+        let authority = authority.map_or_else(|| self.http.addr.to_string(), ToString::to_string);
+        let member = EtcdMember {
+            id: self.http.registry.id().0,
+            name: self.http.registry.name().to_string(),
+            client_urls: vec![format!("{}://{authority}", called.scheme_str().unwrap_or("http"))],
+        };
+        MemberListResponse { header: self.keyspace.read().header(), members: vec![member] }
+    }
+}
+
+fn needs_consensus(what: &str) -> Status {
+    Status::unimplemented(format!("{what} need consensus, and tidings is eventually consistent; keep etcd for them"))
+}
+
+fn not_joined() -> Status {
+    Status::unavailable("the agent has not joined its cluster yet; try again")
+}

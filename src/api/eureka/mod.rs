@@ -1,0 +1,265 @@
+//! `/eureka`: Eureka's API, in XML and JSON. `docs/eureka.md` lists the requests. The module is public only for
+//! fuzzing.
+
+mod listing;
+mod registration;
+mod shape;
+mod write;
+mod xml;
+mod xml_body;
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use axum::Router;
+use axum::extract::{Path, RawQuery, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::Response;
+use axum::routing::{get, put};
+use serde::Deserialize;
+use tokio::time::Instant;
+
+use self::listing::{EurekaListing, listed};
+pub use self::registration::parse_registration;
+use self::shape::{EurekaApplications, EurekaInstance};
+use super::state::HttpState;
+use crate::catalog::index::WatchedSubject;
+use crate::http::content_negotiation::quality;
+use crate::http::error_response::{ErrorResponse, json, with_type};
+use crate::http::query::QueryString;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ServiceInstance};
+
+pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let routes = || {
+        let app = get(app).post(write::register);
+        let instance = get(instance).put(write::heartbeat).delete(write::cancel);
+        Router::new()
+            .route("/apps", get(apps))
+            // Netflix's own client asks with a slash at the end.
+            .route("/apps/", get(apps))
+            .route("/apps/delta", get(delta))
+            .route("/apps/{app}", app)
+            .route("/apps/{app}/{id}", instance)
+            .route("/apps/{app}/{id}/status", put(write::set_override).delete(write::remove_override))
+            .route("/apps/{app}/{id}/metadata", put(write::change_metadata))
+            .route("/instances/{id}", get(instance_alone))
+            .route("/vips/{app}", get(vip::<false>))
+            .route("/svips/{app}", get(vip::<true>))
+    };
+    let api = Arc::new(EurekaApi { http: Arc::clone(http), listing: Mutex::default() });
+    // Clients append paths to their configured address, so that address cannot end with a query string. Instead, the
+    // parameters can be a part of its path.
+    Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes()).with_state(api)
+}
+
+/// What all requests share.
+struct EurekaApi {
+    http: Arc<HttpState>,
+    listing: Mutex<EurekaListing>,
+}
+
+impl EurekaApi {
+    /// The instances of a scope, and their recent changes.
+    fn list(&self, scope: &LookupScope) -> (Vec<ServiceInstance>, Vec<listing::ListingChange>) {
+        let mut listing = self.listing.lock().unwrap_or_else(PoisonError::into_inner);
+        listing.update(&self.http.reader.services(), Instant::now());
+        let instances = listing.instances().filter(|one| scope.takes_instance(&one.instance));
+        let changes = listing.changes().filter(|change| scope.takes_instance(&change.instance.instance));
+        (instances.cloned().collect(), changes.cloned().collect())
+    }
+}
+
+/// The variable parts of a request's path. Those that the route does not have are empty.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct EurekaPath {
+    parameters: String,
+    app: String,
+    id: String,
+}
+
+impl EurekaPath {
+    /// The scope that a request reads.
+    fn scope(&self, http: &HttpState, query: Option<&str>) -> Result<LookupScope, ErrorResponse> {
+        http.require_current()?;
+        Ok(self.parameters(query)?.scope("namespace"))
+    }
+
+    /// The parameters in the path and in the query string. Netflix's own server has `v2` in its path.
+    fn parameters(&self, query: Option<&str>) -> Result<QueryString, ErrorResponse> {
+        let known = |name: &str| ["", "v2", "namespace", "group"].contains(&name);
+        let names = self.parameters.split('&').map(|parameter| parameter.split('=').next().unwrap_or_default());
+        if let Some(unknown) = names.into_iter().find(|name| !known(name)) {
+            return Err(ErrorResponse::bad_request(format!(
+                "the address names {unknown:?}; it may name namespace and group"
+            )));
+        }
+        let text = format!("{}&{}", self.parameters, query.unwrap_or_default());
+        Ok(QueryString::parse(Some(&text))?)
+    }
+
+    /// Keeps those of the services that belong to the requested application, and counts the request. Eureka ignores the
+    /// case of application names.
+    fn of_app(&self, http: &HttpState, mut services: Vec<Arc<Service>>) -> Vec<Arc<Service>> {
+        let asked = shape::app(&self.app);
+        services.retain(|service| shape::app(service.name()) == asked);
+        services.iter().for_each(|service| http.note_discovery(WatchedSubject::Service(service.name())));
+        if services.is_empty() {
+            http.note_discovery(WatchedSubject::Service(&asked));
+        }
+        services
+    }
+}
+
+/// The format of a response.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum EurekaFormat {
+    Xml,
+    Json,
+}
+
+impl EurekaFormat {
+    /// XML, which is Eureka's default, unless the client prefers JSON.
+    fn of(headers: &HeaderMap) -> Self {
+        let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
+        let xml = quality(accepted, "application/xml").max(quality(accepted, "text/xml"));
+        if quality(accepted, "application/json") > xml { Self::Json } else { Self::Xml }
+    }
+}
+
+/// The content of a response.
+#[expect(clippy::large_enum_variant, reason = "a request has only one")]
+enum EurekaResponse<'a> {
+    Apps(EurekaApplications<'a>),
+    /// An application, with its name and its instances.
+    App(String, Vec<EurekaInstance<'a>>),
+    Instance(EurekaInstance<'a>),
+}
+
+impl EurekaResponse<'_> {
+    fn to_response(&self, form: EurekaFormat) -> Response {
+        let mut response = match form {
+            EurekaFormat::Xml => with_type(StatusCode::OK, "application/xml", xml::to_xml(self)),
+            EurekaFormat::Json => json(StatusCode::OK, &self.as_json()),
+        };
+        let headers = response.headers_mut();
+        headers.insert(header::VARY, HeaderValue::from_static("accept"));
+        headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+        response
+    }
+}
+
+async fn apps(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let apps = EurekaApplications::of(shape::instances(&api.http, &all));
+    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
+}
+
+/// Returns the recent changes, with the hash code of all instances.
+async fn delta(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    let (all, changes) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let mut changed = shape::instances(&api.http, changes.iter().map(|change| &change.instance));
+    changed.iter_mut().zip(&changes).for_each(|(info, change)| info.action = change.action);
+    let hash_code = shape::hash_code(all.iter().map(shape::status_word));
+    let apps = EurekaApplications { hash_code, ..EurekaApplications::of(changed) };
+    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
+}
+
+async fn app(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    let http = &api.http;
+    let all = listed(&named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services()));
+    let instances = shape::instances(http, all.values());
+    if instances.is_empty() {
+        return Err(ErrorResponse::not_found(format!("no application {:?} is known", named.app)));
+    }
+    Ok(EurekaResponse::App(shape::app(&named.app), instances).to_response(EurekaFormat::of(&headers)))
+}
+
+/// Returns an instance by application and id. Its namespace and group do not matter.
+async fn instance(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    instance_response(&api.http, &named.of_app(&api.http, api.http.reader.services()), &named.id, &headers)
+}
+
+async fn instance_alone(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    instance_response(&api.http, &api.http.reader.services(), &named.id, &headers)
+}
+
+/// Returns the instance with this id, if it belongs to one of the services.
+fn instance_response(
+    http: &HttpState,
+    among: &[Arc<Service>],
+    id: &str,
+    headers: &HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    http.require_current()?;
+    let all = listed(among);
+    let found = shape::instances(http, all.values()).into_iter().find(|info| info.details.id == id);
+    let found = found.ok_or_else(|| ErrorResponse::not_found(format!("no instance {id:?} is known here")))?;
+    Ok(EurekaResponse::Instance(found).to_response(EurekaFormat::of(headers)))
+}
+
+/// Returns the applications with a virtual address (VIP). An instance can have several, separated by commas.
+async fn vip<const IS_SECURE: bool>(
+    State(api): State<Arc<EurekaApi>>,
+    Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
+    headers: HeaderMap,
+) -> Result<Response, ErrorResponse> {
+    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    api.http.note_discovery(WatchedSubject::Service(&named.app));
+    let mut found = shape::instances(&api.http, &all);
+    found.retain(|info| {
+        let vips = if IS_SECURE { &info.details.secure_vip } else { &info.details.vip };
+        vips.split(',').any(|vip| vip.eq_ignore_ascii_case(&named.app))
+    });
+    let apps = EurekaApplications::of(found);
+    if apps.by_name.is_empty() {
+        return Err(ErrorResponse::not_found(format!("no application at {:?} is known", named.app)));
+    }
+    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn xml_is_the_answer_unless_json_is_wanted_more() {
+        let form = |accept: Option<&'static str>| {
+            let mut headers = HeaderMap::new();
+            if let Some(accept) = accept {
+                headers.insert(header::ACCEPT, HeaderValue::from_static(accept));
+            }
+            EurekaFormat::of(&headers)
+        };
+        for accept in [None, Some("*/*"), Some("application/xml"), Some("application/xml, application/json;q=0.9")] {
+            assert_eq!(form(accept), EurekaFormat::Xml, "{accept:?}");
+        }
+        for accept in ["application/json", "application/json, application/*+json", "application/json, */*;q=0.1"] {
+            assert_eq!(form(Some(accept)), EurekaFormat::Json, "{accept}");
+        }
+    }
+}

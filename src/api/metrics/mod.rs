@@ -1,0 +1,100 @@
+//! `/metrics`: all metrics, for Prometheus. Reads the counters of the other modules at each scrape, and counts nothing
+//! itself. `docs/metrics.md` lists all families; a test compares that list with the output of `/metrics`.
+
+mod format;
+mod process;
+mod table;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use axum::Router;
+use axum::extract::State;
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::response::Response;
+use axum::routing::get;
+
+use super::state::HttpState;
+use super::v2;
+use crate::http::error_response::{ErrorResponse, with_type};
+use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
+use tidings::net::driver::unix_ms;
+use tidings::registry::Stats;
+
+pub use tidings::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
+
+pub(super) fn router() -> Router<Arc<HttpState>> {
+    Router::new().route("/metrics", get(metrics))
+}
+
+async fn metrics(State(http): State<Arc<HttpState>>, headers: HeaderMap) -> Result<Response, ErrorResponse> {
+    page(&http, &headers).await
+}
+
+/// The page of all metrics, in the format that the client accepts.
+pub(super) async fn page(http: &HttpState, headers: &HeaderMap) -> Result<Response, ErrorResponse> {
+    // Several `Accept` headers count as one list.
+    let accepted: Vec<_> = headers.get_all(header::ACCEPT).iter().filter_map(|value| value.to_str().ok()).collect();
+    let format = format::accepted(Some(&accepted.join(",")));
+    let stats = http.registry.stats().await?;
+    let mut page = MetricsPage::new(format);
+    whole(&mut page, http, &stats);
+    let mut response = with_type(StatusCode::OK, format.content_type(), page.finish());
+    response.headers_mut().insert(header::VARY, HeaderValue::from_static("accept"));
+    Ok(response)
+}
+
+const START: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_start_time_seconds",
+    "When the HTTP server started, since the Unix epoch.",
+);
+const REQUESTS: MetricFamily =
+    MetricFamily::new(MetricKind::Counter, "tidings_http_requests", "HTTP requests by route and status code.");
+const UNKNOWN: MetricFamily = MetricFamily::new(
+    MetricKind::Counter,
+    "tidings_discoveries_unknown",
+    "HTTP requests for the instances of an unknown service.",
+);
+const DISCOVERIES: MetricFamily = MetricFamily::new(
+    MetricKind::Counter,
+    "service_discoveries",
+    "HTTP requests for the instances of a known service.",
+);
+const CHECKS: MetricFamily = MetricFamily::new(
+    MetricKind::Counter,
+    "health_checks",
+    "Results of this agent's health checks, by service; checks of the member itself have none.",
+);
+
+fn whole(page: &mut MetricsPage, http: &HttpState, stats: &Stats) {
+    let figures = v2::metrics_with(http, stats);
+    let tallies = http.registry.service_counters();
+    let (results, results_left_out) = http.services.results();
+    let left_out = [
+        ("service_discoveries_total", tallies.discoveries.left_out()),
+        ("health_checks_total", results_left_out),
+        ("tidings_http_requests_total", http.counters.by_route.left_out()),
+    ];
+    let added = AddedSeries { left_out: &left_out, limits_hit: &table::limits_hit(&figures) };
+    write_member(page, &http.registry, &http.cluster, stats, added);
+    table::write(page, &figures);
+    page.family(START);
+    let up = u64::try_from(http.started_at.elapsed().as_millis()).unwrap_or(u64::MAX);
+    page.series(&[], unix_ms().saturating_sub(up) as f64 / 1e3);
+    page.family(DISCOVERIES);
+    for (service, (), count) in tallies.discoveries.each() {
+        page.series(&[("service_name", &service)], count as f64);
+    }
+    page.family(CHECKS);
+    for (service, status, count) in results {
+        page.series(&[("service_name", &service), ("status", status)], count as f64);
+    }
+    page.family(REQUESTS);
+    for (route, code, count) in http.counters.by_route.each() {
+        page.series(&[("route", &route), ("code", &code.to_string())], count as f64);
+    }
+    page.family(UNKNOWN);
+    page.series(&[], tallies.discoveries_unknown.load(Ordering::Relaxed) as f64);
+    process::write(page);
+}

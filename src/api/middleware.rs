@@ -1,0 +1,251 @@
+//! Middleware that runs before every handler: refuses requests that are not allowed, and counts all of them.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse as _, Response};
+
+use super::state::HttpState;
+use super::ui;
+use crate::http::auth::TokenScope;
+use crate::http::error_response::ErrorResponse;
+use crate::http::query::{QueryError, QueryString};
+
+/// Runs the handler if the request is allowed, and counts the response.
+pub(super) async fn authorize_and_count(
+    State(http): State<Arc<HttpState>>,
+    query: Result<QueryString, QueryError>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let figures = &http.counters;
+    figures.requests.fetch_add(1, Ordering::Relaxed);
+    if let Some(api) = grpc_api(&http, request.uri().path()) {
+        return serve_grpc(&http, api, request, next).await;
+    }
+    let is_native = request.uri().path().starts_with("/v2");
+    // Requests are counted by route, not by path: clients could invent any number of paths.
+    let route = request.extensions().get::<MatchedPath>().cloned();
+    let is_head = request.method() == Method::HEAD;
+    let mut response = match authorize(&http, &request, query) {
+        Ok(()) => next.run(request).await,
+        Err(refusal) => refusal.into_response(),
+    };
+    let status = response.status();
+    figures.by_route.count(route.as_ref().map_or("", MatchedPath::as_str), status.as_u16());
+    match status {
+        StatusCode::UNAUTHORIZED => {
+            figures.unauthorized.fetch_add(1, Ordering::Relaxed);
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        }
+        StatusCode::FORBIDDEN => drop(figures.forbidden.fetch_add(1, Ordering::Relaxed)),
+        StatusCode::PAYLOAD_TOO_LARGE | StatusCode::REQUEST_TIMEOUT => {
+            figures.bodies_refused.fetch_add(1, Ordering::Relaxed);
+        }
+        StatusCode::NOT_IMPLEMENTED => drop(figures.unsupported.fetch_add(1, Ordering::Relaxed)),
+        _ => {}
+    }
+    if status.is_client_error() {
+        figures.client_errors.fetch_add(1, Ordering::Relaxed);
+    } else if status.is_server_error() {
+        figures.server_errors.fetch_add(1, Ordering::Relaxed);
+    }
+    if is_native && !is_head && (status.is_client_error() || status.is_server_error()) {
+        return as_json(response);
+    }
+    response
+}
+
+/// An API that is served over gRPC.
+struct GrpcApi {
+    flag: &'static str,
+    is_open: bool,
+}
+
+fn grpc_api(http: &HttpState, path: &str) -> Option<GrpcApi> {
+    match path.split_once('.')?.0 {
+        "/etcdserverpb" | "/v3lockpb" | "/v3electionpb" => Some(GrpcApi { flag: "--etcd", is_open: http.apis.etcd }),
+        "/envoy" => Some(GrpcApi { flag: "--xds", is_open: http.apis.xds }),
+        _ => None,
+    }
+}
+
+/// Runs the handler of a gRPC call, which checks the token or certificate itself.
+async fn serve_grpc(http: &HttpState, api: GrpcApi, request: Request, next: Next) -> Response {
+    http.counters.grpc_calls.fetch_add(1, Ordering::Relaxed);
+    // Browsers send `Origin` with every POST request, so no web page gets past this.
+    let response = if request.version() != Version::HTTP_2 || request.headers().contains_key(header::ORIGIN) {
+        ErrorResponse::bad_request("this path is for gRPC clients, over HTTP/2").into_response()
+    } else if !api.is_open {
+        tonic::Status::unimplemented(format!("this API is closed; start the tidings agent with {}", api.flag))
+            .into_http()
+    } else if request.extensions().get::<MatchedPath>().is_none() {
+        let text = format!("tidings does not serve {}; it serves xDS only as ADS, version 3", request.uri().path());
+        tonic::Status::unimplemented(text).into_http()
+    } else {
+        next.run(request).await
+    };
+    if !response.status().is_success() || response.headers().contains_key("grpc-status") {
+        http.counters.grpc_errors.fetch_add(1, Ordering::Relaxed);
+    }
+    response
+}
+
+/// Turns an error response into JSON, as `/v2` sends it. The HTTP library may have made the response.
+fn as_json(response: Response) -> Response {
+    let refusal = response.extensions().get::<ErrorResponse>().cloned();
+    let refusal = refusal.unwrap_or_else(|| {
+        let reason = response.status().canonical_reason().unwrap_or("refused").to_lowercase();
+        ErrorResponse::new(response.status(), reason)
+    });
+    let mut told = refusal.as_json();
+    for kept in [header::ALLOW, header::WWW_AUTHENTICATE, header::CONNECTION] {
+        if let Some(value) = response.headers().get(&kept) {
+            told.headers_mut().insert(kept, value.clone());
+        }
+    }
+    told
+}
+
+fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, QueryError>) -> Result<(), ErrorResponse> {
+    let path = request.uri().path();
+    if path == "/livez" || path == "/readyz" {
+        return Ok(());
+    }
+    let query = query?;
+    let is_eureka = path.starts_with("/eureka/");
+    let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
+    if is_eureka && !cfg!(feature = "eureka") {
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, "this agent was built without the feature eureka"));
+    }
+    if is_eureka && !is_read && !http.apis.eureka {
+        let text = "this API is open only for reading; start the tidings agent with --eureka";
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
+    }
+    let basic = basic_token(request.headers()).filter(|_| is_eureka);
+    let token = token(request.headers(), &query).or(basic.as_deref());
+    // Foreign web pages know no token, so a request with a valid one cannot come from such a page.
+    let tokens = http.config.tokens();
+    if token.is_none() || tokens.is_none() {
+        refuse_foreign_pages(http, request)?;
+    }
+    let Some(tokens) = tokens else { return Ok(()) };
+    // The web page is served without a token, because the page itself asks its user for one.
+    if is_read && ui::is_page(path) {
+        return Ok(());
+    }
+    let needed = required_scope(request.method(), path);
+    match tokens.scope(token) {
+        Some(scope) if scope >= needed => Ok(()),
+        Some(scope) => {
+            let text = format!("this needs a token with the scope {needed}; yours has {scope}");
+            Err(ErrorResponse::new(StatusCode::FORBIDDEN, text))
+        }
+        None if token.is_none_or(str::is_empty) => {
+            Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, format!("this needs a token with the scope {needed}")))
+        }
+        None => Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, "this token is not known here")),
+    }
+}
+
+fn required_scope(method: &Method, path: &str) -> TokenScope {
+    // `/v2/keys` shows which member has which key, so it is not for every reader.
+    let is_read = matches!(*method, Method::GET | Method::HEAD | Method::OPTIONS) && !path.starts_with("/v2/keys");
+    if is_read { TokenScope::Read } else { TokenScope::Write }
+}
+
+/// The token of a request, from any of the places where clients put it.
+fn token<'a>(headers: &'a HeaderMap, query: &'a QueryString) -> Option<&'a str> {
+    let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
+    let bearer = header("authorization").and_then(|value| {
+        let (kind, token) = value.split_once(' ')?;
+        kind.eq_ignore_ascii_case("bearer").then(|| token.trim())
+    });
+    let given = [bearer, header("x-consul-token"), query.value("token")];
+    given.into_iter().flatten().find(|token| !token.is_empty())
+}
+
+/// The token in the user part of a URL, which clients send as Basic authentication: the password, or else the user.
+fn basic_token(headers: &HeaderMap) -> Option<String> {
+    let (kind, encoded) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
+    let encoded = kind.eq_ignore_ascii_case("basic").then(|| encoded.trim())?;
+    let text = String::from_utf8(data_encoding::BASE64.decode(encoded.as_bytes()).ok()?).ok()?;
+    let (user, password) = text.split_once(':').unwrap_or((&text, ""));
+    [password, user].into_iter().find(|token| !token.is_empty()).map(str::to_owned)
+}
+
+/// Refuses requests of foreign web pages to an agent that needs no token. A browser on this machine lets every page
+/// send simple requests to any address. A page can also let its own host name resolve to this agent (DNS rebinding).
+fn refuse_foreign_pages(http: &HttpState, request: &Request) -> Result<(), ErrorResponse> {
+    let headers = request.headers();
+    let of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
+    let host = of(header::HOST).or(request.uri().authority().map(axum::http::uri::Authority::as_str));
+    if http.addr.ip().to_canonical().is_loopback()
+        && let Some(host) = host
+        && !is_local_name(host)
+    {
+        let text = format!("the host {host:?} is not this agent's: without a token, ask by address or localhost");
+        return Err(ErrorResponse::new(StatusCode::FORBIDDEN, text).with_code("wrong_host"));
+    }
+    if let Some(origin) = of(header::ORIGIN)
+        && origin.split_once("://").map(|(_, of)| of) != host
+    {
+        let text = format!("a web page of {origin:?} cannot use an agent without a token");
+        return Err(ErrorResponse::new(StatusCode::FORBIDDEN, text).with_code("wrong_origin"));
+    }
+    Ok(())
+}
+
+fn is_local_name(host: &str) -> bool {
+    let is_port = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
+    let name = match host.rsplit_once(':') {
+        Some((name, port)) if is_port(port) && !name.is_empty() => name,
+        _ => host,
+    };
+    let inner = name.strip_prefix('[').and_then(|name| name.strip_suffix(']')).unwrap_or(name);
+    name.eq_ignore_ascii_case("localhost")
+        || name.to_ascii_lowercase().ends_with(".localhost")
+        || inner.parse::<IpAddr>().is_ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_addresses_and_localhost_are_names_of_this_machine() {
+        for local in ["127.0.0.1:8500", "localhost", "LocalHost:1", "a.localhost:80", "[::1]:8500", "[::1]", "10.0.0.1"]
+        {
+            assert!(is_local_name(local), "{local}");
+        }
+        for other in ["evil.example", "evil.example:8500", "127.0.0.1.evil.example", "", ":80", "localhost.evil"] {
+            assert!(!is_local_name(other), "{other}");
+        }
+    }
+
+    #[test]
+    fn reading_needs_less_than_writing_and_keys_are_not_for_readers() {
+        assert_eq!(required_scope(&Method::GET, "/v1/catalog/services"), TokenScope::Read);
+        assert_eq!(required_scope(&Method::PUT, "/v1/agent/service/register"), TokenScope::Write);
+        assert_eq!(required_scope(&Method::DELETE, "/v2/registrations/x"), TokenScope::Write);
+        assert_eq!(required_scope(&Method::GET, "/v2/keys"), TokenScope::Write);
+    }
+
+    #[test]
+    fn a_token_is_found_wherever_clients_put_it() {
+        let mut headers = HeaderMap::new();
+        let (empty, query) = (QueryString::parse(None).unwrap(), QueryString::parse(Some("token=q")).unwrap());
+        assert_eq!(token(&headers, &empty), None);
+        assert_eq!(token(&headers, &query), Some("q"));
+        headers.insert("x-consul-token", HeaderValue::from_static(""));
+        assert_eq!(token(&headers, &query), Some("q"), "an empty one is none");
+        headers.insert("x-consul-token", HeaderValue::from_static("h"));
+        assert_eq!(token(&headers, &query), Some("h"));
+        headers.insert("authorization", HeaderValue::from_static("bearer b"));
+        assert_eq!(token(&headers, &query), Some("b"));
+    }
+}

@@ -1,0 +1,84 @@
+//! Why a member or an instance is in its state, in words.
+
+use std::sync::Arc;
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde_json::{Value, json};
+
+use super::json::{InstanceJson, MemberJson};
+use crate::api::state::HttpState;
+use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use tidings::registry::Explanation;
+use tidings_core::membership::Member;
+use tidings_core::records::{Instance, InstanceStatus};
+
+pub(super) async fn member(
+    State(http): State<Arc<HttpState>>,
+    Path(asked): Path<String>,
+) -> Result<Response, ErrorResponse> {
+    let explanation = explain(&http, &*super::member(&http, &asked)?).await?;
+    Ok(without_nulls(json!({
+        "schema_version": SCHEMA_VERSION,
+        "member": MemberJson::of(&http, &explanation.member),
+        "reason": explanation.reason,
+        "finding": explanation.standing.finding.as_str(),
+        "incarnation": explanation.standing.incarnation,
+        "by": explanation.standing.by.to_string(),
+        "by_member": explanation.published_by,
+        "confirmations": explanation.standing.confirmations,
+        "confirmed_by": Some(explanation.story.confirmed_by).filter(|names| !names.is_empty()),
+        "rtt_us": explanation.rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
+        "told_by": explanation.told_by,
+        "missing": explanation.missing.map(|missing| missing.to_string()),
+        "history": explanation.story.steps,
+    })))
+}
+
+pub(super) async fn instance(
+    State(http): State<Arc<HttpState>>,
+    Path((asked, id)): Path<(String, String)>,
+) -> Result<Response, ErrorResponse> {
+    let (member, services) = (super::member(&http, &asked)?, http.reader.services());
+    let all = services.iter().flat_map(|service| service.all());
+    let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
+    let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
+    let Explanation { reason, mut story, mut told_by, mut missing, .. } = explain(&http, &member).await?;
+    if reason.is_none() {
+        let checks = http.registry.failed_checks(found).await?;
+        (told_by, missing) = (member.name.to_string(), checks.as_ref().err().cloned());
+        story = checks.unwrap_or_default();
+    }
+    let reason = reason.map(|reason| format!("its member {} is {}: {reason}", member.name, member.state.as_str()));
+    Ok(without_nulls(json!({
+        "schema_version": SCHEMA_VERSION,
+        "instance": InstanceJson::of(&http, found),
+        "reason": reason.or_else(|| why_not_serving(&found.instance)),
+        "told_by": told_by,
+        "missing": missing.map(|missing| missing.to_string()),
+        "history": story.steps,
+    })))
+}
+
+/// Why the status of an instance keeps calls away; `None` if it does not.
+pub(super) fn why_not_serving(instance: &Instance) -> Option<String> {
+    Some(match &instance.status {
+        InstanceStatus::Passing | InstanceStatus::Warning => return None,
+        _ if instance.meta.contains_key(Instance::LEASE_EXPIRED) => "its lease has run out".to_owned(),
+        InstanceStatus::Maintenance(reason) if reason.is_empty() => "it is in maintenance".to_owned(),
+        InstanceStatus::Maintenance(reason) => format!("it is in maintenance ({reason})"),
+        InstanceStatus::Critical => "its health is critical".to_owned(),
+        status => format!("it is {status}"),
+    })
+}
+
+async fn explain(http: &HttpState, member: &Member) -> Result<Explanation, ErrorResponse> {
+    let explanation = http.registry.explain(member.peer.id).await?;
+    explanation.ok_or_else(|| ErrorResponse::not_found(format!("no member {:?} is known", member.name)))
+}
+
+fn without_nulls(mut fields: Value) -> Response {
+    fields.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
+    answer(StatusCode::OK, &fields)
+}

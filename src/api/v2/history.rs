@@ -1,0 +1,116 @@
+//! `/v2/history`: the events that this agent has kept, for somebody who looks only after the alarm.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde_json::json;
+
+use super::V2Api;
+use super::past_events::{PastEvent, PastEventWriter};
+use crate::api::state::HttpState;
+use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::query::QueryString;
+use tidings::net::driver::unix_ms;
+use tidings::registry::{EventStream, Registry};
+use tidings_core::effect::Event;
+use tidings_core::membership::MemberState;
+use tidings_core::view::ViewReader;
+
+/// Maximum number of kept events about single members and instances. As many are kept about whole services and the
+/// network, so that a flood of the first kind does not push them out.
+const PAST_EVENTS_MAX: usize = 1_000;
+
+#[derive(Clone, Default)]
+pub(super) struct KeptEvents(Arc<Mutex<EventQueues>>);
+
+#[derive(Default)]
+struct EventQueues {
+    /// The minor events, and the major ones.
+    queues: [VecDeque<PastEvent>; 2],
+    count: u64,
+    /// No event since this time is missing, in milliseconds since the Unix epoch.
+    complete_since_ms: u64,
+}
+
+impl KeptEvents {
+    /// Keeps the events of the member from now on.
+    pub(super) fn start(http: &HttpState) -> Self {
+        let (kept, events) = (Self::default(), http.registry.events());
+        let writer = kept.begin(&http.reader);
+        let keep = kept.clone().keep(http.registry.clone(), http.reader.clone(), events, writer);
+        tokio::spawn(http.registry.panics().clone().contained("keeps past events", keep));
+        kept
+    }
+
+    fn begin(&self, reader: &ViewReader) -> PastEventWriter {
+        self.lock().complete_since_ms = unix_ms();
+        PastEventWriter::new(reader)
+    }
+
+    async fn keep(self, registry: Registry, reader: ViewReader, mut events: EventStream, mut writer: PastEventWriter) {
+        while let Some(event) = events.next().await {
+            let Ok(event) = event else {
+                while events.try_next().is_some() {}
+                writer = self.begin(&reader);
+                continue;
+            };
+            let reason = match &event {
+                Event::MemberChanged(member) if member.state == MemberState::Unreachable => {
+                    registry.explain_locally(member.peer.id).await.ok().flatten().and_then(|found| found.reason)
+                }
+                _ => None,
+            };
+            writer.apply(&event, reason).into_iter().for_each(|past| self.add(past));
+        }
+    }
+
+    fn add(&self, mut event: PastEvent) {
+        let kept = &mut *self.lock();
+        kept.count += 1;
+        (event.number, event.at_ms) = (kept.count, unix_ms());
+        let queue = &mut kept.queues[usize::from(event.is_major())];
+        if queue.len() == PAST_EVENTS_MAX
+            && let Some(dropped) = queue.pop_front()
+        {
+            kept.complete_since_ms = kept.complete_since_ms.max(dropped.at_ms);
+        }
+        queue.push_back(event);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, EventQueues> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+pub(super) async fn history(State(api): State<V2Api>, query: QueryString) -> Result<Response, ErrorResponse> {
+    let after = query.value("after").unwrap_or("0");
+    let after: u64 = after
+        .parse()
+        .map_err(|_| ErrorResponse::bad_request(format!("after must be a whole number, not {after:?}")))?;
+    let kept = api.kept_events.lock();
+    let is_wanted = |event: &&PastEvent| {
+        event.number > after && query.text("service").is_none_or(|name| event.service.as_deref() == Some(name))
+    };
+    let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).collect();
+    events.sort_by_key(|event| event.number);
+    let (now_ms, since_ms) = (unix_ms(), kept.complete_since_ms);
+    let all =
+        json!({ "schema_version": SCHEMA_VERSION, "now_ms": now_ms, "complete_since_ms": since_ms, "events": events });
+    Ok(answer(StatusCode::OK, &all))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flood_about_members_does_not_push_out_the_loss_of_a_service() {
+        let kept = KeptEvents::default();
+        kept.add(PastEvent::new("service_lost", ""));
+        (0..=PAST_EVENTS_MAX).for_each(|_| kept.add(PastEvent::new("member_joined", "")));
+        assert_eq!(kept.lock().queues.each_ref().map(VecDeque::len), [PAST_EVENTS_MAX, 1]);
+    }
+}

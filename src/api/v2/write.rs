@@ -1,0 +1,556 @@
+//! The handlers of `/v2` that change something: registered services, checks, maintenance, members and keys.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::{Path, State};
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::json::millis;
+use super::read::local_instance;
+use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
+use crate::api::state::HttpState;
+use crate::checks::{
+    AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
+};
+use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::query::QueryString;
+use crate::http::request_json::RequestJson;
+use crate::services::{ExistingInstance, Maintenance, Origin, ServiceDefinition};
+use tidings::net::rotate::KeysError;
+use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
+use tidings_core::records::{Instance, InstanceStatus, Key};
+
+/// Maximum number of checks in one registration.
+const CHECKS_MAX: usize = 64;
+
+/// Longest timeout of a drain that a client can ask for, in milliseconds.
+const DRAIN_MAX_MS: u64 = 600_000;
+
+/// Longest time that a join request can wait, in milliseconds.
+const JOIN_MAX_MS: u64 = 60_000;
+
+/// Longest duration of a maintenance with an end: a year, in milliseconds.
+const MAINTENANCE_MAX_MS: u64 = 31_536_000_000;
+
+fn ok(value: &impl Serialize) -> Response {
+    answer(StatusCode::OK, value)
+}
+
+pub(super) fn done(text: impl Into<String>) -> Response {
+    ok(&json!({ "schema_version": SCHEMA_VERSION, "done": text.into() }))
+}
+
+/// Parses a request body as the type that the handler expects. Accepts `3.0` for a whole number, because JSON does not
+/// tell it from `3`. Refuses null everywhere.
+pub(super) fn read<T: for<'de> Deserialize<'de>>(said: Value) -> Result<T, ErrorResponse> {
+    if let Some(path) = find_null(&said) {
+        return Err(ErrorResponse::bad_request(format!("the body: {path} is null; leave it out instead")));
+    }
+    serde_json::from_value(with_whole_numbers(said))
+        .map_err(|error| ErrorResponse::bad_request(format!("the body: {error}")))
+}
+
+fn find_null(value: &Value) -> Option<String> {
+    match value {
+        Value::Object(fields) => fields.iter().find_map(|(key, value)| match value {
+            Value::Null => Some(format!("{key:?}")),
+            value => find_null(value),
+        }),
+        Value::Array(all) => all.iter().find_map(|value| match value {
+            Value::Null => Some("an element of a list".to_owned()),
+            value => find_null(value),
+        }),
+        _ => None,
+    }
+}
+
+fn with_whole_numbers(value: Value) -> Value {
+    /// Whole numbers below this are exact as floats.
+    const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
+    match value {
+        Value::Number(number) => match number.as_f64() {
+            Some(float) if number.is_f64() && float.fract() == 0.0 && (0.0..EXACT_MAX).contains(&float) => {
+                Value::from(float as u64)
+            }
+            _ => Value::Number(number),
+        },
+        Value::Array(all) => all.into_iter().map(with_whole_numbers).collect(),
+        Value::Object(fields) => fields.into_iter().map(|(key, value)| (key, with_whole_numbers(value))).collect(),
+        other => other,
+    }
+}
+
+fn check_range(what: &str, value: Option<u64>, min: u64, max: u64) -> Result<Option<u64>, ErrorResponse> {
+    match value {
+        Some(value) if !(min..=max).contains(&value) => {
+            Err(ErrorResponse::bad_request(format!("{what} must be {min} to {max}, not {value}")))
+        }
+        value => Ok(value),
+    }
+}
+
+/// The body of a registration: the fields of an instance, and its checks.
+#[derive(Deserialize)]
+struct RegistrationBody {
+    #[serde(default)]
+    checks: Vec<CheckBody>,
+    #[serde(flatten)]
+    instance: serde_json::Map<String, Value>,
+}
+
+/// The fields of an instance that a client can set.
+const INSTANCE_FIELDS: [&str; 13] = [
+    "service",
+    "id",
+    "address",
+    "version",
+    "ports",
+    "addresses",
+    "tags",
+    "meta",
+    "weight",
+    "group",
+    "namespace",
+    "zone",
+    "protocol",
+];
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum CheckKindName {
+    Ttl,
+    Http,
+    Tcp,
+    Udp,
+    Grpc,
+    Alias,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct CheckBody {
+    kind: CheckKindName,
+    id: Option<String>,
+    name: Option<String>,
+    notes: Option<String>,
+    target: Option<String>,
+    ttl_ms: Option<u64>,
+    interval_ms: Option<u64>,
+    timeout_ms: Option<u64>,
+    method: Option<String>,
+    #[serde(default)]
+    headers: std::collections::BTreeMap<String, Vec<String>>,
+    #[serde(default)]
+    body: String,
+    #[serde(default)]
+    tls: bool,
+    #[serde(default)]
+    tls_skip_verify: bool,
+    tls_server_name: Option<String>,
+    status: Option<Level>,
+    successes_before_passing: Option<u32>,
+    failures_before_warning: Option<u32>,
+    failures_before_critical: Option<u32>,
+    deregister_critical_after_ms: Option<u64>,
+}
+
+impl CheckBody {
+    fn kind(&self) -> Result<CheckKind, ErrorResponse> {
+        let target = || self.target.clone().ok_or_else(|| ErrorResponse::bad_request("the check needs a target"));
+        let tls = || TlsVerification { skips_verify: self.tls_skip_verify, server_name: self.tls_server_name.clone() };
+        Ok(match self.kind {
+            CheckKindName::Ttl => {
+                let ttl = self.ttl_ms.ok_or_else(|| ErrorResponse::bad_request("a check of kind ttl needs ttl_ms"))?;
+                CheckKind::Ttl { ttl: Duration::from_millis(ttl) }
+            }
+            CheckKindName::Http => {
+                let mut http = HttpCheck::new(target()?);
+                http.method = self.method.clone().unwrap_or(http.method);
+                http.headers.clone_from(&self.headers);
+                http.body.clone_from(&self.body);
+                http.tls = tls();
+                CheckKind::Http(http)
+            }
+            CheckKindName::Tcp => CheckKind::Tcp { addr: target()? },
+            CheckKindName::Udp => {
+                CheckKind::Udp(UdpCheck { addr: target()?, payload: self.body.clone(), must_answer: false })
+            }
+            CheckKindName::Grpc => {
+                let target = target()?;
+                let (addr, service) = target.split_once('/').unwrap_or((&target, ""));
+                let tls = self.tls.then(tls);
+                CheckKind::Grpc(GrpcCheck { addr: addr.to_owned(), service: service.to_owned(), tls })
+            }
+            CheckKindName::Alias => CheckKind::Alias(AliasCheck { instance: Some(target()?), member: None }),
+        })
+    }
+
+    fn into_check(self) -> Result<Check, ErrorResponse> {
+        let mut check = Check::new(self.kind()?);
+        check.id = Arc::from(self.id.unwrap_or_default());
+        check.name = Arc::from(self.name.unwrap_or_default());
+        check.notes = Arc::from(self.notes.unwrap_or_default());
+        if let Some(interval) = self.interval_ms {
+            check.interval = Duration::from_millis(interval);
+        }
+        if let Some(timeout) = self.timeout_ms {
+            check.timeout = Duration::from_millis(timeout);
+        }
+        check.timeout = check.timeout.min(check.interval);
+        check.initial = self.status.unwrap_or(check.initial);
+        check.successes_before_passing = self.successes_before_passing.unwrap_or(check.successes_before_passing);
+        check.failures_before_warning = self.failures_before_warning.unwrap_or(check.failures_before_warning);
+        check.failures_before_critical = self.failures_before_critical.unwrap_or(check.failures_before_critical);
+        check.deregister_critical_after = self.deregister_critical_after_ms.map(Duration::from_millis);
+        check.check().map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
+        Ok(check)
+    }
+}
+
+fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
+    let RegistrationBody { checks, mut instance } = read(said)?;
+    if let Some(wrong) = instance.keys().find(|key| !INSTANCE_FIELDS.contains(&key.as_str())) {
+        return Err(ErrorResponse::bad_request(format!("the body: unknown field {wrong:?}")));
+    }
+    if checks.len() > CHECKS_MAX {
+        return Err(ErrorResponse::bad_request(format!("{} checks, the limit is {CHECKS_MAX}", checks.len())));
+    }
+    if let Some(Value::Object(address)) = instance.get_mut("address") {
+        let host = address.entry("host").or_insert_with(|| json!(""));
+        if *host == "" {
+            *host = json!(tidings::Host::WILDCARD);
+        }
+    }
+    let mut instance: Instance = read(Value::Object(instance))?;
+    if let Some(id) = id {
+        if !instance.id.is_member() && instance.id.as_str() != id {
+            return Err(ErrorResponse::bad_request(format!("the body has the id {:?}", instance.id.as_str())));
+        }
+        instance.id = Key::from(id);
+    }
+    instance.status = InstanceStatus::Passing;
+    instance.registered_at = 0;
+    instance.check().map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
+    let mut offer = ServiceDefinition::new(instance, Origin::Client);
+    for check in checks {
+        offer.checks.push(check.into_check()?);
+    }
+    Ok(offer)
+}
+
+async fn register(http: &HttpState, offer: ServiceDefinition) -> Result<Response, ErrorResponse> {
+    let local = http.services.register(offer, ExistingInstance::Replace).await?;
+    local_instance(http, &local.instance.id)
+}
+
+pub(super) async fn register_instance(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    register(&http, registration(said, None)?).await
+}
+
+pub(super) async fn register_instance_with_id(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    register(&http, registration(said, Some(&id))?).await
+}
+
+pub(super) async fn withdraw(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+) -> Result<Response, ErrorResponse> {
+    http.services.deregister(&Key::from(id.as_str())).await?;
+    Ok(done(format!("instance {id:?} is withdrawn")))
+}
+
+pub(super) async fn weight(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Wish {
+        weight: u32,
+    }
+    let Wish { weight } = read(said)?;
+    let key = Key::from(id.as_str());
+    http.services.set_weight(&key, weight).await?;
+    local_instance(&http, &key)
+}
+
+fn maintenance(said: Value) -> Result<Maintenance, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Wish {
+        #[serde(default)]
+        reason: String,
+        for_ms: Option<u64>,
+    }
+    let Wish { reason, for_ms } = read(said)?;
+    let maintenance = Maintenance::new(reason);
+    Ok(match check_range("for_ms", for_ms, 1, MAINTENANCE_MAX_MS)? {
+        Some(millis) => maintenance.ends_after(Duration::from_millis(millis)),
+        None => maintenance,
+    })
+}
+
+pub(super) async fn maintain(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let key = Key::from(id.as_str());
+    http.services.set_maintenance(&key, Some(maintenance(said)?)).await?;
+    local_instance(&http, &key)
+}
+
+pub(super) async fn end_maintenance(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+) -> Result<Response, ErrorResponse> {
+    let key = Key::from(id.as_str());
+    http.services.set_maintenance(&key, None).await?;
+    local_instance(&http, &key)
+}
+
+pub(super) async fn maintain_all(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    http.services.set_member_maintenance(Some(maintenance(said)?)).await?;
+    Ok(done("all instances of this agent are in maintenance"))
+}
+
+pub(super) async fn end_maintenance_all(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    http.services.set_member_maintenance(None).await?;
+    Ok(done("the maintenance of this agent has ended"))
+}
+
+fn drain_timeout(http: &HttpState, said: Value) -> Result<Duration, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Wish {
+        timeout_ms: Option<u64>,
+    }
+    let Wish { timeout_ms } = read(said)?;
+    let asked = check_range("timeout_ms", timeout_ms, 0, DRAIN_MAX_MS)?;
+    Ok(asked.map_or_else(|| http.config.drain_timeout(), Duration::from_millis))
+}
+
+pub(super) async fn drain_instance(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let timeout = drain_timeout(&http, said)?;
+    let drained = http.services.drain(&Key::from(id.as_str()), timeout).await?;
+    let (confirmed, members) = (drained.confirmed, drained.members);
+    Ok(done(format!("instance {id:?} is withdrawn; {confirmed} of {members} members knew before that it was draining")))
+}
+
+pub(super) async fn report_check(
+    State(http): State<Arc<HttpState>>,
+    Path(id): Path<String>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Word {
+        status: Level,
+        #[serde(default)]
+        output: String,
+    }
+    let Word { status, output } = read(said)?;
+    http.services.report(&id, CheckOutcome::new(status, output)).await?;
+    Ok(done(format!("check {id:?} is {status}")))
+}
+
+pub(super) async fn drain(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let timeout = drain_timeout(&http, said)?;
+    Ok(ok(&drained_json(&drain_all(&http, timeout).await?)))
+}
+
+fn drained_json(drained: &Drained) -> Value {
+    let unconfirmed = drained.unconfirmed.iter().map(|one| {
+        json!({
+            "member": &*one.name,
+            "member_id": one.id.to_string(),
+            "addr": one.addr.to_string(),
+            "reason": one.reason.as_str(),
+        })
+    });
+    json!({
+        "schema_version": SCHEMA_VERSION,
+        "clean": drained.is_clean(),
+        "confirmed": drained.confirmed,
+        "unconfirmed": unconfirmed.collect::<Vec<_>>(),
+        "calls_left": drained.calls_left,
+        "tasks_left": drained.tasks_left,
+        "took_ms": millis(drained.took),
+    })
+}
+
+pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    http.registry.leave().await.map_err(|error| ErrorResponse::from(error.reason))?;
+    Ok(done("the agent has left the cluster"))
+}
+
+pub(super) async fn join(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Wish {
+        targets: Vec<String>,
+        timeout_ms: Option<u64>,
+    }
+    let Wish { targets, timeout_ms } = read(said)?;
+    let wait = check_range("timeout_ms", timeout_ms, 0, JOIN_MAX_MS)?.map_or(JOIN_WAIT, Duration::from_millis);
+    let targets: Vec<Cow<'_, str>> = targets.into_iter().map(Cow::Owned).collect();
+    let addresses = addresses(&http, &targets).await?;
+    let joined = join_addresses(&http, addresses.clone(), wait).await?;
+    Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "addresses": addresses, "joined": joined })))
+}
+
+impl From<KeysError> for ErrorResponse {
+    fn from(error: KeysError) -> Self {
+        match error {
+            KeysError::Stopped(reason) => reason.into(),
+            KeysError::NoKey | KeysError::NotProven | KeysError::Ring(_) => {
+                Self::new(StatusCode::CONFLICT, error.to_string())
+            }
+            error => Self::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()),
+        }
+    }
+}
+
+impl From<KeyConfirmationError> for ErrorResponse {
+    fn from(error: KeyConfirmationError) -> Self {
+        match error {
+            KeyConfirmationError::Keys(error) => error.into(),
+            error => Self::new(StatusCode::CONFLICT, error.to_string()),
+        }
+    }
+}
+
+fn keys_response(status: &KeysStatus) -> Response {
+    let key = |key: &KeyInfo| json!({ "id": key.id, "fingerprint": format!("{:016x}", key.fingerprint), "in_use": key.is_in_use });
+    let members = status.members.iter().map(|member| {
+        let mut told = json!({
+            "member": &*member.name,
+            "member_id": member.id.to_string(),
+            "addr": member.addr.to_string(),
+        });
+        match &member.keys {
+            Ok(keys) => told["keys"] = keys.iter().map(key).collect(),
+            Err(why) => told["error"] = Value::from(why.to_string()),
+        }
+        told
+    });
+    ok(&json!({
+        "schema_version": SCHEMA_VERSION,
+        "keys": status.ours.iter().map(key).collect::<Vec<_>>(),
+        "members": members.collect::<Vec<_>>(),
+    }))
+}
+
+pub(super) async fn keys(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    Ok(keys_response(&http.registry.keys().await?))
+}
+
+pub(super) async fn add_key(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(said): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    #[derive(Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Wish {
+        key: String,
+    }
+    let Wish { key } = read(said)?;
+    // The error describes the problem without repeating the secret key.
+    let key: ClusterKey =
+        key.trim().parse().map_err(|error| ErrorResponse::bad_request(format!("the key: {error}")))?;
+    Ok(keys_response(&http.registry.add_key(key).await?))
+}
+
+/// Parses the id of a key. Fails if the keyring has no such key.
+async fn key_id(http: &HttpState, asked: &str) -> Result<KeyId, ErrorResponse> {
+    let id: KeyId =
+        asked.parse().map_err(|_| ErrorResponse::bad_request(format!("a key id must be 0 to 255, not {asked:?}")))?;
+    let ring = http.registry.keyring().borrow().clone();
+    let ring = ring.ok_or(KeysError::NoKey)?;
+    match ring.find(id) {
+        Some(_) => Ok(id),
+        None => Err(ErrorResponse::not_found(format!("there is no key {id} in the ring"))),
+    }
+}
+
+pub(super) async fn use_key(
+    State(http): State<Arc<HttpState>>,
+    Path(asked): Path<String>,
+    query: QueryString,
+) -> Result<Response, ErrorResponse> {
+    let id = key_id(&http, &asked).await?;
+    let status = if query.flag("force")? {
+        http.registry.use_key(id).await?
+    } else {
+        http.registry.use_key_if_confirmed(id).await?
+    };
+    Ok(keys_response(&status))
+}
+
+pub(super) async fn remove_key(
+    State(http): State<Arc<HttpState>>,
+    Path(asked): Path<String>,
+    query: QueryString,
+) -> Result<Response, ErrorResponse> {
+    let id = key_id(&http, &asked).await?;
+    let status = if query.flag("force")? {
+        http.registry.remove_key(id).await?
+    } else {
+        http.registry.remove_key_if_confirmed(id).await?
+    };
+    Ok(keys_response(&status))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_body_is_read_as_the_contract_says() {
+        let said = |value: Value| registration(value, Some("web-1")).map(|offer| offer.instance);
+        let full = json!({
+            "service": "web", "address": {"host": "10.0.0.1", "port": 80.0}, "weight": 3.0, "tags": ["a"],
+            "checks": [{"kind": "ttl", "ttl_ms": 1_000.0}],
+        });
+        let instance = said(full).expect("it is right");
+        assert_eq!((instance.id.as_str(), instance.weight, instance.address.port), ("web-1", 3, 80));
+        let address = json!({"host": "10.0.0.1", "port": 80});
+        for wrong in [
+            json!({"service": "web"}),
+            json!({"service": "web", "address": address, "id": "web-2"}),
+            json!({"service": "web", "address": address, "weight": 1.5}),
+            json!({"service": "web", "address": address, "weight": null}),
+            json!({"service": "web", "address": address, "status": {"state": "passing"}}),
+            json!({"service": "web", "address": address, "checks": [{"kind": "command", "target": "id"}]}),
+            json!({"service": "web", "address": address, "checks": [{"kind": "http"}]}),
+        ] {
+            assert!(said(wrong.clone()).is_err_and(|refusal| refusal.status == StatusCode::BAD_REQUEST), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,514 @@
+//! Converts the service definitions of a Consul agent to tables of the configuration file.
+
+mod hcl;
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde::Serialize;
+use serde_json::Value;
+use tidings::net::advertise::Advertise;
+use tidings_agent::checks::{Check, CheckKind, INTERVAL, Level, TIMEOUT, TlsVerification};
+use tidings_agent::http::body::JsonBody;
+use tidings_agent::http::{consul_check, consul_service};
+use tidings_agent::services::ServiceDefinition;
+use tidings_core::records::Instance;
+
+use super::exit::{CliFailure, Exit};
+
+/// The keys of a Consul service that are imported, in lower case without underscores.
+const SERVICE_KEYS: &[&str] = &[
+    "name",
+    "id",
+    "kind",
+    "namespace",
+    "address",
+    "port",
+    "taggedaddresses",
+    "tags",
+    "meta",
+    "weights",
+    "check",
+    "checks",
+];
+
+/// The keys of a Consul check that are imported, in lower case without underscores.
+const CHECK_KEYS: &[&str] = &[
+    "id",
+    "checkid",
+    "name",
+    "notes",
+    "serviceid",
+    "status",
+    "interval",
+    "timeout",
+    "successbeforepassing",
+    "failuresbeforewarning",
+    "failuresbeforecritical",
+    "deregistercriticalserviceafter",
+    "args",
+    "scriptargs",
+    "script",
+    "ttl",
+    "http",
+    "method",
+    "header",
+    "body",
+    "disableredirects",
+    "tlsskipverify",
+    "tlsservername",
+    "tcp",
+    "udp",
+    "grpc",
+    "grpcusetls",
+    "aliasservice",
+    "aliasnode",
+];
+
+/// Convert service definitions of Consul for tidings.toml.
+#[derive(Debug, clap::Args)]
+pub(super) struct ImportArgs {
+    #[command(subcommand)]
+    from: ImportSource,
+}
+
+#[derive(Debug, clap::Subcommand)]
+enum ImportSource {
+    /// Convert the service definitions of a Consul agent
+    ///
+    /// Prints tables of services for tidings.toml. What tidings has no counterpart for is printed as a comment, and on
+    /// standard error, with its file and key.
+    ///
+    /// Example: tidings import consul /etc/consul.d >> tidings.toml
+    Consul {
+        /// Files, or directories with files whose names end with .json or .hcl
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+        /// The address of services that have none: auto (that of their member), ADDR, iface:NAME or cidr:NET
+        #[arg(long, value_name = "ADDR", default_value = "auto")]
+        address: Advertise,
+    },
+}
+
+/// Runs `tidings import` and returns the text to print. Writes what was left out to standard error.
+///
+/// # Errors
+/// A file cannot be read or is malformed, or there is no address for a service without one. Nothing is converted then.
+pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
+    let ImportSource::Consul { paths, address } = &args.from;
+    let mut files = Vec::new();
+    for path in paths {
+        for file in definition_files(path)? {
+            let content = read(&file)?;
+            files.push((file.display().to_string(), content));
+        }
+    }
+    let mut import = ConsulImport { address, ids: BTreeSet::new(), text: String::new(), notes: Vec::new() };
+    import.files(&files)?;
+    for note in &import.notes {
+        // Standard error may be closed. The notes are also comments in the output.
+        let _ = writeln!(std::io::stderr(), "{note}");
+    }
+    Ok(import.text)
+}
+
+/// The files that a Consul agent reads at this path. It ignores subdirectories, and files with other endings.
+fn definition_files(path: &Path) -> Result<Vec<PathBuf>, CliFailure> {
+    if !path.is_dir() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let entries = std::fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
+    let mut files: Vec<PathBuf> = entries.map_err(|error| failed(path, &error))?;
+    let is_definition = |file: &PathBuf| file.extension().is_some_and(|ending| ending == "json" || ending == "hcl");
+    files.retain(|file| file.is_file() && is_definition(file));
+    files.sort();
+    if files.is_empty() { Err(failed(path, &"no file ends with .json or .hcl")) } else { Ok(files) }
+}
+
+fn read(file: &Path) -> Result<Value, CliFailure> {
+    let text = std::fs::read_to_string(file).map_err(|error| failed(file, &error))?;
+    // Consul also reads JSON from a .hcl file, and accepts an empty .json file.
+    let content: Value = match text.trim_start().starts_with(['{', '[']) {
+        true => serde_json::from_str(&text).map_err(|error| failed(file, &error))?,
+        false => hcl::parse(&text).map_err(|error| failed(file, &error))?,
+    };
+    if content.is_object() { Ok(content) } else { Err(failed(file, &"the file is not an object")) }
+}
+
+fn failed(path: &Path, error: &dyn Display) -> CliFailure {
+    CliFailure::new(Exit::Failed, format!("{}: {error}", path.display()))
+}
+
+/// The state of an import: the output, and what was left out.
+struct ConsulImport<'a> {
+    /// The address of services that have none.
+    address: &'a Advertise,
+    /// The ids of the services so far.
+    ids: BTreeSet<String>,
+    text: String,
+    notes: Vec<String>,
+}
+
+impl ConsulImport<'_> {
+    fn files(&mut self, files: &[(String, Value)]) -> Result<(), CliFailure> {
+        let (mut services, mut checks) = (Vec::new(), Vec::new());
+        for (file, content) in files {
+            let body = JsonBody::of(content).map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
+            services
+                .extend(self.objects(file, body, ["service", "services"]).into_iter().map(|service| (file, service)));
+            checks.extend(self.objects(file, body, ["check", "checks"]).into_iter().map(|check| (file, check)));
+            let settings: Vec<_> =
+                body.unknown(&["service", "services", "check", "checks"]).map(|(key, _)| key).collect();
+            if !settings.is_empty() {
+                let what = "not imported, because these are settings of Consul's agent";
+                self.note(file, &format!("{what}: {}", settings.join(", ")));
+            }
+        }
+        for (file, service) in services {
+            self.service(file, service, &checks)?;
+        }
+        for (file, check) in checks {
+            let id = check.text("serviceid").ok().flatten();
+            if !id.is_some_and(|id| self.ids.contains(id)) {
+                let place = format!("{file}: check {}", label(check));
+                self.note(&place, &"not imported, because it belongs to no imported service");
+            }
+        }
+        Ok(())
+    }
+
+    /// Converts a service. `checks` are those that are defined outside of services.
+    fn service(
+        &mut self,
+        file: &str,
+        body: JsonBody<'_>,
+        checks: &[(&String, JsonBody<'_>)],
+    ) -> Result<(), CliFailure> {
+        let place = format!("{file}: service {}", label(body));
+        let host = match body.text("address") {
+            Ok(None) => self.own_host(&place)?,
+            _ => String::new(),
+        };
+        let mut definition = match consul_service(body, &host) {
+            Ok(definition) => definition,
+            Err(error) => {
+                self.note(&place, &format!("not imported: {error}"));
+                return Ok(());
+            }
+        };
+        let id = definition.instance.id.as_str().to_owned();
+        if !self.ids.insert(id.clone()) {
+            self.note(&place, &format!("not imported, because an earlier service has the id {id:?}"));
+            return Ok(());
+        }
+        self.unknown_keys(&place, body, SERVICE_KEYS);
+        let own = self.objects(&place, body, ["check", "checks"]).into_iter().map(|check| (place.clone(), check));
+        let of_service = |check: &JsonBody<'_>| check.text("serviceid").is_ok_and(|of| of == Some(id.as_str()));
+        let outside = checks.iter().filter(|(_, check)| of_service(check));
+        for (place, check) in own.chain(outside.map(|(file, check)| ((*file).clone(), *check))) {
+            let place = format!("{place}: check {}", label(check));
+            match consul_check(check) {
+                Ok(converted) => {
+                    self.unknown_keys(&place, check, CHECK_KEYS);
+                    definition.checks.push(converted);
+                }
+                Err(error) => self.note(&place, &format!("not imported: {error}")),
+            }
+        }
+        self.text += &service_table(&definition);
+        Ok(())
+    }
+
+    /// The host of a service without one. In Consul, such a service has the address of the agent.
+    fn own_host(&self, place: &str) -> Result<String, CliFailure> {
+        if *self.address == Advertise::Auto {
+            return Ok(tidings::Host::WILDCARD.to_string());
+        }
+        let address = self.address.resolve(([0, 0, 0, 0], 0).into(), None).map_err(|error| {
+            CliFailure::new(Exit::Usage, format!("{place} has no address: set it with --address: {error}"))
+        })?;
+        Ok(address.ip().to_string())
+    }
+
+    /// The objects under two keys, each of which may hold an object or a list.
+    fn objects<'b>(&mut self, place: &str, body: JsonBody<'b>, keys: [&str; 2]) -> Vec<JsonBody<'b>> {
+        let mut found = Vec::new();
+        for key in keys {
+            match body.objects(key) {
+                Ok(objects) => found.extend(objects),
+                Err(error) => self.note(place, &format!("not imported: {error}")),
+            }
+        }
+        found
+    }
+
+    fn unknown_keys(&mut self, place: &str, body: JsonBody<'_>, known: &[&str]) {
+        for (key, value) in body.unknown(known) {
+            let has_effect = match value {
+                Value::Null | Value::Bool(false) => false,
+                Value::String(text) => !text.is_empty(),
+                Value::Array(values) => !values.is_empty(),
+                Value::Object(fields) => !fields.is_empty(),
+                _ => true,
+            };
+            if has_effect {
+                self.note(&format!("{place}: {key}"), &"not imported, because tidings has no counterpart");
+            }
+        }
+    }
+
+    fn note(&mut self, place: &str, what: &dyn Display) {
+        // A line break in a name would end the comment.
+        let note = format!("{place}: {what}").replace(char::is_control, " ");
+        self.text += &format!("# {note}\n");
+        self.notes.push(note);
+    }
+}
+
+/// The name or id of a service or check, for people.
+fn label(body: JsonBody<'_>) -> String {
+    let found = ["name", "id", "checkid"].iter().find_map(|key| body.text(key).ok().flatten());
+    found.map_or_else(|| "without a name".to_owned(), |name| name.chars().take(64).collect())
+}
+
+/// The tables of a service and its checks in the configuration file.
+fn service_table(definition: &ServiceDefinition) -> String {
+    let instance = &definition.instance;
+    let mut table = TomlTable::new("[[service]]");
+    table.set("name", &instance.service);
+    table.set("id", instance.id.as_str());
+    table.set("addr", instance.address.to_string());
+    let texts = [
+        ("version", &instance.version),
+        ("zone", &instance.zone),
+        ("group", &instance.group),
+        ("namespace", &instance.namespace),
+        ("protocol", &instance.protocol),
+    ];
+    for (key, text) in texts {
+        table.set_unless(text.is_none(), key, text);
+    }
+    table.set_unless(instance.tags.is_empty(), "tag", &instance.tags);
+    table.set_unless(instance.weight == Instance::WEIGHT_DEFAULT, "weight", instance.weight);
+    table.set_unless(definition.warning_weight.is_none(), "warning_weight", definition.warning_weight);
+    table.set_map("address", instance.addresses.iter().map(|(tag, address)| (tag, address.to_string())));
+    table.set_map("meta", instance.meta.iter());
+    let checks = definition.checks.iter().map(check_table);
+    table.text + "\n" + &checks.collect::<String>()
+}
+
+fn check_table(check: &Check) -> String {
+    let mut table = TomlTable::new("[[service.check]]");
+    table.set("target", target(&check.kind));
+    for (key, text) in [("id", &check.id), ("name", &check.name), ("notes", &check.notes)] {
+        table.set_unless(text.is_empty(), key, text);
+    }
+    if check.kind.runs_at_interval() {
+        table.set_unless(check.interval == INTERVAL, "interval", span(check.interval));
+        table.set_unless(check.timeout == TIMEOUT, "timeout", span(check.timeout));
+    }
+    table.set_unless(check.initial == Level::Critical, "initial", check.initial.as_str());
+    let (warning, critical) = (check.failures_before_warning, check.failures_before_critical);
+    table.set_unless(check.successes_before_passing == 1, "successes", check.successes_before_passing);
+    table.set_unless(critical == 1, "failures", critical);
+    table.set_unless(warning == critical, "warnings", warning);
+    if let Some(after) = check.deregister_critical_after {
+        table.set("deregister_after", span(after));
+    }
+    match &check.kind {
+        CheckKind::Http(http) => {
+            table.set_unless(http.method == "GET", "method", &http.method);
+            let headers =
+                http.headers.iter().flat_map(|(name, all)| all.iter().map(move |one| format!("{name}: {one}")));
+            let headers: Vec<_> = headers.collect();
+            table.set_unless(headers.is_empty(), "header", &headers);
+            table.set_unless(http.body.is_empty(), "body", &http.body);
+            table.set_unless(http.follows_redirects, "redirects", false);
+            table.set_verification(&http.tls);
+        }
+        CheckKind::Grpc(grpc) => {
+            if let Some(tls) = &grpc.tls {
+                table.set("tls", true);
+                table.set_verification(tls);
+            }
+        }
+        _ => {}
+    }
+    table.text + "\n"
+}
+
+/// The target of a check, as `--check` takes it.
+fn target(kind: &CheckKind) -> String {
+    match kind {
+        CheckKind::Http(http) => http.url.clone(),
+        CheckKind::Tcp { addr } => format!("tcp:{addr}"),
+        CheckKind::Udp(udp) => format!("udp:{}", udp.addr),
+        CheckKind::Grpc(grpc) if grpc.service.is_empty() => format!("grpc:{}", grpc.addr),
+        CheckKind::Grpc(grpc) => format!("grpc:{}/{}", grpc.addr, grpc.service),
+        CheckKind::Ttl { ttl } => format!("ttl:{}", span(*ttl)),
+        CheckKind::Alias(alias) => match (&alias.member, &alias.instance) {
+            (Some(member), Some(instance)) => format!("member:{member}/{instance}"),
+            (Some(member), None) => format!("member:{member}"),
+            (None, instance) => format!("alias:{}", instance.as_deref().unwrap_or_default()),
+        },
+        CheckKind::Command(line) => {
+            format!("exec:{}", shell_words::join(std::iter::once(&line.program).chain(&line.args)))
+        }
+        other => unreachable!("no definition of Consul becomes a check of kind {}", other.as_str()),
+    }
+}
+
+/// A duration as the configuration file takes it.
+fn span(span: Duration) -> String {
+    if span.subsec_millis() == 0 { format!("{}s", span.as_secs()) } else { format!("{}ms", span.as_millis()) }
+}
+
+/// Writes a table of the configuration file.
+struct TomlTable {
+    text: String,
+}
+
+impl TomlTable {
+    fn new(header: &str) -> Self {
+        Self { text: format!("{header}\n") }
+    }
+
+    fn set(&mut self, key: &str, value: impl Serialize) {
+        self.text += &format!("{key} = {}\n", toml_value(value));
+    }
+
+    fn set_unless(&mut self, is_default: bool, key: &str, value: impl Serialize) {
+        if !is_default {
+            self.set(key, value);
+        }
+    }
+
+    fn set_map(&mut self, key: &str, entries: impl Iterator<Item = (impl Serialize, impl Serialize)>) {
+        let entries: Vec<_> =
+            entries.map(|(name, value)| format!("{} = {}", toml_value(name), toml_value(value))).collect();
+        if !entries.is_empty() {
+            self.text += &format!("{key} = {{ {} }}\n", entries.join(", "));
+        }
+    }
+
+    fn set_verification(&mut self, tls: &TlsVerification) {
+        self.set_unless(!tls.skips_verify, "tls_verify", false);
+        self.set_unless(tls.server_name.is_none(), "tls_name", &tls.server_name);
+    }
+}
+
+/// Writes a text, a number, a boolean or a list of texts. In these, JSON differs from TOML only in one character: TOML
+/// allows U+007F only as an escape.
+fn toml_value(value: impl Serialize) -> String {
+    serde_json::to_string(&value).expect("texts, numbers and lists are always written").replace('\u{7f}', "\\u007f")
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+    use serde_json::json;
+
+    use super::*;
+    use crate::cli::Cli;
+    use crate::cli::settings::config_file::ConfigFile;
+    use crate::cli::settings::{setting, spec};
+
+    /// Imports these files for a machine with the address 10.0.0.5.
+    fn imported(files: &[(&str, Value)]) -> ConsulImport<'static> {
+        static ADDRESS: std::sync::LazyLock<Advertise> =
+            std::sync::LazyLock::new(|| "10.0.0.5".parse().expect("an address"));
+        let mut import = ConsulImport { address: &ADDRESS, ids: BTreeSet::new(), text: String::new(), notes: vec![] };
+        let files: Vec<_> = files.iter().map(|(file, content)| ((*file).to_owned(), content.clone())).collect();
+        import.files(&files).expect("there is an address");
+        import
+    }
+
+    /// What the configuration file with this text registers.
+    fn configured(text: &str) -> Vec<ServiceDefinition> {
+        let settings = setting::settings(&Cli::command());
+        let file = ConfigFile::parse(Path::new("t.toml"), text, &settings).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
+        let specs = file.values.get("service").map(|(specs, _)| specs.as_slice()).unwrap_or_default();
+        specs.iter().map(|spec| spec::parse_offer(spec).expect("it was checked")).collect()
+    }
+
+    #[test]
+    fn an_imported_service_is_the_one_that_consul_would_register() {
+        let service = json!({
+            "name": "web", "id": "web-1", "port": 8080, "tags": ["v1", "a,b"], "address": "fd00::1",
+            "meta": { "owner": "a \"team\", \\ \u{7f}", "tidings-version": "1.2.3", "with space": "" },
+            "weights": { "passing": 10, "warning": 2 },
+            "tagged_addresses": { "wan": { "address": "web.example", "port": 80 } },
+        });
+        let checks = [
+            json!({ "id": "api", "name": "API", "notes": "a\nb", "http": "https://h/x,y", "method": "POST",
+                "header": { "X-A": ["b c", "d"] }, "body": "{}", "tls_skip_verify": true, "tls_server_name": "h",
+                "disable_redirects": true, "interval": "1m30s", "timeout": "500ms", "status": "passing" }),
+            json!({ "tcp": "localhost:8080", "interval": "10s", "success_before_passing": 2,
+                "failures_before_warning": 3, "failures_before_critical": 4 }),
+            json!({ "udp": "localhost:53", "interval": "1s", "failures_before_critical": 3 }),
+            json!({ "grpc": "localhost:1/shop", "grpc_use_tls": true, "tls_skip_verify": true }),
+            json!({ "grpc": "localhost:1" }),
+            json!({ "ttl": "15s", "deregister_critical_service_after": "90m" }),
+            json!({ "alias_service": "db" }),
+            json!({ "alias_node": "n", "alias_service": "db" }),
+            json!({ "alias_node": "n" }),
+            json!({ "args": ["/usr/bin/test", "-e", "/run/a b"], "interval": "5s" }),
+            json!({ "script": "curl -f localhost | grep 'ok'" }),
+        ];
+        let mut expected = consul_service(JsonBody::of(&service).unwrap(), "").expect("it is right");
+        expected.checks = checks.iter().map(|check| consul_check(JsonBody::of(check).unwrap()).unwrap()).collect();
+        let mut content = service;
+        content["checks"] = checks.into();
+        let import = imported(&[("web.json", json!({ "service": content }))]);
+        assert_eq!(import.notes, Vec::<String>::new());
+        assert_eq!(configured(&import.text), [expected], "{}", import.text);
+    }
+
+    #[test]
+    fn everything_that_is_left_out_is_named_with_file_and_key() {
+        let import = imported(&[
+            ("agent.json", json!({ "datacenter": "dc1", "server": true, "check": { "name": "disk", "args": ["df"] } })),
+            (
+                "services.json",
+                json!({ "services": [
+                    { "name": "web", "port": 80, "enable_tag_override": true, "token": "s3cret", "proxy": {},
+                      "checks": [
+                          { "name": "h2", "h2ping": "localhost:80" },
+                          { "name": "in", "args": ["true"], "docker_container_id": "f972c95ebf0e" },
+                          { "tcp": "localhost:80", "tcp_use_tls": true },
+                      ] },
+                    { "name": "web", "port": 81 },
+                    { "name": "web-proxy", "kind": "connect-proxy", "port": 21000 },
+                    { "name": "a\n[[service]]", "port": 1 },
+                    { "port": "many" },
+                ] }),
+            ),
+            ("late.json", json!({ "check": { "id": "late", "service_id": "web", "ttl": "1m" }, "services": 1 })),
+        ]);
+        let needles = [
+            "agent.json: not imported, because these are settings of Consul's agent: datacenter, server",
+            "late.json: not imported: services is a list of objects",
+            "services.json: service web: enable_tag_override: ",
+            "services.json: service web: token: ",
+            "services.json: service web: check h2: not imported: not implemented: a check of kind H2PING",
+            "services.json: service web: check in: not imported: not implemented: a check of kind DockerContainerID",
+            "services.json: service web: check without a name: tcp_use_tls: ",
+            "services.json: service web: not imported, because an earlier service has the id",
+            "services.json: service web-proxy: not imported: ",
+            "services.json: service a [[service]]: not imported: ",
+            "services.json: service without a name: not imported: ",
+            "agent.json: check disk: ",
+        ];
+        assert_eq!(import.notes.len(), needles.len(), "{:#?}", import.notes);
+        for (note, needle) in import.notes.iter().zip(needles) {
+            assert!(note.starts_with(needle), "{note}");
+            assert!(import.text.contains(&format!("# {note}\n")), "{}", import.text);
+        }
+        assert!(!import.text.contains("s3cret"));
+        let [web] = &configured(&import.text)[..] else { panic!("one service: {}", import.text) };
+        assert_eq!((web.instance.address.to_string().as_str(), web.checks.len()), ("10.0.0.5:80", 2));
+    }
+}

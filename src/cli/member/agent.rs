@@ -1,0 +1,139 @@
+//! A running member with its registered instances, and its HTTP and DNS servers.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidings::registry::Registry;
+use tidings_agent::dns::{DnsServer, DnsServerConfig};
+use tidings_agent::fallback::Fallback;
+use tidings_agent::http::server::{HttpServer, HttpServerConfig};
+use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
+use tidings_core::settings::estimate::Estimate;
+use tidings_core::view::scope::LookupScope;
+
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::{dns, http};
+
+/// Longest time that a member may take to leave the cluster.
+pub(crate) const LEAVE_WAIT_MAX: Duration = Duration::from_secs(5);
+
+/// A running member with the service instances that are registered at it.
+#[derive(Debug)]
+pub(crate) struct Agent {
+    pub(crate) registry: Registry,
+    pub(crate) offers: LocalServices,
+    pub(crate) fallback: Fallback,
+    /// The estimate of how soon a crash is detected and how much an idle member sends.
+    pub(crate) promise: Estimate,
+}
+
+impl Agent {
+    /// Starts the member and registers the instances that are saved in its data directory.
+    pub(crate) async fn start(args: &NodeArgs) -> Result<Self, CliFailure> {
+        #[cfg(unix)]
+        allow_descriptors();
+        let (builder, promise) = args.builder()?;
+        let fixed = args.isolation.fixed_list()?;
+        // The node prints the instances of every namespace and group.
+        let registry = builder.start_diagnosed().await?.scoped(LookupScope::all());
+        match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
+            Ok(offers) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, offers, promise }),
+            Err(error) => {
+                leave_without_drain(&registry).await;
+                Err(CliFailure::caused(Exit::Failed, &error))
+            }
+        }
+    }
+
+    /// Starts the HTTP and DNS servers. If one of them fails, the member leaves the cluster.
+    pub(crate) async fn open(&self, plans: ServerPlans) -> Result<AgentServers, CliFailure> {
+        let open = || {
+            let dns = plans.dns.map(|mut plan| {
+                plan.fallback = self.fallback.clone();
+                dns::open(&self.registry, plan)
+            });
+            let dns = dns.transpose()?;
+            let http = plans.http.map(|mut plan| {
+                plan.dns = dns.as_ref().map(DnsServer::counts);
+                plan.fallback = self.fallback.clone();
+                http::open(self.offers.clone(), plan)
+            });
+            Ok(AgentServers { http: http.transpose()?, dns })
+        };
+        match open() {
+            Ok(servers) => Ok(servers),
+            Err(failure) => {
+                leave_without_drain(&self.registry).await;
+                Err(failure)
+            }
+        }
+    }
+
+    /// Registers the instances of the `--service` options. If one is refused, the member leaves the cluster.
+    pub(crate) async fn register_services(&self, args: &NodeArgs) -> Result<(), CliFailure> {
+        for offer in &args.service {
+            let name = Arc::clone(&offer.instance.service);
+            match self.offers.register(offer.clone(), ExistingInstance::KeepClientChecks).await {
+                // After `NotSaved` the instance is registered, but could not be saved. The log already contains this
+                // error.
+                Ok(_) | Err(LocalServiceError::NotSaved(_)) => {}
+                Err(error) => {
+                    leave_without_drain(&self.registry).await;
+                    return Err(CliFailure::new(Exit::Failed, format!("service {name:?}: {error}")));
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The HTTP and DNS servers to start. `None` for a server that is not wanted.
+#[derive(Debug)]
+pub(crate) struct ServerPlans {
+    pub(crate) http: Option<HttpServerConfig>,
+    pub(crate) dns: Option<DnsServerConfig>,
+}
+
+/// The running HTTP and DNS servers.
+#[derive(Debug)]
+pub(crate) struct AgentServers {
+    pub(crate) http: Option<HttpServer>,
+    pub(crate) dns: Option<DnsServer>,
+}
+
+impl AgentServers {
+    /// Stops both servers.
+    pub(crate) async fn close(self) {
+        if let Some(dns) = self.dns {
+            dns.close().await;
+        }
+        if let Some(http) = self.http {
+            http.close().await;
+        }
+    }
+}
+
+/// Number of file descriptors that is enough for every connection of an agent.
+#[cfg(unix)]
+const DESCRIPTORS: u64 = 1 << 17;
+
+/// Raises the limit of open file descriptors to [`DESCRIPTORS`], as far as the system allows. Most systems start a
+/// process with a limit of 1,024.
+#[cfg(unix)]
+fn allow_descriptors() {
+    use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let wanted = maximum.map_or(DESCRIPTORS, |maximum| maximum.min(DESCRIPTORS));
+    if current.is_some_and(|current| current < wanted) {
+        // If the system refuses, the agent accepts fewer connections.
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(wanted), maximum });
+    }
+}
+
+/// Leaves the cluster without a drain. If a member does not leave before its process ends, the other members suspect a
+/// crash.
+pub(crate) async fn leave_without_drain(registry: &Registry) {
+    // The process ends in any case, so the result does not matter.
+    let _ = tokio::time::timeout(LEAVE_WAIT_MAX, registry.leave()).await;
+}

@@ -1,0 +1,18 @@
+//! The commands that run a member, and what they do while it runs.
+
+pub(super) mod agent;
+pub(super) mod control;
+pub(super) mod demo;
+pub(super) mod dev;
+#[cfg(unix)]
+pub(super) mod health_report;
+#[cfg(unix)]
+pub(super) mod init;
+#[cfg(unix)]
+pub(super) mod machine_agent;
+pub(super) mod node;
+pub(super) mod notify;
+pub(super) mod reload;
+pub(super) mod restart;
+#[cfg(unix)]
+pub(super) mod run;

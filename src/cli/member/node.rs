@@ -1,0 +1,269 @@
+//! `tidings node`: runs a member and prints its view of the cluster.
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidings::net::signals::Hangup;
+use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
+use tidings_agent::dns::{DnsCountersHandle, DnsServer};
+use tidings_agent::http::ConfigEntry;
+use tidings_agent::http::server::HttpServer;
+use tidings_agent::log::flush_log;
+use tidings_core::view::{Status, StopReason};
+use tokio::sync::mpsc;
+use tokio::time::MissedTickBehavior;
+
+use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX, leave_without_drain};
+use super::control::{self, AfterCommand, Control};
+use super::notify::{Notify, ProcessLifetime};
+use super::reload::{NodeSettings, ReloadTarget};
+use super::restart::{self, EndSignals, Ending};
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::output::changes::ClusterChange;
+use crate::cli::output::jsonl::{self, OwnMember};
+use crate::cli::output::printer::{PrintMode, Printer, REDRAW_EVERY};
+use crate::cli::output::{Closed, Output, print_to_stderr};
+use crate::cli::settings::isolation;
+use crate::cli::settings::node_args::{ControlFrom, NodeArgs};
+
+/// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to end.
+pub(crate) async fn run(args: NodeArgs, shown: Vec<ConfigEntry>, output: &Output) -> Result<(), CliFailure> {
+    let mode = args.print_mode();
+    run_in_mode(args, mode, shown, |_, _| String::new(), output).await
+}
+
+/// Runs a member as [`run`] does, and prints its view in this mode. Once the member and its servers run, it prints the
+/// text of `greeting` to standard error.
+pub(crate) async fn run_in_mode(
+    mut args: NodeArgs,
+    mode: PrintMode,
+    shown: Vec<ConfigEntry>,
+    greeting: impl FnOnce(&OwnMember, &AgentServers) -> String,
+    output: &Output,
+) -> Result<(), CliFailure> {
+    args.check_ids()?;
+    let result = run_until_left(&mut args, mode, shown, greeting, output).await;
+    if let (Err(failure), PrintMode::Jsonl) = (&result, mode) {
+        // The error is also written to standard output, because some programs read only that. If this fails, nothing is
+        // lost, because standard error gets the same message.
+        let _ = output.line(jsonl::error(None, &failure.to_string())).await;
+    }
+    result
+}
+
+async fn run_until_left(
+    args: &mut NodeArgs,
+    mode: PrintMode,
+    shown: Vec<ConfigEntry>,
+    greeting: impl FnOnce(&OwnMember, &AgentServers) -> String,
+    output: &Output,
+) -> Result<(), CliFailure> {
+    let uncaught = |e| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {e}"));
+    let mut signals = EndSignals::install().map_err(uncaught)?;
+    let hangup = Hangup::install().map_err(uncaught)?;
+    let plans = args.plans(shown)?;
+    let settings = NodeSettings::of_process(args, plans.http.as_ref().and_then(|plan| plan.tokens.clone()))?;
+    // `agent` must outlive the loop. If it were dropped before the member leaves, the member would first gossip that
+    // each of its instances is deregistered.
+    let agent = tokio::select! {
+        agent = Agent::start(args) => agent?,
+        // A restart waits until the start is complete. The others may keep instances that are yet to be registered.
+        _ = signals.stop.next() => return Ok(()),
+        () = output.closed() => return Ok(()),
+    };
+    tokio::select! {
+        biased;
+        // This waits for the disk.
+        registered = agent.register_services(args) => registered?,
+        _ = signals.stop.next() => {
+            leave_without_drain(&agent.registry).await;
+            return Ok(());
+        }
+    }
+    agent.offers.discard_saved_levels();
+    agent.registry.announce_restored();
+    let servers = agent.open(plans).await?;
+    let me = OwnMember {
+        cluster: Arc::from(args.cluster.as_str()),
+        name: Arc::from(args.name.as_str()),
+        peer: agent.registry.peer(),
+        is_insecure: agent.registry.is_insecure(),
+        http: servers.http.as_ref().map(HttpServer::addr),
+        dns: servers.dns.as_ref().map(DnsServer::addr),
+    };
+    print_to_stderr(&greeting(&me, &servers));
+    let notify = Notify::start(&agent.registry, ProcessLifetime::EndsWithMember);
+    let mut reloading = Reloading { hangup, settings, notify: &notify, http: servers.http.as_ref() };
+    let counts = servers.dns.as_ref().map(DnsServer::counts);
+    let isolated = isolation::too_long(&agent, args.isolation.exit_after_isolation);
+    let ending = tokio::select! {
+        result = show(args, mode, (&agent, counts.as_ref()), &me, &mut reloading, output) => match result {
+            Ok(()) => ControlFlow::Break(Ok(())),
+            Err(PrintEnd::Failed(failure)) => ControlFlow::Break(Err(failure)),
+            Err(PrintEnd::Closed) => ControlFlow::Continue(Ending::Stop),
+        },
+        failure = isolated => {
+            leave_without_drain(&agent.registry).await;
+            ControlFlow::Break(Err(failure))
+        }
+        ending = signals.next() => ControlFlow::Continue(ending),
+        () = output.closed() => ControlFlow::Continue(Ending::Stop),
+    };
+    let ending = match ending {
+        ControlFlow::Continue(ending) => ending,
+        ControlFlow::Break(result) => {
+            servers.close().await;
+            return result;
+        }
+    };
+    tokio::spawn(async move {
+        let second = signals.stop.next().await;
+        flush_log();
+        second.exit_now()
+    });
+    // A drain that has begun cannot be taken back.
+    let is_restart = ending == Ending::Restart && !agent.registry.gate().is_closed();
+    if let Some(within) = is_restart.then(|| restart::back_within(args)).flatten() {
+        let limit = CONFIRM_WAIT_MAX + LEAVE_WAIT_MAX;
+        notify.stopping(limit);
+        // The servers close first: once the member has left, its own view lacks the instances that the others keep.
+        servers.close().await;
+        return leave_within(limit, restart::leave(&agent.registry, within)).await;
+    }
+    let limit = args.drain_timeout + LEAVE_WAIT_MAX;
+    notify.stopping(limit);
+    // The member may have taken a new id since the start.
+    let me = OwnMember { peer: agent.registry.peer(), ..me };
+    let ended = leave_within(limit, end(args, mode, &agent.registry, &me, output)).await;
+    servers.close().await;
+    ended
+}
+
+async fn leave_within(limit: Duration, leave: impl Future<Output = Result<(), CliFailure>>) -> Result<(), CliFailure> {
+    tokio::time::timeout(limit, leave).await.unwrap_or_else(|_| {
+        let message = format!("could not leave the cluster within {} s", LEAVE_WAIT_MAX.as_secs());
+        Err(CliFailure::new(Exit::Failed, message))
+    })
+}
+
+/// What a reload after SIGHUP needs.
+struct Reloading<'a> {
+    hangup: Hangup,
+    settings: NodeSettings,
+    notify: &'a Notify,
+    http: Option<&'a HttpServer>,
+}
+
+/// Drains the member and prints the result. If the drain timeout is zero, the member leaves at once.
+async fn end(
+    args: &NodeArgs,
+    mode: PrintMode,
+    registry: &Registry,
+    me: &OwnMember,
+    output: &Output,
+) -> Result<(), CliFailure> {
+    if args.drain_timeout.is_zero() {
+        return registry.leave().await.map_err(|e| CliFailure::caused(Exit::Failed, &e));
+    }
+    let drained = registry.drain(args.drain_timeout).await.map_err(|e| CliFailure::caused(Exit::Failed, &e))?;
+    if mode == PrintMode::Jsonl {
+        // If the reader of standard output has gone, the result is not needed.
+        let _ = output.line(jsonl::drained(me, &drained)).await;
+    }
+    control::drain_result(&drained)
+}
+
+/// Prints changes and executes control commands until the member has left.
+async fn show(
+    args: &mut NodeArgs,
+    mode: PrintMode,
+    (agent, dns): (&Agent, Option<&DnsCountersHandle>),
+    me: &OwnMember,
+    reloading: &mut Reloading<'_>,
+    output: &Output,
+) -> Result<(), PrintEnd> {
+    let Agent { registry, offers, promise, .. } = agent;
+    let mut events = registry.events();
+    let mut printer = Printer::new(mode, registry, me, output);
+    printer.print_differences().await?;
+    printer.promise(promise).await?;
+    let mut lines = args.control.map(|ControlFrom::Stdin| control::read_stdin());
+    let mut redraw = tokio::time::interval(REDRAW_EVERY);
+    redraw.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        tokio::select! {
+            event = events.next() => match event {
+                Some(Ok(event)) => printer.handle_event(event).await?,
+                Some(Err(lagged)) => {
+                    let reason = format!("the output was too slow: {} events missed; the changes follow", lagged.0);
+                    printer.print_change(&ClusterChange::Error { reason }).await?;
+                    printer.print_differences().await?;
+                }
+                None => return Ok(stopped(registry)?),
+            },
+            line = next_line(&mut lines) => {
+                let control = Control::new(registry, offers, dns, me, args.drain_timeout);
+                let (answer, next) = control.execute(line).await;
+                if let Some(answer) = answer {
+                    output.line(answer).await?;
+                }
+                if let AfterCommand::Left(result) = next {
+                    return Ok(result?);
+                }
+            }
+            () = reloading.hangup.next() => {
+                reloading.notify.reloading();
+                let running = ReloadTarget { args: &mut *args, offers, http: reloading.http };
+                let reloaded = reloading.settings.reload(running).await;
+                reloading.notify.reloaded();
+                printer.reloaded(reloaded).await?;
+            }
+            () = reloading.settings.wait_for_retry() => {
+                let running = ReloadTarget { args: &mut *args, offers, http: reloading.http };
+                let reloaded = reloading.settings.try_again(running).await;
+                printer.reloaded(Ok(reloaded)).await?;
+            }
+            _ = redraw.tick(), if mode == PrintMode::Screen => printer.redraw().await?,
+        }
+    }
+}
+
+/// Why [`show`] ended although no command told the member to leave.
+#[derive(Debug)]
+enum PrintEnd {
+    /// The reader of standard output has gone.
+    Closed,
+    Failed(CliFailure),
+}
+
+impl From<Closed> for PrintEnd {
+    fn from(Closed: Closed) -> Self {
+        Self::Closed
+    }
+}
+
+impl From<CliFailure> for PrintEnd {
+    fn from(failure: CliFailure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+/// Returns the next control command. Waits forever once the input has ended.
+async fn next_line(lines: &mut Option<mpsc::Receiver<control::ControlLine>>) -> control::ControlLine {
+    if let Some(open) = lines {
+        if let Some(line) = open.recv().await {
+            return line;
+        }
+        *lines = None;
+    }
+    std::future::pending().await
+}
+
+fn stopped(registry: &Registry) -> Result<(), CliFailure> {
+    match registry.status() {
+        Status::Stopped(StopReason::Left) => Ok(()),
+        Status::Stopped(reason) => Err(reason.into()),
+        _ => Err(CliFailure::new(Exit::Failed, "the events ended without a reason")),
+    }
+}

@@ -1,0 +1,286 @@
+//! Reloads the configuration after SIGHUP. Settings that can change in a running node take effect at once, and the node
+//! reports what changed. If anything in the file is wrong, nothing changes.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
+
+use std::time::Duration;
+
+use clap::FromArgMatches as _;
+use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::server::HttpServer;
+use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
+use tidings_core::records::{Instance, Key, MemberTags};
+use tokio::time::Instant;
+
+use crate::cli::exit::CliFailure;
+use crate::cli::settings::config::{self, ReloadedConfig, Values};
+use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::tags;
+use crate::cli::{Cli, CliCommand, set_log_level};
+
+/// Settings that take effect in a running node, by their names in the file. All others need a restart.
+pub(crate) const CHANGEABLE: &[&str] = &["service", "tags", "drain_timeout", "log_level"];
+
+/// Settings that name files whose content is read again. A reload reports a changed content under these names.
+const TOKENS: &str = "http_tokens";
+const CERTIFICATE: &str = "http_cert";
+
+/// Pause before the first retry after a reload that partly failed. Each further pause is twice as long.
+const RETRY_AFTER: Duration = Duration::from_secs(1);
+
+/// The maximum number of retries after a reload. They take about a minute. After that, only the next SIGHUP tries
+/// again.
+const RETRIES_MAX: u32 = 6;
+
+/// The result of a reload.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Reloaded {
+    /// Settings that changed and took effect.
+    pub(crate) changed: Vec<String>,
+    /// Ids of instances that were registered or changed.
+    pub(crate) registered: Vec<String>,
+    /// Ids of instances that were deregistered.
+    pub(crate) deregistered: Vec<String>,
+    /// Settings that changed, but need a restart.
+    pub(crate) needs_restart: Vec<String>,
+    /// Errors of single instances, of the tags or of the certificate. Everything else took effect.
+    pub(crate) failed: Vec<String>,
+    /// The pause before what failed is tried again. `None` if nothing failed, or if only the next SIGHUP tries again.
+    pub(crate) retry: Option<Duration>,
+}
+
+impl std::fmt::Display for Reloaded {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let parts = [
+            ("changed", &self.changed),
+            ("registered", &self.registered),
+            ("deregistered", &self.deregistered),
+            ("needs a restart", &self.needs_restart),
+            ("failed", &self.failed),
+        ];
+        let told = parts.iter().filter(|(_, list)| !list.is_empty());
+        let told: Vec<_> = told.map(|(what, list)| format!("{what}: {}", list.join(", "))).collect();
+        f.write_str(if told.is_empty() { "nothing changed" } else { "" })?;
+        f.write_str(&told.join("; "))?;
+        match self.retry {
+            Some(after) => write!(f, "; next attempt in {after:?}"),
+            None if !self.failed.is_empty() => f.write_str("; next attempt at the next SIGHUP"),
+            None => Ok(()),
+        }
+    }
+}
+
+/// The settings that are in effect in a running node.
+#[derive(Debug)]
+pub(crate) struct NodeSettings {
+    arguments: Vec<OsString>,
+    values: Values,
+    /// The instances from the configuration that are registered, with the values in effect.
+    registered: BTreeMap<Key, ServiceDefinition>,
+    /// The tags of the configuration that were applied last, and those that it has now.
+    applied_tags: MemberTags,
+    wanted_tags: MemberTags,
+    tokens: Option<Tokens>,
+    /// Whether the certificate could not be read at the last reload.
+    has_bad_certificate: bool,
+    /// The time of the next retry, and its number.
+    retry: Option<(Instant, u32)>,
+}
+
+/// The parts of a running node that a reload changes.
+pub(crate) struct ReloadTarget<'a> {
+    pub(crate) args: &'a mut NodeArgs,
+    pub(crate) offers: &'a LocalServices,
+    pub(crate) http: Option<&'a HttpServer>,
+}
+
+impl NodeSettings {
+    /// Reads the settings of this process. All instances in `args` must be registered already.
+    pub(crate) fn of_process(args: &NodeArgs, tokens: Option<Tokens>) -> Result<Self, CliFailure> {
+        let arguments: Vec<OsString> = std::env::args_os().collect();
+        let ReloadedConfig { values, .. } = config::read_again(&arguments)?;
+        let tags = tags::merged(&args.tags)?;
+        Ok(Self {
+            applied_tags: tags.clone(),
+            wanted_tags: tags,
+            arguments,
+            values,
+            registered: configured_instances(args),
+            tokens,
+            has_bad_certificate: false,
+            retry: None,
+        })
+    }
+
+    /// Reads the configuration again and applies what can change in a running node. `args` is updated to the values in
+    /// effect.
+    ///
+    /// # Errors
+    /// The configuration file or the token file is invalid. Nothing changed.
+    pub(crate) async fn reload(&mut self, running: ReloadTarget<'_>) -> Result<Reloaded, CliFailure> {
+        let ReloadTarget { args, offers, http: door } = running;
+        let ReloadedConfig { matches, values, shown } = config::read_again(&self.arguments)?;
+        let cli = Cli::from_arg_matches(&matches)
+            .map_err(|error| CliFailure::new(crate::cli::exit::Exit::Usage, error.to_string()))?;
+        let (CliCommand::Node(new) | CliCommand::Dev(new)) = cli.command else { return Ok(Reloaded::default()) };
+        new.check_ids()?;
+        // The token file is read from the path that is in use, because a new path needs a restart.
+        let tokens = args.http.tokens()?;
+        self.wanted_tags = tags::merged(&new.tags)?;
+        let mut reloaded = Reloaded::default();
+        for name in differing(&self.values, &values) {
+            let list =
+                if CHANGEABLE.contains(&name.as_str()) { &mut reloaded.changed } else { &mut reloaded.needs_restart };
+            list.push(name);
+        }
+        if let (Some(door), Some(tokens)) = (door, tokens)
+            && self.tokens.as_ref() != Some(&tokens)
+        {
+            door.set_tokens(tokens.clone());
+            self.tokens = Some(tokens);
+            reloaded.changed.push(TOKENS.to_owned());
+        }
+        self.change_certificate(door, &mut reloaded);
+        set_log_level(cli.log_level.as_ref());
+        args.drain_timeout = new.drain_timeout;
+        if let Some(door) = door {
+            door.set_drain_timeout(new.drain_timeout);
+            let is_in_effect = |setting: &tidings_agent::http::ConfigEntry| CHANGEABLE.contains(&setting.key.as_str());
+            door.set_settings(shown.into_iter().filter(is_in_effect).collect());
+        }
+        args.service = new.service;
+        self.change_offers(args, offers, &mut reloaded).await;
+        self.change_tags(offers, &mut reloaded).await;
+        self.plan_retry(0, &mut reloaded);
+        // The other settings keep their old values here, so that every reload names them until the node is restarted.
+        for (name, value) in values {
+            if CHANGEABLE.contains(&name.as_str()) {
+                self.values.insert(name, value);
+            }
+        }
+        Ok(reloaded)
+    }
+
+    /// Waits until it is time to retry what failed at the last reload. Waits forever if nothing failed.
+    pub(crate) async fn wait_for_retry(&self) {
+        match self.retry {
+            Some((at, _)) => tokio::time::sleep_until(at).await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Retries what failed at the last reload.
+    pub(crate) async fn try_again(&mut self, running: ReloadTarget<'_>) -> Reloaded {
+        let mut reloaded = Reloaded::default();
+        let tries = self.retry.take().map_or(0, |(_, tries)| tries);
+        if self.has_bad_certificate {
+            self.change_certificate(running.http, &mut reloaded);
+        }
+        self.change_offers(running.args, running.offers, &mut reloaded).await;
+        self.change_tags(running.offers, &mut reloaded).await;
+        self.plan_retry(tries, &mut reloaded);
+        reloaded
+    }
+
+    fn plan_retry(&mut self, tries: u32, reloaded: &mut Reloaded) {
+        let is_planned = !reloaded.failed.is_empty() && tries < RETRIES_MAX;
+        reloaded.retry = is_planned.then(|| RETRY_AFTER * 2_u32.pow(tries));
+        self.retry = reloaded.retry.map(|after| (Instant::now() + after, tries + 1));
+    }
+
+    /// Reads the certificate and its key again. While both files are being replaced, they may not match. Then the old
+    /// certificate stays in use, and a retry follows.
+    fn change_certificate(&mut self, door: Option<&HttpServer>, reloaded: &mut Reloaded) {
+        let read = door.map_or(Ok(false), HttpServer::reload_certificate);
+        self.has_bad_certificate = read.is_err();
+        match read {
+            Ok(false) => {}
+            Ok(true) => reloaded.changed.push(CERTIFICATE.to_owned()),
+            Err(error) => reloaded.failed.push(format!("{CERTIFICATE}: {error}")),
+        }
+    }
+
+    /// Applies the differences between the last and the present configuration. So a tag that was changed at run time
+    /// stays, unless its entry in the configuration has changed too.
+    async fn change_tags(&mut self, offers: &LocalServices, reloaded: &mut Reloaded) {
+        let (applied, wanted) = (&self.applied_tags, &self.wanted_tags);
+        if applied == wanted {
+            return;
+        }
+        let set = MemberTags::new(wanted.iter().filter(|(key, value)| applied.get(key) != Some(value)));
+        let remove = applied.iter().filter(|(key, _)| wanted.get(key).is_none()).map(|(key, _)| key.to_owned());
+        match offers.registry().change_tags(set.expect("a part of valid tags is valid"), remove.collect()).await {
+            Ok(_) => self.applied_tags = self.wanted_tags.clone(),
+            Err(error) => reloaded.failed.push(format!("tags: {error}")),
+        }
+    }
+
+    /// Registers, changes and deregisters instances until they match `args`. An instance that fails keeps its old entry
+    /// in `registered`, so that the next attempt tries it again.
+    async fn change_offers(&mut self, args: &NodeArgs, offers: &LocalServices, reloaded: &mut Reloaded) {
+        let wanted = configured_instances(args);
+        let gone: Vec<Key> = self.registered.keys().filter(|id| !wanted.contains_key(*id)).cloned().collect();
+        for id in gone {
+            match offers.deregister_from(&id, Origin::Program).await {
+                Ok(_) | Err(LocalServiceError::NotSaved(_)) => reloaded.deregistered.push(id.to_string()),
+                // The instance is gone already, or was registered again over HTTP or by a control command. Then the
+                // configuration does not control it any more.
+                Err(LocalServiceError::UnknownInstance { .. }) => {}
+                Err(error) => {
+                    reloaded.failed.push(format!("{id}: {error}"));
+                    continue;
+                }
+            }
+            self.registered.remove(&id);
+        }
+        for (id, offer) in wanted {
+            if self.registered.get(&id) == Some(&offer) {
+                continue;
+            }
+            match offers.register(offer.clone(), ExistingInstance::KeepClientChecks).await {
+                Ok(_) | Err(LocalServiceError::NotSaved(_)) => {
+                    reloaded.registered.push(id.to_string());
+                    self.registered.insert(id, offer);
+                }
+                Err(error) => reloaded.failed.push(format!("{id}: {error}")),
+            }
+        }
+    }
+}
+
+fn differing(before: &Values, after: &Values) -> BTreeSet<String> {
+    let names = before.keys().chain(after.keys());
+    names.filter(|name| before.get(*name) != after.get(*name)).cloned().collect()
+}
+
+fn configured_instances(args: &NodeArgs) -> BTreeMap<Key, ServiceDefinition> {
+    args.service.iter().map(|offer| (id(&offer.instance, &args.name), offer.clone())).collect()
+}
+
+/// Returns the id of an instance at the member with this name: its own id, or the default one.
+pub(crate) fn id(instance: &Instance, member: &str) -> Key {
+    if instance.id.is_member() {
+        Instance::default_id(&instance.service, member, instance.address.port)
+    } else {
+        instance.id.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::*;
+
+    #[test]
+    fn the_help_of_a_node_says_what_a_sighup_changes() {
+        let mut cli = Cli::command();
+        let help = cli.find_subcommand_mut("node").expect("there is one").render_long_help().to_string();
+        let (_, told) = help.split_once("SIGHUP reads the configuration again:").expect("it says so");
+        let (told, _) = told.split_once("needs a restart").expect("and what it cannot change");
+        for name in CHANGEABLE.iter().chain(&[TOKENS, CERTIFICATE]) {
+            assert!(told.contains(name), "{name}: {told}");
+        }
+    }
+}

@@ -1,0 +1,409 @@
+//! `tidings run web:8080 -- COMMAND` runs a command together with a member. The member registers the services of the
+//! command, checks them, drains before the command is told to end, and leaves when the command has ended.
+
+use std::ffi::OsString;
+use std::future::Future;
+use std::io::{ErrorKind, IsTerminal as _};
+use std::net::IpAddr;
+use std::process::ExitStatus;
+use std::time::Duration;
+
+use clap::Arg;
+use rustix::process::{Pid, Signal, kill_process};
+use tidings::net::command::SECRET_VARIABLES;
+use tidings::registry::Registry;
+use tidings_agent::checks::Check;
+use tidings_agent::http::ConfigEntry;
+use tidings_agent::services::ServiceDefinition;
+use tidings_core::view::{Status, StopReason};
+use tokio::process::{Child, Command};
+use tokio::signal::unix::{self, SignalKind};
+
+use super::agent::{Agent, LEAVE_WAIT_MAX, leave_without_drain};
+use super::health_report::{report_health, tell};
+use super::notify::{Notify, ProcessLifetime};
+use super::{dev, init};
+use crate::cli::LogFormat;
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::{check, config, spec};
+
+/// Interval of the TCP check that a service gets if it has no check.
+const LISTENS_EVERY: Duration = Duration::from_secs(1);
+
+/// How long a command gets after SIGTERM once its member has stopped. Then it is killed.
+const KILL_AFTER: Duration = Duration::from_secs(10);
+
+const EXAMPLES: &str = "\
+Examples:
+  tidings run web:8080 -- python3 -m http.server 8080
+  tidings run --name shop-1 --cluster demo --join 127.0.0.1:7900 \\
+      --service name=shop,addr=127.0.0.1:8080 \\
+      --check 'http://127.0.0.1:8080/health interval=2s' -- ./shop --port 8080
+
+If an agent of this machine serves other machines, the member takes the cluster, the key and the seeds from its \
+configuration file, unless --cluster or --join is given. Otherwise, without --join and --bind, it joins the member at \
+127.0.0.1:7900 if there is one.
+
+The command starts after the member has joined the cluster. If the member stops, the command gets SIGTERM, and SIGKILL \
+10 s later. Lines on standard error say when an instance becomes unhealthy, and why.
+
+SIGTERM and SIGINT start a drain: the other members confirm that they will send no new work (see --drain-timeout). \
+Then the command gets the signal. A second signal is passed on at once. SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are \
+always passed on at once.
+
+When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
+or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
+cannot be run. It is 8 if the drain timed out and the command did not fail, and 1 or 7 if the member failed.
+
+All options of tidings node are allowed except --output and --control, also in the environment. Other settings \
+of a configuration file apply only if --config names it.";
+
+/// Run a command, and register its services while it runs.
+///
+/// This is for programs that do not embed the tidings library. A member runs beside the command, registers its
+/// services, checks them, and drains before the command is told to end.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES, mut_args(option))]
+#[group(skip)]
+pub(crate) struct RunCommandArgs {
+    #[command(flatten)]
+    node: NodeArgs,
+
+    /// A health check of the service, such as tcp:127.0.0.1:8080; repeatable; only with a single --service
+    #[arg(long, env = "TIDINGS_CHECK", value_name = "CHECK", value_delimiter = '\n', value_parser = check::parse)]
+    #[arg(long_help = check::HELP, help_heading = "Services")]
+    check: Vec<Check>,
+
+    /// Register services without a check as healthy; without this option, they are healthy while their address accepts
+    /// TCP connections
+    #[arg(long, env = "TIDINGS_NO_CHECK", conflicts_with = "check", help_heading = "Services")]
+    no_check: bool,
+
+    /// A service of the command: its name and port, such as web:8080; --service can say more
+    #[arg(value_name = "SERVICE:PORT", value_parser = spec::parse_service_port, help_heading = None::<&str>)]
+    service_port: Option<ServiceDefinition>,
+
+    /// The command and its arguments, after --
+    #[arg(last = true, required = true, value_name = "COMMAND", help_heading = None::<&str>)]
+    command: Vec<OsString>,
+}
+
+/// Adapts an option of `tidings node` to `tidings run`: its default, and where the help shows it.
+fn option(option: Arg) -> Arg {
+    let is_for_few = matches!(option.get_help_heading(), Some("Protocol" | "Security" | "HTTP" | "DNS"));
+    // `run` refuses these.
+    let is_refused =
+        ["output", "control", "exit_after_isolation", "restart_timeout"].contains(&option.get_id().as_str());
+    dev::with_default_name(option).hide_short_help(is_for_few).hide(is_refused)
+}
+
+/// Runs until the command has ended, and returns its exit code.
+pub(crate) async fn run(
+    mut args: RunCommandArgs,
+    mut shown: Vec<ConfigEntry>,
+    log_format: LogFormat,
+) -> Result<Exit, CliFailure> {
+    if init::is_needed() {
+        return init::run().await;
+    }
+    if args.node.control.is_some() {
+        return Err(CliFailure::new(Exit::Usage, "run has no --control: standard input belongs to the command"));
+    }
+    if args.node.isolation.exit_after_isolation.is_some() {
+        return Err(CliFailure::new(Exit::Usage, "run has no --exit-after-isolation: it ends with its command"));
+    }
+    if args.node.restart_timeout.is_some() {
+        return Err(CliFailure::new(Exit::Usage, "run has no --restart-timeout: its command ends with it"));
+    }
+    args.node.service.splice(0..0, args.service_port.take());
+    match (args.node.service.as_mut_slice(), args.check.is_empty()) {
+        (_, true) => {}
+        ([service], false) => service.checks.append(&mut args.check),
+        (services, false) => {
+            let message = format!("--check belongs to one --service, and there are {}", services.len());
+            return Err(CliFailure::new(Exit::Usage, message));
+        }
+    }
+    let (neighbour, claim) = dev::join_neighbour(&mut args.node, &mut shown).await;
+    if config::is_default(&shown, "name") {
+        // The port keeps the name unique on this machine, and the same after a restart.
+        let port = args.node.service.first().map(|service| u32::from(service.instance.address.port));
+        args.node.name = format!("{}-{}", args.node.name, port.unwrap_or_else(std::process::id));
+        dev::set(&mut shown, "name", args.node.name.clone());
+    }
+    args.node.check_ids()?;
+    let plans = args.node.plans(shown)?;
+    let mut signals = ForwardedSignals::install()
+        .map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
+    let agent = tokio::select! {
+        agent = Agent::start(&args.node) => agent.map_err(|failure| dev::explain_neighbour(failure, neighbour))?,
+        signal = signals.end() => return Ok(Exit::Child(128 + code_of(signal))),
+    };
+    drop(claim);
+    // The command starts anew, so what its checks found before says nothing about it.
+    agent.offers.discard_saved_levels();
+    if !args.no_check {
+        args.node.service.iter_mut().for_each(|service| add_tcp_check(service, agent.registry.peer().addr.ip()));
+    }
+    let servers = agent.open(plans).await?;
+    let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
+    let mut child = match spawn(&args.command) {
+        Ok(child) => child,
+        Err(error) => {
+            leave_without_drain(&agent.registry).await;
+            let exit = if error.kind() == ErrorKind::NotFound { 127 } else { 126 };
+            let name = args.command.first().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+            return Err(CliFailure::new(Exit::Child(exit), format!("{name}: {error}")));
+        }
+    };
+    if let Err(failure) = agent.register_services(&args.node).await {
+        end_at_once(&mut child).await;
+        return Err(failure);
+    }
+    tell(log_format, &joined(&args.node, &agent.registry));
+    let status = tokio::select! {
+        status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals, log_format) => status?,
+        never = report_health(&agent.offers, log_format) => match never {},
+    };
+    // 130 is the code after Ctrl-C, which a command in the terminal gets as well.
+    if ![0, 130].contains(&exit_code(status)) && !agent.registry.gate().is_closed() {
+        tell(log_format, &format!("the command has ended with {status}"));
+    }
+    // If the member was drained, it has left already, and this does nothing.
+    leave_without_drain(&agent.registry).await;
+    servers.close().await;
+    outcome(&agent.registry, status)
+}
+
+/// How `tidings run` ends. A failure of the member comes first, then one of the command, then one of the drain.
+fn outcome(registry: &Registry, status: ExitStatus) -> Result<Exit, CliFailure> {
+    // SIGINT, SIGKILL and SIGTERM end a command on purpose. Any other signal is a crash.
+    let has_failed = ![0, 130, 137, 143].contains(&exit_code(status));
+    match registry.status() {
+        Status::Stopped(reason) if reason != StopReason::Left => Err(reason.into()),
+        _ if registry.has_drain_timed_out() && !has_failed => {
+            let next = "give it longer with --drain-timeout";
+            let text =
+                format!("the drain timed out before all members had confirmed it and the command had ended; {next}");
+            Err(CliFailure::new(Exit::Forced, text))
+        }
+        _ => Ok(Exit::Child(exit_code(status))),
+    }
+}
+
+/// Says which cluster the member has joined, and which services it has registered.
+fn joined(args: &NodeArgs, registry: &Registry) -> String {
+    let others = match registry.members().len().saturating_sub(1) {
+        0 => "is the first member of".to_owned(),
+        1 => "has joined 1 other member of".to_owned(),
+        others => format!("has joined {others} other members of"),
+    };
+    let services = args.service.iter().map(|ServiceDefinition { instance, .. }| {
+        format!("{} at {}", instance.service, instance.address.published_at(registry.peer().addr.ip()))
+    });
+    let services: Vec<String> = services.collect();
+    let offers = if services.is_empty() { "no service".to_owned() } else { services.join(", ") };
+    format!("{} {others} the cluster {} and offers {offers}", args.name, args.cluster)
+}
+
+/// Adds a TCP check to a service without checks. Otherwise other members would call the service before the command has
+/// started to listen.
+fn add_tcp_check(offer: &mut ServiceDefinition, member: IpAddr) {
+    if offer.checks.is_empty() && offer.instance.address.port != 0 {
+        let address = &offer.instance.address;
+        let mut check = Check::tcp(address.published_at(member).to_string()).every(LISTENS_EVERY);
+        check.port_at_member = address.host.is_wildcard().then_some(address.port);
+        offer.checks.push(check);
+    }
+}
+
+/// Waits until the command has ended, and passes signals on to it. The first signal to end starts a drain, and reaches
+/// the command only after that. A drain or a stop of the member that has another cause ends the command too.
+async fn wait_for_command(
+    args: &NodeArgs,
+    agent: &Agent,
+    notify: &Notify,
+    child: &mut Child,
+    signals: &mut ForwardedSignals,
+    log_format: LogFormat,
+) -> Result<ExitStatus, CliFailure> {
+    let pid = child.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
+    let registry = &agent.registry;
+    // The running command counts as work, so a drain waits until it has ended.
+    let pass = registry.gate().task();
+    let first = loop {
+        tokio::select! {
+            status = child.wait() => return waited(status),
+            caught = signals.next() => match caught {
+                SignalAction::PassOn(signal) => send(pid, signal),
+                SignalAction::End(signal) => break signal,
+            },
+            // The gate also closes when the member stops.
+            () = registry.gate().closed() => {
+                notify.stopping(args.drain_timeout + KILL_AFTER + LEAVE_WAIT_MAX);
+                tell(log_format, "the member is draining or has stopped: the command gets SIGTERM");
+                return end_with_member(registry, child, pid, signals).await;
+            }
+        }
+    };
+    notify.stopping(args.drain_timeout + LEAVE_WAIT_MAX);
+    let (mut told, mut is_drained) = (false, false);
+    let drain = async {
+        if !args.drain_timeout.is_zero()
+            && let Err(error) = registry.drain(args.drain_timeout).await
+        {
+            tracing::warn!(%error, "the drain failed");
+        }
+    };
+    let closed: std::pin::Pin<Box<dyn Future<Output = ()> + Send>> =
+        if args.drain_timeout.is_zero() { Box::pin(async {}) } else { Box::pin(registry.gate().closed()) };
+    let stopped = registry.stopped();
+    let mut drain = std::pin::pin!(drain);
+    let mut is_time = std::pin::pin!(async {
+        tokio::select! {
+            () = closed => {}
+            _ = stopped => {}
+        }
+    });
+    let status = loop {
+        tokio::select! {
+            status = child.wait() => break waited(status)?,
+            caught = signals.next() => match caught {
+                SignalAction::PassOn(signal) => send(pid, signal),
+                SignalAction::End(again) => {
+                    told = true;
+                    send(pid, again);
+                }
+            },
+            () = &mut is_time, if !told => {
+                told = true;
+                send(pid, first);
+            }
+            () = &mut drain, if !is_drained => is_drained = true,
+        }
+    };
+    drop(pass);
+    if !is_drained && registry.gate().is_closed() {
+        // No work is left, so the drain ends now, and finds out whether it was clean.
+        let _ = tokio::time::timeout(LEAVE_WAIT_MAX, drain).await;
+    }
+    Ok(status)
+}
+
+/// Ends the command, which no member offers any more. No supervisor knows of this, so none would kill a command that
+/// ignores SIGTERM.
+async fn end_with_member(
+    registry: &Registry,
+    child: &mut Child,
+    pid: Option<Pid>,
+    signals: &mut ForwardedSignals,
+) -> Result<ExitStatus, CliFailure> {
+    send(pid, Signal::TERM);
+    let mut is_overdue = std::pin::pin!(async {
+        registry.stopped().await;
+        tokio::time::sleep(KILL_AFTER).await;
+    });
+    loop {
+        tokio::select! {
+            status = child.wait() => return waited(status),
+            caught = signals.next() => {
+                let (SignalAction::End(signal) | SignalAction::PassOn(signal)) = caught;
+                send(pid, signal);
+            }
+            () = &mut is_overdue => {
+                send(pid, Signal::KILL);
+                return waited(child.wait().await);
+            }
+        }
+    }
+}
+
+fn waited(status: std::io::Result<ExitStatus>) -> Result<ExitStatus, CliFailure> {
+    status.map_err(|error| CliFailure::new(Exit::Failed, format!("the command cannot be waited for: {error}")))
+}
+
+fn spawn(words: &[OsString]) -> std::io::Result<Child> {
+    let (program, arguments) = words.split_first().expect("clap requires one word");
+    let mut command = Command::new(program);
+    // In its own process group, the command does not get the Ctrl-C of the terminal, which would end it before the
+    // drain. But a command that reads from the terminal must stay in the group of the terminal.
+    if !std::io::stdin().is_terminal() {
+        command.process_group(0);
+    }
+    // These variables hold secrets of the agent.
+    for variable in SECRET_VARIABLES {
+        command.env_remove(variable);
+    }
+    command.args(arguments).kill_on_drop(true).spawn()
+}
+
+async fn end_at_once(child: &mut Child) {
+    // This fails if the command has ended already.
+    let _ = child.start_kill();
+    let _ = child.wait().await;
+}
+
+pub(crate) fn send(pid: Option<Pid>, signal: Signal) {
+    if let Some(pid) = pid {
+        // This fails if the process has just ended.
+        let _ = kill_process(pid, signal);
+    }
+}
+
+fn code_of(signal: Signal) -> u8 {
+    u8::try_from(signal.as_raw()).unwrap_or(0)
+}
+
+fn exit_code(status: ExitStatus) -> u8 {
+    use std::os::unix::process::ExitStatusExt as _;
+    let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal)).unwrap_or(1);
+    u8::try_from(code).unwrap_or(1)
+}
+
+/// The signals that `tidings run` handles for its command.
+pub(crate) struct ForwardedSignals {
+    ending: [(Signal, unix::Signal); 2],
+    passed_on: [(Signal, unix::Signal); 4],
+}
+
+impl ForwardedSignals {
+    pub(crate) fn install() -> std::io::Result<Self> {
+        let catch = |signal: Signal| unix::signal(SignalKind::from_raw(signal.as_raw())).map(|caught| (signal, caught));
+        Ok(Self {
+            ending: [catch(Signal::TERM)?, catch(Signal::INT)?],
+            passed_on: [catch(Signal::HUP)?, catch(Signal::QUIT)?, catch(Signal::USR1)?, catch(Signal::USR2)?],
+        })
+    }
+
+    /// Waits for the next signal.
+    pub(crate) async fn next(&mut self) -> SignalAction {
+        let [(term, terminate), (int, interrupt)] = &mut self.ending;
+        let [(hup, hangup), (quit, leave), (usr1, one), (usr2, two)] = &mut self.passed_on;
+        tokio::select! {
+            _ = terminate.recv() => SignalAction::End(*term),
+            _ = interrupt.recv() => SignalAction::End(*int),
+            _ = hangup.recv() => SignalAction::PassOn(*hup),
+            _ = leave.recv() => SignalAction::PassOn(*quit),
+            _ = one.recv() => SignalAction::PassOn(*usr1),
+            _ = two.recv() => SignalAction::PassOn(*usr2),
+        }
+    }
+
+    /// Waits for a signal to end. Ignores other signals, because the command has not started yet.
+    async fn end(&mut self) -> Signal {
+        loop {
+            if let SignalAction::End(signal) = self.next().await {
+                return signal;
+            }
+        }
+    }
+}
+
+/// A received signal, and what to do with it.
+pub(crate) enum SignalAction {
+    /// Drain the member, then pass the signal on.
+    End(Signal),
+    /// Pass the signal on at once.
+    PassOn(Signal),
+}

@@ -1,0 +1,311 @@
+//! Turns events into changes to print. Each change is reported once and with names, even if events were missed or
+//! repeated.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use tidings_core::effect::{Event, GoneReason, Partition};
+use tidings_core::membership::{Member, MemberState, NodeId};
+use tidings_core::records::{Instance, Key};
+use tidings_core::view::{Members, Service};
+
+/// A change of the cluster that is printed.
+#[derive(Clone, Debug)]
+pub(crate) enum ClusterChange {
+    Ready,
+    MemberUp(Arc<Member>),
+    MemberDown {
+        member: Arc<Member>,
+        reason: Option<GoneReason>,
+    },
+    MemberLeft(Arc<Member>),
+    /// The state of a member that is present has changed.
+    MemberState(Arc<Member>),
+    /// The tags of a member that is present have changed.
+    MemberTags(Arc<Member>),
+    /// So many members are unreachable at once that a partition is suspected.
+    PartitionSuspected(Arc<Partition>),
+    PartitionOver,
+    /// Most instances of a service were lost at once. Self-preservation keeps them.
+    MassDrop {
+        service: Arc<str>,
+        lost: usize,
+        kept: usize,
+    },
+    MassDropOver {
+        service: Arc<str>,
+    },
+    /// True if no other member answers this member any more; false if one answers again.
+    Isolated(bool),
+    ServiceUp(MemberInstance),
+    ServiceChanged(MemberInstance),
+    ServiceDown {
+        offer: MemberInstance,
+        reason: GoneReason,
+    },
+    Error {
+        reason: String,
+    },
+}
+
+/// An instance with the member where it is registered.
+#[derive(Clone, Debug)]
+pub(crate) struct MemberInstance {
+    pub(crate) member: Arc<str>,
+    pub(crate) member_id: NodeId,
+    pub(crate) instance: Arc<Instance>,
+}
+
+/// The state of the cluster as it was printed so far. The node first subscribes to events and then reads the view, so
+/// that it misses no change. This type removes the changes that the node gets from both.
+#[derive(Default, Debug)]
+pub(crate) struct ReportedState {
+    is_ready: bool,
+    present: BTreeMap<NodeId, Arc<Member>>,
+    /// The names of members. A name is kept while the member is present or one of its instances is reported as up.
+    names: BTreeMap<NodeId, Arc<str>>,
+    instances: BTreeMap<(NodeId, Key), Arc<Instance>>,
+}
+
+impl ReportedState {
+    /// The change to print if a member has other tags than were reported. Call this before the member is taken into
+    /// account: one event can change both its tags and its state.
+    pub(crate) fn tag_change(&self, member: &Arc<Member>) -> Option<ClusterChange> {
+        let known = self.present.get(&member.peer.id).filter(|known| known.peer.is_same_start(&member.peer))?;
+        (known.tags != member.tags).then(|| ClusterChange::MemberTags(Arc::clone(member)))
+    }
+
+    /// Takes an event into account. Returns the change to print, if there is one.
+    pub(crate) fn handle_event(&mut self, event: Event) -> Option<ClusterChange> {
+        match event {
+            Event::Ready => self.ready(),
+            Event::MemberUp(member) => self.member_up(member),
+            Event::MemberChanged(member) => {
+                let known = self.present.get_mut(&member.peer.id)?;
+                self.names.insert(member.peer.id, Arc::clone(&member.name));
+                let before = std::mem::replace(known, Arc::clone(&member));
+                (before.state != member.state).then_some(ClusterChange::MemberState(member))
+            }
+            Event::PartitionSuspected(split) => Some(ClusterChange::PartitionSuspected(split)),
+            Event::PartitionOver => Some(ClusterChange::PartitionOver),
+            Event::MassDrop { service, lost, healthy: kept } => Some(ClusterChange::MassDrop { service, lost, kept }),
+            Event::MassDropOver { service } => Some(ClusterChange::MassDropOver { service }),
+            Event::CutOff(is_cut_off) => Some(ClusterChange::Isolated(is_cut_off)),
+            Event::MemberDown(member) => {
+                self.member_gone(member.peer.id)?;
+                Some(ClusterChange::MemberDown { member, reason: None })
+            }
+            Event::MemberLeft(member) => {
+                self.member_gone(member.peer.id)?;
+                Some(ClusterChange::MemberLeft(member))
+            }
+            // Usually the member was reported as down long before. If not, another member has taken its address.
+            Event::MemberForgotten(member) => {
+                self.member_gone(member.peer.id)?;
+                Some(ClusterChange::MemberDown { member, reason: Some(GoneReason::Forgotten) })
+            }
+            Event::ServiceUp { owner, instance } | Event::ServiceChanged { owner, instance, .. } => {
+                self.instance_present(owner, instance)
+            }
+            Event::ServiceDown { owner, instance, reason } => self.instance_gone(owner, &instance.id, reason),
+            Event::Warning(warning) => Some(ClusterChange::Error { reason: warning.to_string() }),
+            // A fatal event ends the process, which prints the reason.
+            _ => None,
+        }
+    }
+
+    /// Compares the view with what was reported so far and returns the differences: everything at the start, and later
+    /// the changes whose events were missed.
+    pub(crate) fn compare_with_view(
+        &mut self,
+        is_ready: bool,
+        members: &Members,
+        services: &[Arc<Service>],
+    ) -> Vec<ClusterChange> {
+        let mut changes = Vec::new();
+        if is_ready {
+            changes.extend(self.ready());
+        }
+        let present: BTreeSet<_> = members.iter().filter(|m| m.state.is_present()).map(|m| m.peer.id).collect();
+        let mut offers = BTreeMap::new();
+        for offered in services.iter().flat_map(|service| service.all()).filter(|offered| offered.is_present) {
+            offers.insert((offered.member.peer.id, offered.instance.id.clone()), Arc::clone(&offered.instance));
+        }
+        let gone: Vec<_> = self.instances.keys().filter(|place| !offers.contains_key(place)).cloned().collect();
+        for (owner, id) in gone {
+            let reason = if present.contains(&owner) { GoneReason::Withdrawn } else { GoneReason::OwnerDown };
+            changes.extend(self.instance_gone(owner, &id, reason));
+        }
+        let gone: Vec<_> = self.present.values().filter(|m| !present.contains(&m.peer.id)).cloned().collect();
+        for member in gone {
+            self.member_gone(member.peer.id);
+            let is_kept = members.iter().any(|m| m.peer.id == member.peer.id);
+            // A view still contains members that are down. Members that have left are removed immediately.
+            changes.push(if is_kept {
+                ClusterChange::MemberDown { member, reason: None }
+            } else {
+                ClusterChange::MemberLeft(member)
+            });
+        }
+        for member in members.iter().filter(|m| m.state.is_present()) {
+            let was = self.present.get(&member.peer.id).map_or(MemberState::Reachable, |before| before.state);
+            changes.extend(self.tag_change(member));
+            changes.extend(self.member_up(Arc::clone(member)));
+            if was != member.state {
+                changes.push(ClusterChange::MemberState(Arc::clone(member)));
+            }
+        }
+        for ((owner, _), instance) in offers {
+            changes.extend(self.instance_present(owner, instance));
+        }
+        changes
+    }
+
+    fn ready(&mut self) -> Option<ClusterChange> {
+        let was_ready = std::mem::replace(&mut self.is_ready, true);
+        (!was_ready).then_some(ClusterChange::Ready)
+    }
+
+    fn member_up(&mut self, member: Arc<Member>) -> Option<ClusterChange> {
+        let id = member.peer.id;
+        self.names.insert(id, Arc::clone(&member.name));
+        let before = self.present.insert(id, Arc::clone(&member));
+        let is_known = before.is_some_and(|before| before.peer.is_same_start(&member.peer));
+        (!is_known).then_some(ClusterChange::MemberUp(member))
+    }
+
+    fn member_gone(&mut self, id: NodeId) -> Option<Arc<Member>> {
+        let member = self.present.remove(&id);
+        self.forget_name(id);
+        member
+    }
+
+    fn instance_present(&mut self, owner: NodeId, instance: Arc<Instance>) -> Option<ClusterChange> {
+        let before = self.instances.insert((owner, instance.id.clone()), Arc::clone(&instance));
+        let is_known = before.is_some();
+        if before.is_some_and(|before| before == instance) {
+            return None;
+        }
+        let offer = self.offer(owner, instance);
+        Some(if is_known { ClusterChange::ServiceChanged(offer) } else { ClusterChange::ServiceUp(offer) })
+    }
+
+    fn instance_gone(&mut self, owner: NodeId, id: &Key, reason: GoneReason) -> Option<ClusterChange> {
+        let instance = self.instances.remove(&(owner, id.clone()))?;
+        let offer = self.offer(owner, instance);
+        self.forget_name(owner);
+        Some(ClusterChange::ServiceDown { offer, reason })
+    }
+
+    fn offer(&self, owner: NodeId, instance: Arc<Instance>) -> MemberInstance {
+        let member = self.names.get(&owner).cloned().unwrap_or_else(|| Arc::from(owner.to_string()));
+        MemberInstance { member, member_id: owner, instance }
+    }
+
+    fn forget_name(&mut self, id: NodeId) {
+        let first = (id, Key::member());
+        let offers_something = self.instances.range(first..).next().is_some_and(|((owner, _), _)| *owner == id);
+        if !self.present.contains_key(&id) && !offers_something {
+            self.names.remove(&id);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use tidings_core::membership::{Generation, Peer};
+    use tidings_core::view::View;
+
+    use super::*;
+
+    fn member(id: u64, state: MemberState) -> Arc<Member> {
+        let addr = SocketAddr::from(([127, 0, 0, 1], 7900));
+        let peer = Peer { id: NodeId(id), addr, generation: Generation::first(1), nonce: id };
+        Arc::new(Member::new(peer, format!("n{id}")).with_state(state))
+    }
+
+    fn web(weight: u32) -> Arc<Instance> {
+        let addr = SocketAddr::from(([127, 0, 0, 1], 80));
+        Arc::new(Instance::new("web", addr).unwrap().with_id("web-1").with_weight(weight))
+    }
+
+    fn up(id: u64) -> Event {
+        Event::MemberUp(member(id, MemberState::Reachable))
+    }
+
+    fn offer(id: u64, weight: u32) -> Event {
+        Event::ServiceUp { owner: NodeId(id), instance: web(weight) }
+    }
+
+    /// Applies the events to the view and returns the changes that a comparison with the view then gives.
+    fn look(told: &mut ReportedState, view: &mut View, events: &[Event]) -> Vec<ClusterChange> {
+        events.iter().for_each(|event| view.apply(event));
+        view.publish();
+        let reader = view.reader();
+        told.compare_with_view(true, &reader.members(), &reader.services())
+    }
+
+    #[test]
+    fn events_repeat_no_change_that_the_view_showed() {
+        let (mut told, mut view) = (ReportedState::default(), View::new());
+        let events = [up(1), offer(1, 1)];
+        let changes = look(&mut told, &mut view, &events);
+        assert!(
+            matches!(&changes[..], [ClusterChange::Ready, ClusterChange::MemberUp(_), ClusterChange::ServiceUp(_)]),
+            "{changes:?}"
+        );
+        for event in events.into_iter().chain([Event::Ready]) {
+            assert!(told.handle_event(event).is_none());
+        }
+    }
+
+    #[test]
+    fn a_comparison_with_the_view_replaces_lost_events() {
+        let (mut told, mut view) = (ReportedState::default(), View::new());
+        look(&mut told, &mut view, &[up(1), up(2), up(3), offer(1, 1), offer(2, 1)]);
+        let lost = [
+            Event::MemberLeft(member(2, MemberState::Left)),
+            Event::MemberDown(member(3, MemberState::Down)),
+            Event::ServiceChanged { owner: NodeId(1), before: web(1), instance: web(2) },
+            up(4),
+        ];
+        let changes = look(&mut told, &mut view, &lost);
+        let [
+            ClusterChange::ServiceDown { offer, .. },
+            ClusterChange::MemberLeft(two),
+            ClusterChange::MemberDown { member: three, .. },
+            ClusterChange::MemberUp(four),
+            ClusterChange::ServiceChanged(changed),
+        ] = &changes[..]
+        else {
+            panic!("{changes:?}")
+        };
+        assert_eq!((&*offer.member, &*two.name, &*three.name, &*four.name), ("n2", "n2", "n3", "n4"));
+        assert_eq!(changed.instance.weight, 2);
+        assert!(look(&mut told, &mut view, &[]).is_empty());
+    }
+
+    #[test]
+    fn an_instance_keeps_its_members_name_until_it_is_reported_as_gone() {
+        let mut told = ReportedState::default();
+        for event in [up(1), offer(1, 1), Event::MemberLeft(member(1, MemberState::Left))] {
+            assert!(told.handle_event(event).is_some());
+        }
+        let gone = Event::ServiceDown { owner: NodeId(1), instance: web(1), reason: GoneReason::OwnerLeft };
+        let Some(ClusterChange::ServiceDown { offer, .. }) = told.handle_event(gone) else { panic!() };
+        assert_eq!(&*offer.member, "n1");
+        assert!(told.names.is_empty(), "nothing is kept of who is gone");
+    }
+
+    #[test]
+    fn a_member_that_is_forgotten_while_up_is_told_as_down() {
+        let mut told = ReportedState::default();
+        assert!(told.handle_event(up(1)).is_some());
+        let forgotten = || Event::MemberForgotten(member(1, MemberState::Reachable));
+        let change = told.handle_event(forgotten());
+        assert!(matches!(change, Some(ClusterChange::MemberDown { reason: Some(GoneReason::Forgotten), .. })));
+        assert!(told.handle_event(forgotten()).is_none());
+    }
+}

@@ -1,0 +1,105 @@
+//! Standard output, written by its own thread.
+//!
+//! A slow reader blocks only that thread. The member still gossips, and the process still reacts to signals.
+
+pub(super) mod changes;
+pub(super) mod jsonl;
+pub(super) mod printer;
+pub(super) mod table;
+pub(super) mod view;
+
+use std::io::{ErrorKind, Write as _};
+use std::time::Duration;
+
+use tidings_agent::log::LogWriter;
+use tokio::sync::{mpsc, oneshot};
+
+use super::exit::{CliFailure, Exit};
+
+/// The maximum number of texts that wait for a slow reader. When this many texts wait, [`Output::text`] also waits.
+const OUTPUT_WAITING_MAX: usize = 1_024;
+
+/// Longest time to wait at the end until a slow reader has read everything.
+const FINISH_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// The reader of standard output has gone, or writing failed. This is no error, but the program should end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Closed;
+
+/// Writes a text to standard error. If nothing reads it, the text is lost, which is no reason to fail.
+pub(super) fn print_to_stderr(text: &str) {
+    let _ = LogWriter.write_all(text.as_bytes());
+}
+
+/// Writes a text to standard output, and blocks until it is written.
+///
+/// # Errors
+/// As for [`Output::finish`].
+pub(super) fn print(text: &str) -> Result<(), CliFailure> {
+    unless_reader_has_gone(std::io::stdout().write_all(text.as_bytes()))
+}
+
+fn unless_reader_has_gone(written: std::io::Result<()>) -> Result<(), CliFailure> {
+    match written {
+        Err(error) if error.kind() != ErrorKind::BrokenPipe => {
+            Err(CliFailure::new(Exit::Failed, format!("standard output: {error}")))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Writes to standard output.
+#[derive(Debug)]
+pub(super) struct Output {
+    texts: mpsc::Sender<String>,
+    end: oneshot::Receiver<std::io::Result<()>>,
+}
+
+impl Output {
+    pub(super) fn start() -> Self {
+        let (texts, mut waiting) = mpsc::channel::<String>(OUTPUT_WAITING_MAX);
+        let (tell_end, end) = oneshot::channel();
+        std::thread::spawn(move || {
+            // Standard output is not locked between texts, because `tidings top` writes to it directly.
+            let mut stdout = std::io::stdout();
+            let mut result = Ok(());
+            while result.is_ok() {
+                let Some(text) = waiting.blocking_recv() else { break };
+                result = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
+            }
+            // The result must be sent before `waiting` is dropped: that is how other tasks notice that the output is
+            // closed.
+            let _ = tell_end.send(result);
+            drop(waiting);
+        });
+        Self { texts, end }
+    }
+
+    /// Writes a line. `line` must not contain a line break.
+    pub(super) async fn line(&self, mut line: String) -> Result<(), Closed> {
+        line.push('\n');
+        self.text(line).await
+    }
+
+    /// Writes a text without changes.
+    pub(super) async fn text(&self, text: String) -> Result<(), Closed> {
+        self.texts.send(text).await.map_err(|_| Closed)
+    }
+
+    /// Waits until the reader of standard output has gone.
+    pub(super) async fn closed(&self) {
+        self.texts.closed().await;
+    }
+
+    /// Waits until everything is written, for a limited time.
+    ///
+    /// # Errors
+    /// Writing failed. It is no error if the reader has gone.
+    pub(super) async fn finish(self) -> Result<(), CliFailure> {
+        drop(self.texts);
+        match tokio::time::timeout(FINISH_WAIT_MAX, self.end).await {
+            Ok(Ok(written)) => unless_reader_has_gone(written),
+            _ => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! Prints what a running member knows of its cluster: all members and services as a table on a terminal, or each change
+//! of them as a line of text or JSON.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+use tidings::registry::Registry;
+use tidings_agent::compat;
+use tidings_core::effect::Event;
+use tidings_core::settings::estimate::Estimate;
+use tidings_core::view::Status;
+
+use super::changes::{ClusterChange, ReportedState};
+use super::jsonl::{self, OwnMember};
+use super::table;
+use super::view::ShownView;
+use super::{Closed, Output};
+use crate::cli::exit::CliFailure;
+use crate::cli::member::reload::Reloaded;
+
+/// Shortest time between two redraws of the table.
+pub(crate) const REDRAW_EVERY: Duration = Duration::from_millis(250);
+
+/// The table shows ages, so it is also redrawn if nothing changed for this many intervals of [`REDRAW_EVERY`].
+const REDRAWS_IDLE: u32 = 4;
+
+/// The output: a table on a terminal, or a line of text or JSON for each change.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum PrintMode {
+    Screen,
+    Lines,
+    /// Lines for a person who reads along, without what the log contains.
+    Brief,
+    Jsonl,
+}
+
+/// Prints changes in the chosen format.
+pub(crate) struct Printer<'a> {
+    mode: PrintMode,
+    registry: &'a Registry,
+    me: &'a OwnMember,
+    output: &'a Output,
+    reported: ReportedState,
+    /// The last error or the result of the last reload, shown below the table.
+    notice: Option<String>,
+    /// Number of [`REDRAW_EVERY`] intervals since the last redraw. The table is redrawn at [`REDRAWS_IDLE`]; a change
+    /// sets `idle` to that number, so that the table is redrawn soon.
+    idle: u32,
+}
+
+impl<'a> Printer<'a> {
+    pub(crate) fn new(mode: PrintMode, registry: &'a Registry, me: &'a OwnMember, output: &'a Output) -> Self {
+        Self { mode, registry, me, output, reported: ReportedState::default(), notice: None, idle: 0 }
+    }
+
+    /// Prints how the known members and services differ from what was printed so far.
+    pub(crate) async fn print_differences(&mut self) -> Result<(), Closed> {
+        let is_ready = self.registry.status() == Status::Ready;
+        let changes = self.reported.compare_with_view(is_ready, &self.registry.members(), &self.registry.services());
+        for change in changes {
+            self.print_change(&change).await?;
+        }
+        Ok(())
+    }
+
+    /// Prints the estimate of how soon a crash is detected and what an idle member sends. With a table on the screen,
+    /// the estimate goes to the log.
+    pub(crate) async fn promise(&self, promise: &Estimate) -> Result<(), Closed> {
+        match self.mode {
+            PrintMode::Jsonl => {
+                let line = jsonl::estimate(promise);
+                self.output.line(line.clone()).await?;
+                self.output.line(compat::lines::old_estimate(line)).await
+            }
+            PrintMode::Lines => self.output.line(table::estimate(promise)).await,
+            PrintMode::Screen | PrintMode::Brief => {
+                tracing::info!("{promise}");
+                Ok(())
+            }
+        }
+    }
+
+    /// Prints the change that an event makes to what was printed so far.
+    pub(crate) async fn handle_event(&mut self, event: Event) -> Result<(), Closed> {
+        // The table is redrawn after every event, because some events change it although they have no line of their
+        // own.
+        self.idle = REDRAWS_IDLE;
+        if let Event::MemberUp(member) | Event::MemberChanged(member) = &event
+            && let Some(change) = self.reported.tag_change(member)
+        {
+            self.print_change(&change).await?;
+        }
+        match self.reported.handle_event(event) {
+            Some(change) => self.print_change(&change).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Prints a change as a line. With a table on the screen, the next redraw shows it.
+    pub(crate) async fn print_change(&mut self, change: &ClusterChange) -> Result<(), Closed> {
+        match self.mode {
+            PrintMode::Jsonl => self.output.line(jsonl::change(self.me, change)).await,
+            PrintMode::Lines => self.output.line(table::line(&jsonl::now(), change)).await,
+            PrintMode::Brief => match change {
+                ClusterChange::Error { .. } => Ok(()),
+                _ => {
+                    let time = Timestamp::now().strftime("%H:%M:%S").to_string();
+                    self.output.line(table::line(&time, change)).await
+                }
+            },
+            PrintMode::Screen => {
+                if let ClusterChange::Error { reason } = change {
+                    self.notice = Some(reason.clone());
+                }
+                self.idle = REDRAWS_IDLE;
+                Ok(())
+            }
+        }
+    }
+
+    /// Prints what a reload changed, or what is wrong with the configuration.
+    pub(crate) async fn reloaded(&mut self, reloaded: Result<Reloaded, CliFailure>) -> Result<(), Closed> {
+        match reloaded {
+            Err(failure) => {
+                let reason = format!("the configuration is invalid, and nothing changed: {failure}");
+                tracing::error!("{reason}");
+                self.print_change(&ClusterChange::Error { reason }).await
+            }
+            Ok(reloaded) => {
+                tracing::info!("reloaded: {reloaded}");
+                match self.mode {
+                    PrintMode::Jsonl => {
+                        self.output.line(compat::lines::with_old_keys(jsonl::reloaded(&reloaded))).await
+                    }
+                    PrintMode::Lines | PrintMode::Brief => self.output.line(table::reloaded(&reloaded)).await,
+                    PrintMode::Screen => {
+                        self.notice = Some(format!("reloaded: {reloaded}"));
+                        self.idle = REDRAWS_IDLE;
+                        Ok(())
+                    }
+                }
+            }
+        }
+    }
+
+    /// Redraws the table if something changed or its ages are outdated. Called every [`REDRAW_EVERY`].
+    pub(crate) async fn redraw(&mut self) -> Result<(), Closed> {
+        self.idle += 1;
+        if self.idle < REDRAWS_IDLE {
+            return Ok(());
+        }
+        self.idle = 0;
+        let (width, height) = terminal_size::terminal_size().map_or((80, 24), |(w, h)| (w.0, h.0));
+        // The last line is for the cursor. Text on it would scroll the terminal.
+        let height = usize::from(height).saturating_sub(1);
+        let shown = ShownView::of(self.registry, &self.me.cluster);
+        let mut text = table::render(&shown, self.notice.as_deref(), usize::from(width), height);
+        if anstream::AutoStream::choice(&std::io::stdout()) == anstream::ColorChoice::Never {
+            text = anstream::adapter::strip_str(&text).to_string();
+        }
+        // Moves the cursor to the top, overwrites each line, and then erases what is below. Clearing the screen first
+        // would make it flicker.
+        self.output.text(format!("\x1b[H{}\x1b[K\n\x1b[J", text.replace('\n', "\x1b[K\n"))).await
+    }
+}

@@ -1,0 +1,108 @@
+//! The view that a node prints, as data. The table and the answer to the command `view` are made from it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Serialize;
+use tidings::registry::Registry;
+use tidings_core::membership::MemberState;
+use tidings_core::records::Instance;
+use tidings_core::view::{KeepReason, Status};
+
+/// The view of one member at one moment.
+#[derive(Debug, Serialize)]
+pub(crate) struct ShownView {
+    pub(crate) cluster: Arc<str>,
+    pub(crate) member: Arc<str>,
+    pub(crate) member_id: String,
+    pub(crate) addr: String,
+    /// `joining`, `ready` or `stopped`.
+    pub(crate) status: &'static str,
+    /// Whether the cluster accepts members without a key.
+    pub(crate) insecure: bool,
+    pub(crate) members: Vec<ShownMember>,
+    pub(crate) services: Vec<ShownService>,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ShownMember {
+    pub(crate) member: Arc<str>,
+    pub(crate) member_id: String,
+    pub(crate) addr: String,
+    pub(crate) zone: Arc<str>,
+    pub(crate) state: MemberState,
+    /// Time since the last message that came directly from the member. `None` for this member itself, and if no message
+    /// has arrived yet.
+    #[serde(rename = "evidence_ms", serialize_with = "as_millis", skip_serializing_if = "Option::is_none")]
+    pub(crate) age: Option<Duration>,
+    pub(crate) software: Arc<str>,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ShownService {
+    pub(crate) service: Arc<str>,
+    /// Why self-preservation keeps instances of members that do not answer. `None` if it keeps none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) kept: Option<&'static str>,
+    pub(crate) instances: Vec<ShownInstance>,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct ShownInstance {
+    pub(crate) member: Arc<str>,
+    pub(crate) member_id: String,
+    pub(crate) member_state: MemberState,
+    /// Whether the instance should get traffic: it works, and its member is reachable.
+    pub(crate) healthy: bool,
+    pub(crate) record: Arc<Instance>,
+}
+
+impl ShownView {
+    pub(crate) fn of(registry: &Registry, cluster: &Arc<str>) -> Self {
+        let peer = registry.peer();
+        let members = registry.members();
+        let members = members.iter().map(|member| ShownMember {
+            member: Arc::clone(&member.name),
+            member_id: member.peer.id.to_string(),
+            addr: member.peer.addr.to_string(),
+            zone: Arc::clone(&member.zone),
+            state: member.state,
+            age: if member.peer.id == peer.id { None } else { registry.age(&member.last_heard) },
+            software: Arc::clone(&member.software),
+        });
+        let services = registry.services().into_iter().map(|service| ShownService {
+            service: Arc::clone(service.name()),
+            kept: service.kept().map(KeepReason::as_str),
+            instances: service
+                .all()
+                .iter()
+                .map(|offered| ShownInstance {
+                    member: Arc::clone(&offered.member.name),
+                    member_id: offered.member.peer.id.to_string(),
+                    member_state: offered.member.state,
+                    healthy: offered.is_healthy(),
+                    record: Arc::clone(&offered.instance),
+                })
+                .collect(),
+        });
+        Self {
+            cluster: Arc::clone(cluster),
+            member: Arc::clone(registry.name()),
+            member_id: peer.id.to_string(),
+            addr: peer.addr.to_string(),
+            status: match registry.status() {
+                Status::Ready => "ready",
+                Status::Stopped(_) => "stopped",
+                _ => "joining",
+            },
+            insecure: registry.is_insecure(),
+            members: members.collect(),
+            services: services.collect(),
+        }
+    }
+}
+
+fn as_millis<S: serde::Serializer>(age: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {
+    let millis = age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+    millis.serialize(serializer)
+}

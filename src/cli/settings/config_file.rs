@@ -1,0 +1,451 @@
+//! Reads the configuration file: converts its TOML to the text that the arguments of `tidings node` take.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use clap::{Arg, Command};
+use tidings::MemberTags;
+use tidings_core::settings;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::config_location::mode_if_others_can_write;
+use super::setting::{is_list, is_switch, key};
+use super::spec;
+
+/// Largest size of a configuration file, in bytes. A larger file is refused.
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
+
+/// Largest edit distance from a known key at which an unknown key counts as a misspelling. The error then suggests the
+/// known key.
+const MISSPELLING_DISTANCE_MAX: usize = 3;
+
+/// The content of a configuration file. `values` maps the id of each argument to its values as text and its line
+/// number.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ConfigFile {
+    pub(crate) path: PathBuf,
+    pub(crate) values: BTreeMap<String, (Vec<String>, usize)>,
+}
+
+impl ConfigFile {
+    /// Reads a configuration file. `settings` are all settings that the file may contain.
+    ///
+    /// # Errors
+    /// Everything that is wrong with the file.
+    pub(crate) fn read(path: &Path, settings: &[Arg]) -> Result<Self, Vec<FileError>> {
+        let failed = |error| vec![FileError::Read { path: path.to_owned(), error }];
+        let mut text = String::new();
+        let file = std::fs::File::open(path).map_err(failed)?;
+        let about = file.metadata().map_err(failed)?;
+        if let Some(mode) = mode_if_others_can_write(&about).filter(|_| about.is_file()) {
+            return Err(vec![FileError::Writable { path: path.to_owned(), mode }]);
+        }
+        file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(failed)?;
+        if text.len() as u64 > FILE_BYTES_MAX {
+            return Err(vec![FileError::TooLarge { path: path.to_owned() }]);
+        }
+        Self::parse(path, &text, settings)
+    }
+
+    /// Parses the content of a configuration file. `path` only appears in errors.
+    pub(crate) fn parse(path: &Path, text: &str, settings: &[Arg]) -> Result<Self, Vec<FileError>> {
+        let reader = ConfigFileReader { path, text, settings };
+        let table = DeTable::parse(text).map_err(|error| {
+            let place = reader.place(error.span().map_or(0, |span| span.start));
+            vec![FileError::Syntax { place, message: error.message().to_owned() }]
+        })?;
+        let mut file = Self { path: path.to_owned(), values: BTreeMap::new() };
+        let mut errors = Vec::new();
+        for (name, value) in table.get_ref() {
+            match reader
+                .setting(name)
+                .and_then(|setting| Ok((setting.get_id().to_string(), reader.values(setting, value)?)))
+            {
+                Ok((id, values)) => {
+                    file.values.insert(id, (values, reader.line(name.span().start)));
+                }
+                Err(error) => errors.push(error),
+            }
+        }
+        if errors.is_empty() { Ok(file) } else { Err(errors) }
+    }
+}
+
+/// For fuzzing: whether `text` is a valid configuration file.
+#[cfg(fuzzing)]
+pub(crate) fn reads(text: &str, command: impl FnOnce() -> Command) -> bool {
+    static SETTINGS: std::sync::OnceLock<Vec<Arg>> = std::sync::OnceLock::new();
+    ConfigFile::parse(Path::new("tidings.toml"), text, SETTINGS.get_or_init(|| super::setting::settings(&command())))
+        .is_ok()
+}
+
+/// What is wrong with a configuration file.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum FileError {
+    #[error("{}: {error}", path.display())]
+    Read { path: PathBuf, error: std::io::Error },
+    #[error("{}: other users can write this file (mode {mode:03o}) and add commands; chmod go-w it", path.display())]
+    Writable { path: PathBuf, mode: u32 },
+    #[error("{}: longer than {FILE_BYTES_MAX} bytes", path.display())]
+    TooLarge { path: PathBuf },
+    #[error("{place}: {message}")]
+    Syntax { place: String, message: String },
+    #[error("{place}: unknown key {key:?}{hint}")]
+    UnknownKey { place: String, key: String, hint: String },
+    #[error("{place}: {key} must be {expected}, not {found}")]
+    Type { place: String, key: String, expected: &'static str, found: &'static str },
+    #[error("{place}: {key}: {message}")]
+    Value { place: String, key: String, message: String },
+}
+
+/// Converts the TOML of a configuration file to the text that the arguments take. Errors name the line.
+struct ConfigFileReader<'a> {
+    path: &'a Path,
+    text: &'a str,
+    settings: &'a [Arg],
+}
+
+impl ConfigFileReader<'_> {
+    fn line(&self, at: usize) -> usize {
+        self.text.as_bytes()[..at.min(self.text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
+    }
+
+    fn place(&self, at: usize) -> String {
+        format!("{}:{}", self.path.display(), self.line(at))
+    }
+
+    fn setting(&self, name: &Spanned<Cow<'_, str>>) -> Result<&Arg, FileError> {
+        let asked = name.get_ref();
+        self.settings.iter().find(|setting| key(setting) == **asked).ok_or_else(|| {
+            let known = self.settings.iter().map(key);
+            FileError::UnknownKey {
+                place: self.place(name.span().start),
+                key: asked.to_string(),
+                hint: hint(asked, known),
+            }
+        })
+    }
+
+    /// Returns the values of a setting as its flag takes them. Each value is validated.
+    fn values(&self, setting: &Arg, value: &Spanned<DeValue<'_>>) -> Result<Vec<String>, FileError> {
+        if key(setting) == "service" {
+            return self.services(value);
+        }
+        if let (DeValue::Table(table), "tuning") = (value.get_ref(), key(setting).as_str()) {
+            return self.tuning(setting, table);
+        }
+        if let (DeValue::Table(table), "tags") = (value.get_ref(), key(setting).as_str()) {
+            return table.iter().map(|(name, value)| self.tag(name.get_ref(), value)).collect();
+        }
+        let values = match value.get_ref() {
+            DeValue::Array(array) if is_list(setting) => {
+                array.iter().map(|one| self.text_of(setting, one)).collect::<Result<Vec<_>, _>>()?
+            }
+            _ => vec![self.text_of(setting, value)?],
+        };
+        for one in &values {
+            self.check(setting, one, value.span().start)?;
+        }
+        Ok(values)
+    }
+
+    fn text_of(&self, setting: &Arg, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
+        match value.get_ref() {
+            DeValue::Boolean(is) if is_switch(setting) => Ok(is.to_string()),
+            DeValue::String(text) if !is_switch(setting) => Ok(text.to_string()),
+            DeValue::Integer(number) if !is_switch(setting) => Ok(number.to_string()),
+            other => {
+                let expected = match () {
+                    () if is_switch(setting) => "true or false",
+                    () if is_list(setting) => "a list of strings",
+                    () => "a string",
+                };
+                let place = self.place(value.span().start);
+                Err(FileError::Type { place, key: key(setting), expected, found: other.type_str() })
+            }
+        }
+    }
+
+    /// Validates a value with the parser of the argument.
+    fn check(&self, setting: &Arg, value: &str, at: usize) -> Result<(), FileError> {
+        if is_switch(setting) {
+            return Ok(());
+        }
+        let long = setting.get_long().expect("only arguments with a long name are settings").to_owned();
+        // The argument is parsed alone: arguments that it requires may come from the command line or the environment.
+        let alone = Arg::new("value").long(long.clone()).value_parser(setting.get_value_parser().clone());
+        let parsed =
+            Command::new("file").no_binary_name(true).arg(alone).try_get_matches_from([format!("--{long}={value}")]);
+        parsed.map(drop).map_err(|error| {
+            let text = error.to_string();
+            let first = text.lines().next().unwrap_or_default();
+            let message = first.strip_prefix("error: ").unwrap_or(first).to_owned();
+            FileError::Value { place: self.place(at), key: key(setting), message }
+        })
+    }
+
+    /// Converts each `[[service]]` table to the text that `--service` takes. A string is used as it is.
+    fn services(&self, value: &Spanned<DeValue<'_>>) -> Result<Vec<String>, FileError> {
+        let wrong = |at: usize, found| FileError::Type {
+            place: self.place(at),
+            key: "service".to_owned(),
+            expected: "tables [[service]]",
+            found,
+        };
+        let DeValue::Array(array) = value.get_ref() else {
+            return Err(wrong(value.span().start, value.get_ref().type_str()));
+        };
+        let mut specs = Vec::new();
+        for one in array {
+            let at = one.span().start;
+            let spec = match one.get_ref() {
+                DeValue::String(spec) => spec.to_string(),
+                DeValue::Table(table) => self.spec(table)?,
+                other => return Err(wrong(at, other.type_str())),
+            };
+            spec::parse_offer(&spec).map_err(|error| FileError::Value {
+                place: self.place(at),
+                key: "service".to_owned(),
+                message: error.to_string(),
+            })?;
+            specs.push(spec);
+        }
+        Ok(specs)
+    }
+
+    /// Converts the `[tuning]` table to `NAME=VALUE` texts, as `--tuning` takes them.
+    fn tuning(&self, setting: &Arg, table: &DeTable<'_>) -> Result<Vec<String>, FileError> {
+        let mut values = Vec::new();
+        for (name, value) in table {
+            let text = match value.get_ref() {
+                DeValue::String(text) => text.to_string(),
+                DeValue::Integer(number) => number.to_string(),
+                DeValue::Float(number) => number.to_string(),
+                other => {
+                    let (place, key) = (self.place(value.span().start), format!("tuning.{}", name.get_ref()));
+                    let expected = "a string or a number";
+                    return Err(FileError::Type { place, key, expected, found: other.type_str() });
+                }
+            };
+            let value = format!("{}={text}", name.get_ref());
+            self.check(setting, &value, name.span().start)?;
+            values.push(value);
+        }
+        Ok(values)
+    }
+
+    /// Converts an entry of the `[tags]` table to `KEY=VALUE`, as `--tags` takes it.
+    fn tag(&self, name: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
+        let text = self.scalar(&format!("tags.{name}"), value)?;
+        MemberTags::new([(name, text)]).map(|tag| tag.to_string()).map_err(|error| FileError::Value {
+            place: self.place(value.span().start),
+            key: "tags".to_owned(),
+            message: error.to_string(),
+        })
+    }
+
+    fn spec(&self, table: &DeTable<'_>) -> Result<String, FileError> {
+        let mut spec = String::new();
+        for (name, value) in table {
+            match value.get_ref() {
+                DeValue::Array(array) if name.get_ref() == "check" => {
+                    for one in array {
+                        let check = match one.get_ref() {
+                            DeValue::Table(table) => self.check_words(table)?,
+                            _ => self.scalar("service.check", one)?,
+                        };
+                        self.append(&mut spec, "check", &check);
+                    }
+                }
+                DeValue::Array(array) => {
+                    for one in array {
+                        self.pair(&mut spec, name.get_ref(), one)?;
+                    }
+                }
+                DeValue::Table(inner) => {
+                    for (sub, one) in inner {
+                        self.pair(&mut spec, &format!("{}.{}", name.get_ref(), sub.get_ref()), one)?;
+                    }
+                }
+                _ => self.pair(&mut spec, name.get_ref(), value)?,
+            }
+        }
+        Ok(spec)
+    }
+
+    /// Converts a `[[service.check]]` table to the text of a check: first `target`, then the other keys as `key=value`.
+    fn check_words(&self, table: &DeTable<'_>) -> Result<String, FileError> {
+        let mut target = None;
+        let mut words = Vec::new();
+        for (name, value) in table {
+            let key = format!("service.check.{}", name.get_ref());
+            match (name.get_ref().as_ref(), value.get_ref()) {
+                ("target", _) => target = Some(self.scalar(&key, value)?),
+                (name, DeValue::Array(array)) => {
+                    for one in array {
+                        words.push(format!("{name}={}", self.scalar(&key, one)?));
+                    }
+                }
+                (name, _) => words.push(format!("{name}={}", self.scalar(&key, value)?)),
+            }
+        }
+        Ok(shell_words::join(target.into_iter().chain(words)))
+    }
+
+    fn pair(&self, spec: &mut String, name: &str, value: &Spanned<DeValue<'_>>) -> Result<(), FileError> {
+        let text = self.scalar(&format!("service.{name}"), value)?;
+        self.append(spec, name, &text);
+        Ok(())
+    }
+
+    fn append(&self, spec: &mut String, name: &str, text: &str) {
+        let comma = if spec.is_empty() { "" } else { "," };
+        // A line break would end the value: in the environment variable of `--service`, it separates two services.
+        let escaped = format!("{name}={text}").replace('\\', "\\\\").replace(',', "\\,").replace('\n', "\\n");
+        write!(spec, "{comma}{escaped}").expect("writing to a string does not fail");
+    }
+
+    fn scalar(&self, key: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
+        match value.get_ref() {
+            DeValue::String(text) => Ok(text.to_string()),
+            DeValue::Integer(number) => Ok(number.to_string()),
+            DeValue::Boolean(is) => Ok(is.to_string()),
+            other => {
+                let place = self.place(value.span().start);
+                Err(FileError::Type { place, key: key.to_owned(), expected: "a string", found: other.type_str() })
+            }
+        }
+    }
+}
+
+fn hint(asked: &str, known: impl Iterator<Item = String>) -> String {
+    let nearest = known.map(|known| (strsim::damerau_levenshtein(&known, asked), known)).min();
+    match nearest {
+        Some((distance, known)) if distance <= MISSPELLING_DISTANCE_MAX.min(asked.chars().count() / 2) => {
+            format!("; did you mean {known:?}?")
+        }
+        _ => settings::suggestion(asked).map_or_else(
+            || "; tidings config show lists all".to_owned(),
+            |meant| format!("; did you mean {meant:?} in the table [tuning]?"),
+        ),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use clap::CommandFactory as _;
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::cli::Cli;
+    use crate::cli::settings::setting::settings;
+
+    fn parsed(text: &str) -> Result<ConfigFile, String> {
+        ConfigFile::parse(Path::new("t.toml"), text, &settings(&Cli::command()))
+            .map_err(|errors| errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+    }
+
+    #[test]
+    fn an_unknown_key_is_named_with_its_line_and_what_was_meant() {
+        let error = parsed("cluster = \"c\"\n\njion = [\"127.0.0.1:1\"]\nbnd = \"x\"\n").unwrap_err();
+        assert!(error.contains("t.toml:3: unknown key \"jion\"; did you mean \"join\"?"), "{error}");
+        assert!(error.contains("t.toml:4: unknown key \"bnd\"; did you mean \"bind\"?"), "{error}");
+        assert!(parsed("quite_another = 1").unwrap_err().contains("tidings config show"));
+        for heartbeat in ["heartbeat = \"1s\"", "probe_interval = \"1s\"", "[tuning]\nprobe_every = \"1s\""] {
+            let error = parsed(heartbeat).unwrap_err();
+            assert!(error.contains("did you mean") && error.contains("probe_interval"), "{error}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_type_or_value_is_named_with_its_line() {
+        assert_eq!(parsed("\nname = true").unwrap_err(), "t.toml:2: name must be a string, not boolean");
+        assert_eq!(parsed("insecure = \"yes\"").unwrap_err(), "t.toml:1: insecure must be true or false, not string");
+        assert_eq!(parsed("join = [1.5]").unwrap_err(), "t.toml:1: join must be a list of strings, not float");
+        let error = parsed("bind = \"here\"").unwrap_err();
+        assert!(error.starts_with("t.toml:1: bind: invalid value 'here'"), "{error}");
+        let error = parsed("name = \"a\"\nname = \"b\"").unwrap_err();
+        assert!(error.starts_with("t.toml:2: "), "{error}");
+    }
+
+    #[test]
+    fn a_service_table_is_the_spec_of_the_flag() {
+        let file = parsed(
+            "[[service]]\nname = \"web\"\naddr = \"127.0.0.1:80\"\ntag = [\"a\", \"b\"]\nweight = 3\n\
+             meta = { text = \"x,y\\\\z\" }\n",
+        );
+        let file = file.expect("it is right");
+        let (specs, line) = &file.values["service"];
+        assert_eq!(*line, 1);
+        let instance = spec::parse_offer(&specs[0]).expect("it was checked").instance;
+        assert_eq!((instance.weight, instance.tags.len()), (3, 2));
+        assert_eq!(instance.meta.values().next().map(ToString::to_string), Some("x,y\\z".to_owned()));
+        let error = parsed("[[service]]\nname = \"web\"\n\n[[service]]\nnaem = \"x\"\n").unwrap_err();
+        assert!(error.contains("t.toml:1") && error.contains("addr"), "{error}");
+    }
+
+    #[test]
+    fn a_check_table_is_the_check_of_the_spec() {
+        let file = parsed(
+            "[[service]]\nname = \"web\"\naddr = \"127.0.0.1:80\"\ncheck = [\"tcp:h:1\"]\n\n[[service]]\nname = \"db\"\n\
+             addr = \"127.0.0.1:81\"\n\n[[service.check]]\ntarget = \"http://h/x,y\"\ninterval = \"2s\"\n\
+             header = [\"A: b c\", \"B: d\"]\nredirects = false\n\n[[service.check]]\ntarget = \"exec:test -e 'a b'\"\n",
+        );
+        let file = file.expect("it is right");
+        let (specs, _) = &file.values["service"];
+        let checks = |n: usize| spec::parse_offer(&specs[n]).expect("it was checked").checks;
+        assert_eq!(checks(0).len(), 1);
+        let [http, command] = &checks(1)[..] else { panic!("two checks") };
+        assert_eq!((http.interval, http.kind.as_str()), (Duration::from_secs(2), "http"));
+        let tidings_agent::checks::CheckKind::Http(asked) = &http.kind else { panic!("an HTTP check") };
+        assert_eq!((asked.url.as_str(), asked.headers["A"][0].as_str()), ("http://h/x,y", "b c"));
+        assert!(format!("{:?}", command.kind).contains("\"a b\""));
+        let error = parsed("[[service]]\nname = \"w\"\naddr = \"h:1\"\n[[service.check]]\ntarget = \"tcp:h\"\n");
+        assert!(error.unwrap_err().contains("tcp \"h\" is not HOST:PORT"));
+    }
+
+    #[test]
+    fn a_tuning_table_is_the_settings_of_the_flag() {
+        let file =
+            parsed("[tuning]\nprobe_interval = \"500ms\"\nprobe_attempts = 5\nindirect_probes = 4\n").expect("right");
+        let (values, _) = &file.values["tuning"];
+        assert_eq!(values, &["indirect_probes=4", "probe_attempts=5", "probe_interval=500ms"]);
+        let error = parsed("[tuning]\n\nprobe_intervl = \"1s\"\n").unwrap_err();
+        assert!(error.starts_with("t.toml:3: tuning: ") && error.contains("probe_interval"), "{error}");
+        let error = parsed("[tuning]\nprobe_attempts = \"0\"\n").unwrap_err();
+        assert!(error.contains("probe_attempts must be 1 to 8, not 0"), "{error}");
+        assert!(parsed("tuning = [\"probe_attempts=5\"]").is_ok());
+    }
+
+    #[test]
+    fn every_setting_is_a_flag_a_variable_and_a_key_of_one_name() {
+        let settings = settings(&Cli::command());
+        assert!(settings.len() > 10);
+        for setting in &settings {
+            let variable = format!("TIDINGS_{}", key(setting).to_uppercase());
+            assert_eq!(setting.get_env().map(|env| env.to_string_lossy().into_owned()), Some(variable));
+            assert!(setting.get_help().is_some(), "{} has no help", key(setting));
+            let error = parsed(&format!("{} = 1979-05-27", key(setting))).unwrap_err();
+            assert!(error.contains("not datetime") || error.contains("tables"), "the key is known: {error}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn parsing_any_text_does_not_panic(text in ".{0,200}") {
+            let _ = parsed(&text);
+        }
+
+        #[test]
+        fn parsing_any_value_does_not_panic(at in 0usize..40, value in "(true|-?[0-9]{1,30}|\"[ -!#-~]{0,40}\"|\\[\"[a-z:,]{0,20}\"\\])") {
+            let settings = settings(&Cli::command());
+            let _ = parsed(&format!("{} = {value}", key(&settings[at % settings.len()])));
+        }
+    }
+}

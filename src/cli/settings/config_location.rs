@@ -1,0 +1,103 @@
+//! Finds the configuration file, and refuses files that other users may have written.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+use crate::cli::exit::{CliFailure, Exit};
+
+/// Environment variable with the path of the configuration file. The flag `--config` wins over it.
+pub(crate) const FILE_ENV: &str = "TIDINGS_CONFIG";
+
+/// Configuration file in the current directory. It is read if no other file is named.
+const LOCAL_FILE: &str = "tidings.toml";
+
+/// Finds the value of `--config` in the arguments. clap cannot be used for this: it parses the arguments only once, and
+/// needs the values of the file for that.
+pub(crate) fn config_argument(arguments: &[OsString]) -> Option<PathBuf> {
+    let mut left = arguments.iter().take_while(|argument| *argument != "--");
+    while let Some(argument) = left.next() {
+        let text = argument.to_string_lossy();
+        if text == "--config" {
+            return left.next().map(PathBuf::from);
+        }
+        if let Some(path) = text.strip_prefix("--config=") {
+            return Some(PathBuf::from(path));
+        }
+    }
+    None
+}
+
+fn set(variable: &str) -> Option<OsString> {
+    std::env::var_os(variable).filter(|value| !value.is_empty())
+}
+
+/// Returns the path that the user has named: the path `asked` for, else that in [`FILE_ENV`].
+pub(crate) fn named(asked: Option<PathBuf>) -> Option<PathBuf> {
+    asked.or_else(|| set(FILE_ENV).map(PathBuf::from))
+}
+
+/// Returns the path of the configuration file: the [`named`] one, else the first default location where a file exists.
+/// `None` if there is no file.
+pub(crate) fn find(asked: Option<PathBuf>) -> Result<Option<PathBuf>, CliFailure> {
+    if let Some(path) = named(asked) {
+        return Ok(Some(path));
+    }
+    let home = set("XDG_CONFIG_HOME").map(PathBuf::from);
+    let home = home.or_else(|| set("HOME").map(|home| Path::new(&home).join(".config")));
+    let places = [
+        Some(PathBuf::from(LOCAL_FILE)),
+        home.map(|home| home.join("tidings/tidings.toml")),
+        Some(PathBuf::from("/etc/tidings/tidings.toml")),
+    ];
+    let found = places.into_iter().flatten().find(|place| place.is_file());
+    if found.as_deref() == Some(Path::new(LOCAL_FILE)) {
+        check_local_file()?;
+    }
+    Ok(found)
+}
+
+/// Refuses `./tidings.toml` if another user may have written it. This is needed because the user has not named the
+/// file, and it can contain commands that the node runs.
+fn check_local_file() -> Result<(), CliFailure> {
+    for (place, shown) in [(LOCAL_FILE, "./tidings.toml"), (".", "its directory")] {
+        let about =
+            std::fs::metadata(place).map_err(|error| CliFailure::new(Exit::Failed, format!("{shown}: {error}")))?;
+        let why = match (other_owner(&about), mode_if_others_can_write(&about)) {
+            (Some(owner), _) => format!("{shown} belongs to user {owner}"),
+            (None, Some(mode)) => format!("other users can write {shown} (mode {mode:03o})"),
+            (None, None) => continue,
+        };
+        let message = format!(
+            "./{LOCAL_FILE} is not used: it can name commands to run, and {why}; name it with --config FILE if you trust it"
+        );
+        return Err(CliFailure::new(Exit::Usage, message));
+    }
+    Ok(())
+}
+
+/// Returns the owner of a file, unless that is the current user or root.
+#[cfg(unix)]
+fn other_owner(about: &std::fs::Metadata) -> Option<u32> {
+    use std::os::unix::fs::MetadataExt as _;
+    Some(about.uid()).filter(|owner| *owner != 0 && *owner != rustix::process::geteuid().as_raw())
+}
+
+#[cfg(not(unix))]
+fn other_owner(_: &std::fs::Metadata) -> Option<u32> {
+    None
+}
+
+/// Returns the mode of a file if users other than its owner and root can write it.
+#[cfg(unix)]
+pub(crate) fn mode_if_others_can_write(about: &std::fs::Metadata) -> Option<u32> {
+    use std::os::unix::fs::MetadataExt as _;
+    // If the group has the number of the owner, it is the private group that `useradd` creates for each user. Files are
+    // often writable for this group, which gives no other user access.
+    let others = if about.gid() == about.uid() { 0o002 } else { 0o022 };
+    Some(about.mode() & 0o777).filter(|mode| mode & others != 0)
+}
+
+#[cfg(not(unix))]
+pub(crate) fn mode_if_others_can_write(_: &std::fs::Metadata) -> Option<u32> {
+    None
+}

@@ -1,0 +1,144 @@
+//! The options of the HTTP server of a node.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
+use tidings_agent::http::ConfigEntry;
+use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
+use tidings_agent::services::LocalServices;
+
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::parse_span;
+
+/// The options of the HTTP server.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "HTTP")]
+pub(crate) struct HttpArgs {
+    /// Serve HTTP on this address, such as 127.0.0.1:8500: the API /v2, the API of Consul under /v1, and /metrics
+    ///
+    /// Without tokens, every client that can reach the address can read and change everything.
+    /// An address other than loopback needs --http-tokens, --http-cert and --http-key, or --insecure.
+    #[arg(long, env = "TIDINGS_HTTP", value_name = "ADDR")]
+    pub(crate) http: Option<SocketAddr>,
+
+    /// A file with the tokens for HTTP clients: TOKEN read or TOKEN write, one per line; # begins a comment
+    ///
+    /// The line `anonymous read` lets clients without a token read.
+    /// Other users must not be able to read the file. If it belongs to another user, its group may read it.
+    /// SIGHUP reads it again.
+    /// The client commands take their own token from --token-file or TIDINGS_HTTP_TOKEN.
+    #[arg(long, env = "TIDINGS_HTTP_TOKENS", value_name = "FILE", requires = "http")]
+    http_tokens: Option<PathBuf>,
+
+    /// Serve HTTPS with this certificate, in PEM, followed by the intermediate certificates
+    ///
+    /// SIGHUP reads the certificate and its key again.
+    /// If they are invalid or do not match, the old certificate stays in use, and the node tries again for a minute.
+    #[arg(long, env = "TIDINGS_HTTP_CERT", value_name = "FILE")]
+    http_cert: Option<PathBuf>,
+
+    /// The private key of the HTTPS certificate, in PEM; SIGHUP reads it again
+    #[arg(long, env = "TIDINGS_HTTP_KEY", value_name = "FILE")]
+    http_key: Option<PathBuf>,
+
+    /// The name of the datacenter in the API /v1, and in DNS names such as web.service.dc1.tidings
+    #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = "dc1")]
+    datacenter: String,
+
+    /// Serve the API of etcd v3 on the HTTP port, for programs that register and find services through etcd
+    #[arg(long, env = "TIDINGS_ETCD")]
+    etcd: bool,
+
+    /// Let clients of Eureka register under /eureka; reading needs no flag
+    #[arg(long, env = "TIDINGS_EUREKA")]
+    eureka: bool,
+
+    /// Serve xDS on the HTTP port, for Envoy and for gRPC's xds:///SERVICE
+    ///
+    /// xDS takes no tokens. It serves only clients on loopback, unless --xds-client-ca is given.
+    #[arg(long, env = "TIDINGS_XDS")]
+    xds: bool,
+
+    /// Serve xDS only to clients with a certificate of this authority, in PEM; SIGHUP reads it again
+    #[arg(long, env = "TIDINGS_XDS_CLIENT_CA", value_name = "FILE")]
+    xds_client_ca: Option<PathBuf>,
+
+    /// How long an instance of an etcd or Eureka client stays listed as critical after its lease has run out
+    #[arg(long, env = "TIDINGS_DEREGISTER_AFTER", value_name = "TIME", default_value = "10m")]
+    #[arg(value_parser = parse_deregister_after)]
+    deregister_after: Duration,
+}
+
+impl HttpArgs {
+    /// Returns the name of the datacenter.
+    pub(crate) fn datacenter(&self) -> &str {
+        &self.datacenter
+    }
+
+    /// Returns the configuration of the HTTP server. `None` if the node does not serve HTTP.
+    pub(crate) fn plan(
+        &self,
+        cluster: &str,
+        is_insecure: bool,
+        drain_timeout: Duration,
+        settings: Vec<ConfigEntry>,
+    ) -> Result<Option<HttpServerConfig>, CliFailure> {
+        if self.http.is_none() && (self.etcd || self.eureka || self.xds) {
+            let text = "--etcd, --eureka and --xds use the HTTP port; add --http, such as --http 127.0.0.1:8500";
+            return Err(CliFailure::new(Exit::Usage, text));
+        }
+        let Some(bind) = self.http else { return Ok(None) };
+        let mut plan = HttpServerConfig::new(bind, cluster);
+        plan.datacenter = Arc::from(self.datacenter.as_str());
+        plan.is_insecure = is_insecure;
+        plan.drain_timeout = drain_timeout;
+        plan.settings = settings;
+        (plan.apis.etcd, plan.apis.eureka, plan.apis.xds) = (self.etcd, self.eureka, self.xds);
+        plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
+        plan.apis.deregister_after = self.deregister_after;
+        plan.tokens = self.tokens()?;
+        if let (Some(certificate), Some(key)) = (&self.http_cert, &self.http_key) {
+            plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
+        }
+        plan.check().map_err(|error| refused(&error))?;
+        Ok(Some(plan))
+    }
+
+    /// Reads the token file. `None` if `--http-tokens` is not set.
+    pub(crate) fn tokens(&self) -> Result<Option<Tokens>, CliFailure> {
+        let Some(path) = &self.http_tokens else { return Ok(None) };
+        Tokens::read(path).map(Some).map_err(|error| refused(&error.into()))
+    }
+}
+
+/// Starts the HTTP server.
+pub(crate) fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<HttpServer, CliFailure> {
+    let http = HttpServer::open(offers, plan).map_err(|error| refused(&error))?;
+    tracing::info!("serving HTTP at {}", http.url());
+    Ok(http)
+}
+
+fn parse_deregister_after(text: &str) -> Result<Duration, String> {
+    let span = parse_span(text)?;
+    match (SPAN_MIN..=CHECK_SPAN_MAX).contains(&span) {
+        true => Ok(span),
+        false => Err(format!("must be {SPAN_MIN:?} to {}h, not {text}", CHECK_SPAN_MAX.as_secs() / 3_600)),
+    }
+}
+
+fn refused(error: &HttpError) -> CliFailure {
+    let exit = match error {
+        HttpError::NotLoopback { addr } => {
+            let next = "use --http-tokens FILE with --http-cert FILE and --http-key FILE, or --insecure";
+            let text = format!("cannot serve HTTP on {addr} without protection, because other machines can reach it");
+            return CliFailure::new(Exit::Refused, format!("{text}; {next}"));
+        }
+        HttpError::Tokens(tidings_agent::http::auth::TokensError::Readable { .. }) => Exit::Refused,
+        _ => Exit::Failed,
+    };
+    CliFailure::caused(exit, error)
+}

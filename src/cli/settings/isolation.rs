@@ -1,0 +1,92 @@
+//! The settings for an agent that reaches no other member: the fixed list of instances, and when the process ends.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use tidings_core::records::Instance;
+use tidings_core::view::Status;
+use tokio::time::Instant;
+
+use super::spec;
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::member::agent::Agent;
+use crate::cli::parse_span;
+
+/// The maximum number of instances in the fixed list.
+const FALLBACK_MAX: usize = 1_024;
+
+/// How often the process looks whether it is isolated, and so the least value of `--exit-after-isolation`.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Cluster")]
+pub(crate) struct IsolationArgs {
+    /// An instance to answer with while no member has answered since the start, such as name=db,addr=10.0.0.5:5432
+    ///
+    /// It is used if neither this agent nor its saved view has the service. SPEC is as for --service, with a host and
+    /// without checks. Repeatable. In the environment variable, write one SPEC per line.
+    #[arg(long, env = "TIDINGS_FALLBACK", value_name = "SPEC", value_delimiter = '\n', value_parser = parse_fixed)]
+    #[arg(hide_short_help = true)]
+    fallback: Vec<Instance>,
+
+    /// End with code 9 after this long without any of the other members, such as 10m [default: never]
+    #[arg(long, env = "TIDINGS_EXIT_AFTER_ISOLATION", value_name = "TIME", value_parser = parse_limit)]
+    #[arg(hide_short_help = true)]
+    pub(crate) exit_after_isolation: Option<Duration>,
+}
+
+impl IsolationArgs {
+    /// The fixed list, if it is within its limit and its ids are unique.
+    pub(crate) fn fixed_list(&self) -> Result<&[Instance], CliFailure> {
+        if self.fallback.len() > FALLBACK_MAX {
+            let message = format!("{} fallback instances, the limit is {FALLBACK_MAX}", self.fallback.len());
+            return Err(CliFailure::new(Exit::Usage, message));
+        }
+        let mut ids = BTreeSet::new();
+        if let Some(twice) = self.fallback.iter().find(|instance| !ids.insert(instance.id.as_str())) {
+            let message = format!("two fallback instances have the id {:?}; give one id=...", twice.id.as_str());
+            return Err(CliFailure::new(Exit::Usage, message));
+        }
+        Ok(&self.fallback)
+    }
+}
+
+fn parse_fixed(text: &str) -> Result<Instance, String> {
+    let definition = spec::parse_offer(text).map_err(|error| error.to_string())?;
+    if !definition.checks.is_empty() || definition.warning_weight.is_some() {
+        return Err("a fallback instance is not checked; remove check and warning_weight".to_owned());
+    }
+    let instance = definition.instance;
+    if instance.address.host.is_wildcard() {
+        return Err("a fallback instance needs a host, as in addr=10.0.0.5:5432".to_owned());
+    }
+    if !instance.id.is_member() {
+        return Ok(instance);
+    }
+    let id = format!("{}@{}", instance.service, instance.address);
+    Ok(instance.with_id(id.as_str()))
+}
+
+fn parse_limit(text: &str) -> Result<Duration, String> {
+    let limit = parse_span(text).map_err(|error| error.to_string())?;
+    if limit < LOOK_EVERY {
+        return Err(format!("the least is {LOOK_EVERY:?}; without this setting, isolation never ends the process"));
+    }
+    Ok(limit)
+}
+
+/// Waits until the agent has been without the other members for `limit`, without a break; forever if it is `None`.
+pub(crate) async fn too_long(agent: &Agent, limit: Option<Duration>) -> CliFailure {
+    let Some(limit) = limit else { return std::future::pending().await };
+    let reader = agent.registry.reader();
+    let mut since = None;
+    loop {
+        let is_isolated = reader.is_isolated() || reader.status() == Status::Joining || agent.fallback.is_active();
+        since = is_isolated.then(|| since.unwrap_or_else(Instant::now));
+        if since.is_some_and(|since| since.elapsed() >= limit) {
+            let message = format!("no other member has answered for {limit:?} (--exit-after-isolation)");
+            return CliFailure::new(Exit::Isolated, message);
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}

@@ -1,0 +1,13 @@
+//! The settings of a member: its flags, its variables and its configuration file.
+
+pub(super) mod check;
+pub(super) mod config;
+pub(super) mod config_file;
+pub(super) mod config_location;
+pub(super) mod dns;
+pub(super) mod http;
+pub(super) mod isolation;
+pub(super) mod node_args;
+pub(super) mod setting;
+pub(super) mod spec;
+pub(super) mod tags;

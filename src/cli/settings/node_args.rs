@@ -1,0 +1,359 @@
+//! The arguments of `tidings node`. They define all settings of a node.
+
+use std::collections::BTreeSet;
+use std::io::IsTerminal as _;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use tidings::MemberTags;
+use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
+use tidings_agent::compat;
+use tidings_agent::http::ConfigEntry;
+use tidings_agent::services::ServiceDefinition;
+use tidings_core::records::{InstanceError, check_name};
+use tidings_core::settings::estimate::Estimate;
+use tidings_core::settings::profile::Profile;
+
+use super::dns::DnsArgs;
+use super::http::HttpArgs;
+use super::isolation::IsolationArgs;
+use super::{check, config, spec, tags};
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::keys::KeyArgs;
+use crate::cli::member::agent::ServerPlans;
+use crate::cli::member::{dev, reload};
+use crate::cli::output::printer::PrintMode;
+use crate::cli::parse_span;
+
+/// The maximum number of `--service` options of a node. More instances can be registered by control commands or over
+/// HTTP.
+const SERVICES_MAX: usize = 1_024;
+
+/// The heading of the options for the protocol between members.
+const PROTOCOL: &str = "Protocol";
+
+const EXAMPLES: &str = "\
+Examples:
+  The first member of a cluster, and a second one with a service instance:
+    tidings node --name a --cluster demo --http 127.0.0.1:8500
+    tidings node --name b --cluster demo --bind 127.0.0.1:7901 \\
+        --join 127.0.0.1:7900 --service name=web,addr=127.0.0.1:8080,tag=v1
+
+  A member controlled by a program, with events on standard output and commands
+  on standard input:
+    tidings node --name c --cluster demo --bind 127.0.0.1:7902 \\
+        --join 127.0.0.1:7900 --output jsonl --control stdin
+
+Commands of --control stdin, one per line. The answer to each is one line of JSON:
+  register SPEC               register an instance; SPEC is as for --service
+  replace SPEC                the same, but replace an instance with the same
+                              id, and save the new one in the data directory
+  update INSTANCE key=value ...
+                              change an instance; keys as in SPEC, separated by
+                              white space. A repeated key such as tag replaces
+                              all old values, an empty value removes the key
+  withdraw INSTANCE           deregister an instance
+  report CHECK passing|warning|critical [TEXT]
+                              report the result of a ttl check
+  checks                      print every check with its state
+  maintenance on|off INSTANCE|member [for=TIME] [REASON]
+                              take an instance, or all of this member, out of
+                              service or back in
+  tags set KEY=VALUE,... | tags remove KEY,...
+                              change tags of this member
+  drain                       accept no new work, wait until the other members
+                              have confirmed this, then leave and end
+  leave                       leave the cluster and end
+  view                        print the whole view
+  stats                       print the counters
+  explain MEMBER              print why a member is in its state
+  forget MEMBER               remove an unreachable member from all views now
+  keys list|add KEY|use ID [force]|remove ID [force]
+                              show or change the cluster keys of all members;
+                              the answer names members without a key
+
+Exit codes: see tidings --help.";
+
+/// Run a member and print the cluster view.
+///
+/// On a terminal the view is a table that is updated in place. In a pipe, or with --control, each change is printed as
+/// a line.
+///
+/// SIGTERM or SIGINT drains the member, leaves the cluster and ends with code 0. A second signal ends the process at
+/// once. SIGUSR2 ends it for a restart: its services keep their calls meanwhile.
+///
+/// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
+/// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES, next_help_heading = "Cluster")]
+pub(crate) struct NodeArgs {
+    #[command(flatten)]
+    _file: config::FileArg,
+
+    /// The member's name, unique in the cluster
+    #[arg(long, env = "TIDINGS_NAME", value_parser = |name: &str| checked("member name", name))]
+    pub(crate) name: String,
+
+    /// The cluster's name; members of other clusters are refused
+    #[arg(long, env = "TIDINGS_CLUSTER", value_parser = |name: &str| checked("cluster name", name))]
+    pub(crate) cluster: String,
+
+    /// The UDP address to listen on; without a cluster key it must be a loopback address
+    #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = dev::GOSSIP)]
+    pub(crate) bind: SocketAddr,
+
+    /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
+    ///
+    /// auto is the address of --bind. If --bind is 0.0.0.0 or ::, auto is the only private address of this machine.
+    /// If this machine has no private address, auto is its only public address.
+    /// The port of ADDR can differ from that of --bind, for a port mapping.
+    /// With auto, iface and cidr, the node checks every three seconds whether the address has changed.
+    #[arg(long, env = "TIDINGS_ADVERTISE", value_name = "ADDR", default_value = "auto")]
+    advertise: Advertise,
+
+    /// Where to find members: HOST:PORT, dns:NAME:PORT, srv:NAME, file:PATH or exec:CMD; repeatable or comma-separated
+    ///
+    /// One member that answers is enough. Each attempt resolves all targets again; a failure is logged as a warning.
+    /// A file has one HOST:PORT per line; # begins a comment.
+    /// A command prints the same format within 5 s. It runs without a shell.
+    /// All text after exec: belongs to the command, including commas.
+    #[arg(long, env = "TIDINGS_JOIN", value_name = "TARGET", value_parser = JoinTargets::parse)]
+    pub(crate) join: Vec<JoinTargets>,
+
+    /// What to do if no member answers the join
+    #[arg(long, env = "TIDINGS_JOIN_POLICY", value_enum, default_value_t = JoinPolicyOption::Require)]
+    join_policy: JoinPolicyOption,
+
+    /// How long to wait for the join, such as 500ms, 30s or 2m [default: 30s; with --join-policy warn: 10s]
+    #[arg(long, env = "TIDINGS_JOIN_TIMEOUT", value_name = "TIME", value_parser = parse_span)]
+    pub(crate) join_timeout: Option<Duration>,
+
+    /// A service instance to register, such as name=web,addr=127.0.0.1:8080,tag=v1; repeatable; --help lists all keys
+    #[arg(long, env = "TIDINGS_SERVICE", value_name = "SPEC", value_delimiter = '\n', value_parser = spec::parse_offer)]
+    #[arg(help_heading = "Services")]
+    #[arg(long_help = format!("{}\n\n{}\n\nRepeatable. In the environment variable, write one SPEC per line.", spec::HELP, check::HELP))]
+    pub(crate) service: Vec<ServiceDefinition>,
+
+    /// The directory for the state that survives a restart: the member's id, known members and registered instances
+    #[arg(long, env = "TIDINGS_DATA_DIR", value_name = "DIR")]
+    pub(crate) data_dir: Option<PathBuf>,
+
+    /// How long a drain may take before the member leaves the cluster
+    ///
+    /// SIGTERM, SIGINT and the command drain start a drain: the member announces that it accepts no new work, and waits
+    /// until the other members have confirmed this. With 0s the member leaves at once.
+    #[arg(long, env = "TIDINGS_DRAIN_TIMEOUT", value_name = "TIME", default_value = "5s", value_parser = parse_span)]
+    pub(crate) drain_timeout: Duration,
+
+    /// How long the other members keep the services after SIGUSR2, until the agent is back [default: 30s]
+    ///
+    /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
+    #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = crate::cli::member::restart::parse_timeout)]
+    #[arg(hide_short_help = true)]
+    pub(crate) restart_timeout: Option<Duration>,
+
+    /// The location of the member, such as a rack or an availability zone
+    #[arg(long, env = "TIDINGS_ZONE", value_parser = |name: &str| checked("zone", name))]
+    zone: Option<String>,
+
+    /// Tags of the member, such as role=db,rack=b7; repeatable or comma-separated; all members see them
+    #[arg(long, env = "TIDINGS_TAGS", value_name = "KEY=VALUE")]
+    pub(crate) tags: Vec<MemberTags>,
+
+    /// The kind of network between the members: lan, wan or local (one machine); the protocol settings depend on it
+    #[arg(long, env = "TIDINGS_PROFILE", value_name = "NETWORK", default_value_t = Profile::Lan)]
+    #[arg(help_heading = PROTOCOL)]
+    profile: Profile,
+
+    /// How soon every member must know of a crash if no probe is lost, such as 2s
+    ///
+    /// The settings probe_interval, probe_timeout and probe_attempts follow from this.
+    /// If the time is out of range, the error names the possible range.
+    #[arg(long, env = "TIDINGS_DETECT_WITHIN", value_name = "TIME", value_parser = parse_span)]
+    #[arg(help_heading = PROTOCOL)]
+    detect_within: Option<Duration>,
+
+    /// A protocol setting, such as probe_interval=500ms; repeatable or comma-separated
+    ///
+    /// probe_interval is the heartbeat interval. `tidings config show` lists all protocol settings with their values. A
+    /// value given here wins over --profile and --detect-within. In the configuration file, these settings are the
+    /// table `tuning`. `tidings-sim tune` checks whether they meet your requirements. Use the same values for all
+    /// members.
+    #[arg(long, env = "TIDINGS_TUNING", value_name = "NAME=VALUE", value_delimiter = ',')]
+    #[arg(value_parser = compat::arguments::check_setting, help_heading = PROTOCOL)]
+    tuning: Vec<String>,
+
+    /// How often a canary is sent, an empty update that measures how long gossip takes to reach all members; 0s for
+    /// never
+    ///
+    /// Only the reachable member with the lowest id sends canaries. Therefore use the same value for all members.
+    #[arg(long, env = "TIDINGS_CANARY_EVERY", value_name = "TIME", default_value = "60s", value_parser = parse_span)]
+    #[arg(help_heading = PROTOCOL)]
+    canary_every: Duration,
+
+    /// Whether to hold idle TCP connections to a few members, at the port number of their gossip
+    ///
+    /// They show within milliseconds that a process has ended. Without them, or where TCP is blocked, the next probe
+    /// shows it, about 0.3 s later.
+    #[arg(long, env = "TIDINGS_NEIGHBOUR_CONNECTIONS", value_name = "BOOL", default_value_t = true)]
+    #[arg(action = clap::ArgAction::Set, help_heading = PROTOCOL)]
+    neighbour_connections: bool,
+
+    /// Record everything that happens to this member in a file, for tidings-sim replay
+    ///
+    /// The recording contains no keys, but all other data. An existing file is renamed to FILE.previous.
+    #[arg(long, env = "TIDINGS_RECORD", value_name = "FILE", help_heading = PROTOCOL)]
+    record: Option<PathBuf>,
+
+    /// The largest size of the recording in bytes; the recording then ends, and the member continues
+    #[arg(long, env = "TIDINGS_RECORD_MAX_BYTES", value_name = "BYTES", default_value_t = RECORDING_BYTES_MAX)]
+    #[arg(value_parser = clap::value_parser!(u64).range(1_024..), help_heading = PROTOCOL)]
+    record_max_bytes: u64,
+
+    /// How the view is printed
+    #[arg(long, env = "TIDINGS_OUTPUT", value_enum, default_value_t = NodeOutputFormat::Table)]
+    #[arg(help_heading = None::<&str>)]
+    output: NodeOutputFormat,
+
+    /// Where to read control commands from, one per line; the node continues after the end of the input
+    #[arg(long, env = "TIDINGS_CONTROL", value_enum, value_name = "WHERE", help_heading = None::<&str>)]
+    pub(crate) control: Option<ControlFrom>,
+
+    #[command(flatten)]
+    pub(crate) isolation: IsolationArgs,
+
+    #[command(flatten)]
+    keys: KeyArgs,
+
+    #[command(flatten)]
+    pub(crate) http: HttpArgs,
+
+    #[command(flatten)]
+    pub(crate) dns: DnsArgs,
+}
+
+impl NodeArgs {
+    /// Whether HTTP or DNS uses the port number of gossip over TCP, which the connections of neighbours would take.
+    fn serves_at_gossip_port(&self) -> bool {
+        let served = self.http.http.into_iter().chain(self.dns.dns);
+        self.bind.port() != 0 && served.into_iter().any(|addr| addr.port() == self.bind.port())
+    }
+
+    /// Returns a builder for the member, and an estimate of how the member will work.
+    pub(crate) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
+        let explicit = compat::arguments::settings(&self.tuning);
+        let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
+        let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
+        let estimate = Estimate::of(&tuning, &self.profile.conditions());
+        let mut builder = Registry::builder(&self.cluster, &self.name)
+            .bind(self.bind)
+            .advertise_as(self.advertise.clone())
+            .join(self.join.iter().flat_map(|targets| targets.0.iter().cloned()))
+            .tags(tags::merged(&self.tags)?)
+            .canary_every(self.canary_every)
+            .neighbour_connections(self.neighbour_connections && !self.serves_at_gossip_port())
+            .join_policy(match self.join_policy {
+                JoinPolicyOption::Require => JoinPolicy::Require(self.join_timeout.unwrap_or(JOIN_WAIT)),
+                JoinPolicyOption::Warn => JoinPolicy::Warn(self.join_timeout.unwrap_or(ALONE_AFTER)),
+                JoinPolicyOption::Background => JoinPolicy::Background,
+            });
+        if let Some(dir) = &self.data_dir {
+            builder = builder.data_dir(dir.clone());
+        }
+        if let Some(zone) = &self.zone {
+            builder = builder.zone(zone);
+        }
+        if let Some(path) = &self.record {
+            builder = builder.record(RecordPlan { path: path.clone(), bytes_max: self.record_max_bytes });
+        }
+        Ok((self.keys.apply(builder.tuning(tuning))?, estimate))
+    }
+
+    /// Returns the plans for the HTTP and DNS servers that the arguments ask for.
+    pub(crate) fn plans(&self, shown: Vec<ConfigEntry>) -> Result<ServerPlans, CliFailure> {
+        let http = self.http.plan(&self.cluster, self.keys.is_insecure(), self.drain_timeout, shown)?;
+        Ok(ServerPlans { http, dns: self.dns.plan(self.http.datacenter())? })
+    }
+
+    /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.
+    pub(crate) fn print_mode(&self) -> PrintMode {
+        // With `--control`, a table would overwrite the commands that a person types, and the answers.
+        let is_screen = self.control.is_none()
+            && std::io::stdout().is_terminal()
+            && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
+        match self.output {
+            NodeOutputFormat::Jsonl => PrintMode::Jsonl,
+            NodeOutputFormat::Table if is_screen => PrintMode::Screen,
+            NodeOutputFormat::Table => PrintMode::Lines,
+        }
+    }
+
+    /// See [`check_ids`]. Checks the ids of the fixed list too.
+    pub(crate) fn check_ids(&self) -> Result<(), CliFailure> {
+        self.isolation.fixed_list()?;
+        check_ids(&self.service.iter().collect::<Vec<_>>(), &self.name)
+    }
+}
+
+/// Refuses two services with the same instance id, since one instance would replace the other. Also checks
+/// [`SERVICES_MAX`]. `member` is the name of the member.
+pub(crate) fn check_ids(services: &[&ServiceDefinition], member: &str) -> Result<(), CliFailure> {
+    if services.len() > SERVICES_MAX {
+        let message = format!("{} services in the settings, the limit is {SERVICES_MAX}", services.len());
+        return Err(CliFailure::new(Exit::Usage, message));
+    }
+    let mut ids = BTreeSet::new();
+    for ServiceDefinition { instance, .. } in services {
+        if let Some(id) = ids.replace(reload::id(instance, member)) {
+            let message = format!("two services have the id {:?}; give one of them id=...", id.as_str());
+            return Err(CliFailure::new(Exit::Usage, message));
+        }
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+enum JoinPolicyOption {
+    /// End with code 6 after --join-timeout
+    Require,
+    /// Continue alone after --join-timeout, with a warning, and keep trying
+    Warn,
+    /// Do not wait: start at once, and be ready as soon as a member answers
+    Background,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+enum NodeOutputFormat {
+    /// A table on a terminal, changes as lines of text elsewhere
+    Table,
+    /// Changes as JSON, one object per line
+    Jsonl,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
+pub(crate) enum ControlFrom {
+    /// Standard input
+    Stdin,
+}
+
+/// The join targets of one `--join` option.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) struct JoinTargets(Vec<String>);
+
+impl From<SocketAddr> for JoinTargets {
+    fn from(member: SocketAddr) -> Self {
+        Self(vec![member.to_string()])
+    }
+}
+
+impl JoinTargets {
+    fn parse(text: &str) -> Result<Self, TargetError> {
+        Target::split_list(text).map(Self)
+    }
+}
+
+fn checked(what: &'static str, name: &str) -> Result<String, InstanceError> {
+    check_name(what, name).map(|()| name.to_owned())
+}

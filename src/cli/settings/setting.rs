@@ -1,0 +1,34 @@
+//! The settings of a node. The arguments of `tidings node` define them: the flag `--data-dir`, for example, is
+//! `TIDINGS_DATA_DIR` in the environment and `data_dir` in the configuration file.
+
+use clap::{Arg, ArgAction, Command};
+
+/// Returns every setting: the arguments of `tidings node` and the global ones.
+pub(crate) fn settings(command: &Command) -> Vec<Arg> {
+    let node = command.find_subcommand("node").expect("there is such a command");
+    let all = node.get_arguments().chain(command.get_arguments());
+    // `--config` is no setting, because the configuration file cannot say where it is itself.
+    let is_setting = |argument: &&Arg| {
+        let is_asking = matches!(
+            argument.get_action(),
+            ArgAction::Help | ArgAction::HelpLong | ArgAction::HelpShort | ArgAction::Version
+        );
+        argument.get_long().is_some_and(|long| long != "config") && !is_asking
+    };
+    all.filter(is_setting).cloned().collect()
+}
+
+/// The key of a setting in the configuration file: its flag with `_` for `-`.
+pub(crate) fn key(setting: &Arg) -> String {
+    setting.get_long().expect("only arguments with a long name are settings").replace('-', "_")
+}
+
+/// Whether a setting may have several values.
+pub(crate) fn is_list(setting: &Arg) -> bool {
+    matches!(setting.get_action(), ArgAction::Append)
+}
+
+/// Whether a setting is true or false, and its flag has no value.
+pub(crate) fn is_switch(setting: &Arg) -> bool {
+    matches!(setting.get_action(), ArgAction::SetTrue)
+}
