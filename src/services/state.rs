@@ -288,10 +288,14 @@ impl LocalServicesState {
             saved;
         self.restore_weight(&id, set_weight);
         self.maintenance.set(Some(&id), maintenance);
-        let Some(instance) = instance else {
+        let Some(mut instance) = instance else {
             self.waiting.insert(id, checks);
             return;
         };
+        // With a new time, a leased instance would replace the one that its client has registered elsewhere since.
+        if !checks.iter().any(|saved| saved.check.is_lease) {
+            instance.registered_at = 0;
+        }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));
         let entry = RegisteredInstance {
             checks: checks.collect(),

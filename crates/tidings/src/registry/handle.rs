@@ -115,7 +115,8 @@ impl Registry {
     ///
     /// # Errors
     /// See [`RegisterError`]; nothing is registered.
-    pub async fn register(&self, instance: Instance) -> Result<Registration, RegisterError> {
+    pub async fn register(&self, mut instance: Instance) -> Result<Registration, RegisterError> {
+        instance.registered_at = 0;
         let service = Arc::clone(&instance.service);
         let result = self.register_uncounted(instance).await;
         self.service_counters().note_registration(&service, result.is_ok());
@@ -135,6 +136,7 @@ impl Registry {
     }
 
     /// Registers an instance without counting the registration, for callers that count their requests themselves.
+    /// [`Instance::registered_at`] is set only if it is 0.
     #[doc(hidden)]
     pub async fn register_uncounted(&self, instance: Instance) -> Result<Registration, RegisterError> {
         Registration::begin(self, instance).await

@@ -57,7 +57,9 @@ impl Registration {
         if instance.id.is_member() {
             instance.id = Instance::default_id(&instance.service, registry.name(), instance.address.port);
         }
-        instance.registered_at = unix_ms();
+        if instance.registered_at == 0 {
+            instance.registered_at = unix_ms();
+        }
         instance.check().map_err(RegisterError::Invalid)?;
         let serial = registry.driver().shared().next_serial();
         let instance = Arc::new(instance);
@@ -101,11 +103,22 @@ impl Registration {
     /// # Errors
     /// See [`UpdateError`]; the instance stays registered as it was.
     pub async fn update(&self, change: impl FnOnce(&mut Instance)) -> Result<(), UpdateError> {
+        self.update_with_time(|instance| {
+            let registered_at = instance.registered_at;
+            change(instance);
+            instance.registered_at = registered_at;
+        })
+        .await
+    }
+
+    /// Like [`update`](Self::update), but can also change [`Instance::registered_at`]. Agents rank the copies of an
+    /// instance by that time.
+    #[doc(hidden)]
+    pub async fn update_with_time(&self, change: impl FnOnce(&mut Instance)) -> Result<(), UpdateError> {
         let _turn = self.update_lock.lock().await;
         let before = self.instance();
         let mut after = Instance::clone(&before);
         change(&mut after);
-        after.registered_at = before.registered_at;
         if after == *before {
             return Ok(());
         }
