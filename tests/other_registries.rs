@@ -1,5 +1,6 @@
 //! The APIs of etcd and Eureka, and xDS, over real sockets. `tests/clients/registries.sh` uses them with real clients.
 
+mod same_answer;
 pub mod support;
 
 use std::net::SocketAddr;

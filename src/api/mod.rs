@@ -25,14 +25,12 @@ use axum::middleware::from_fn_with_state;
 use self::consul::ConsulApi;
 use self::state::HttpState;
 use self::v2::V2Api;
-use crate::catalog::index_updater::ChangeIndexUpdater;
 use crate::http::error_response;
 
 /// All routes of the HTTP server. Must be called within a tokio runtime, because it starts a task that updates the
 /// change indexes.
 pub(crate) fn router(http: Arc<HttpState>) -> Router {
     let (v1, v2) = (ConsulApi::new(Arc::clone(&http)), V2Api::new(Arc::clone(&http)));
-    ChangeIndexUpdater::spawn(&http, [v1.indexes(), v2.indexes()]);
     Router::new()
         .merge(v2::router(v2))
         .merge(consul::router(v1))
@@ -60,7 +58,7 @@ fn optional_routes(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     }
     #[cfg(feature = "xds")]
     if http.apis.xds {
-        routes = routes.merge(xds::router(http));
+        routes = routes.merge(xds::router());
     }
     routes
 }

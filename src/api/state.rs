@@ -10,7 +10,9 @@ use axum::http::StatusCode;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::catalog::index::{ChangeIndexes, ScopedSubject, WatchedSubject};
+use crate::catalog::changes::Changes;
+use crate::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
+use crate::catalog::index_updater::ChangeIndexUpdater;
 use crate::connections::{CONNECTIONS_MAX, ClientConnections, ConnectionCounters, max_connections};
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
@@ -67,6 +69,7 @@ pub(crate) struct HttpState {
     /// scope.
     pub(crate) reader: ViewReader,
     pub(crate) fallback: Fallback,
+    pub(crate) changes: Arc<Changes>,
     pub(crate) cluster: Arc<str>,
     pub(crate) datacenter: Arc<str>,
     pub(crate) config: Arc<ReloadableConfig>,
@@ -99,6 +102,7 @@ impl HttpState {
         let registry = services.registry().clone();
         Self {
             reader: registry.reader().scoped(LookupScope::all()),
+            changes: Changes::start(&registry, config.fallback.clone()),
             registry,
             services,
             fallback: config.fallback,
@@ -172,6 +176,12 @@ impl HttpState {
         self.reader.scoped(scope.clone())
     }
 
+    /// Starts a task that keeps these indexes current. `local` tells of changes of data that only this agent has.
+    pub(crate) fn follow(&self, indexes: &Arc<ChangeIndexes>, local: watch::Receiver<u64>) {
+        let updater = ChangeIndexUpdater::new(&self.changes, local, Arc::clone(indexes));
+        tokio::spawn(self.registry.panics().clone().fatal("informs HTTP clients of changes", updater.run()));
+    }
+
     /// Waits as a blocking query asks, and returns the change index for the response. Data that is read afterwards is
     /// at least as new.
     pub(crate) async fn wait_for_change(
@@ -183,13 +193,13 @@ impl HttpState {
         self.note_discovery(subject.subject);
         let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
         let mut closing = self.closing.clone();
+        let query = WaitFor { index: query.index, wait: query.wait };
         if !self.fallback.is_active() {
             return indexes.wait_for_change(subject, query, &mut closing).await;
         }
         // A stale answer has the index before that of the view. So its client gets the first current answer at once,
         // even if the view itself does not change.
-        let of_view =
-            BlockingQuery { index: if query.index == 0 { 0 } else { query.index.saturating_add(1) }, ..query };
+        let of_view = WaitFor { index: if query.index == 0 { 0 } else { query.index.saturating_add(1) }, ..query };
         let index = tokio::select! {
             index = indexes.wait_for_change(subject, of_view, &mut closing) => index,
             () = self.fallback.ended() => indexes.current(subject),

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::http::query::BlockingQuery;
+use super::pace::{Pace, wait_until};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{ServiceSlot, ViewReader};
 
@@ -20,12 +20,17 @@ use tidings_core::view::{ServiceSlot, ViewReader};
 /// highest change index is remembered.
 pub const VANISHED_SERVICES_MAX: usize = 4_096;
 
-/// Minimum delay between a change and the response to a waiting client. Several changes within this time lead to only
-/// one response.
-const COALESCE_MIN: Duration = Duration::from_millis(10);
-/// Maximum delay between a change and the response to a waiting client. The delay is random, so that clients do not all
-/// send their next request at once.
-const COALESCE_MAX: Duration = Duration::from_millis(30);
+/// The clients that wait for one subject are answered at once this often in a row, and then once in [`ANSWER_EVERY`].
+const ANSWERS_AT_ONCE: u32 = 2;
+const ANSWER_EVERY: Duration = Duration::from_millis(40);
+
+/// The parameters of a blocking query.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct WaitFor {
+    /// The change index that the client has; 0 if it has none.
+    pub(crate) index: u64,
+    pub(crate) wait: Duration,
+}
 
 /// What a client can watch for changes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -165,9 +170,17 @@ struct SubjectIndex {
     index: u64,
     hash: u64,
     versions: SourceVersions,
-    news: watch::Sender<u64>,
+    news: watch::Sender<IndexNews>,
+    pace: Pace,
     /// Cached responses for the current state, by kind of response.
     cached_responses: BTreeMap<u8, CachedResponse>,
+}
+
+/// A change index, and when the clients that wait for it are answered.
+#[derive(Clone, Copy)]
+struct IndexNews {
+    index: u64,
+    answer_at: Instant,
 }
 
 /// A cached response.
@@ -336,7 +349,8 @@ impl ChangeIndexes {
             index,
             hash,
             versions: seen,
-            news: watch::Sender::new(index),
+            news: watch::Sender::new(IndexNews { index, answer_at: Instant::now() }),
+            pace: Pace::new(ANSWERS_AT_ONCE, ANSWER_EVERY),
             cached_responses: BTreeMap::new(),
         })
     }
@@ -364,7 +378,7 @@ impl ChangeIndexes {
         if hash != entry.hash {
             entry.hash = hash;
             entry.index = self.next();
-            entry.news.send_replace(entry.index);
+            entry.news.send_replace(IndexNews { index: entry.index, answer_at: entry.pace.turn(Instant::now()) });
         }
     }
 
@@ -396,7 +410,7 @@ impl ChangeIndexes {
     pub(crate) async fn wait_for_change(
         &self,
         subject: ScopedSubject<'_>,
-        than: BlockingQuery,
+        than: WaitFor,
         closing: &mut watch::Receiver<bool>,
     ) -> u64 {
         if than.index == 0 {
@@ -408,16 +422,14 @@ impl ChangeIndexes {
         if now != than.index {
             return now;
         }
-        let is_news = tokio::select! {
+        let answer_at = tokio::select! {
             biased;
-            _ = waiter.news.wait_for(|index| *index != than.index) => true,
-            () = tokio::time::sleep_until(deadline) => false,
-            _ = closing.wait_for(|is_closing| *is_closing) => false,
+            news = waiter.news.wait_for(|news| news.index != than.index) => news.ok().map(|news| news.answer_at),
+            () = tokio::time::sleep_until(deadline) => None,
+            _ = closing.wait_for(|is_closing| *is_closing) => None,
         };
-        if is_news {
-            let spread = COALESCE_MAX - COALESCE_MIN;
-            let pause = COALESCE_MIN + spread.mul_f64(self.random());
-            tokio::time::sleep_until(deadline.min(Instant::now() + pause)).await;
+        if let Some(answer_at) = answer_at {
+            wait_until(deadline.min(answer_at)).await;
         }
         self.current(subject)
     }
@@ -504,7 +516,7 @@ impl ServiceIndexes {
 struct ChangeWaiter<'a> {
     index: &'a ChangeIndexes,
     subject: ScopedSubject<'a>,
-    news: watch::Receiver<u64>,
+    news: watch::Receiver<IndexNews>,
 }
 
 impl Drop for ChangeWaiter<'_> {
@@ -607,7 +619,7 @@ mod tests {
         fn poll(&self, service: &'static str, index: u64) -> tokio::task::JoinHandle<u64> {
             let (room, mut closing) = (Arc::clone(&self.index), self.closing.subscribe());
             tokio::spawn(async move {
-                let than = BlockingQuery { index, wait: Duration::from_secs(60) };
+                let than = WaitFor { index, wait: Duration::from_secs(60) };
                 room.wait_for_change(plain(service), than, &mut closing).await
             })
         }
@@ -756,7 +768,7 @@ mod tests {
         };
         let index = ChangeIndexes::new(reader, BOOT, Box::new(digest), LocalDataSource::none());
         let (_closing, mut closes) = watch::channel(false);
-        let than = BlockingQuery { index: BOOT, wait: Duration::from_secs(60) };
+        let than = WaitFor { index: BOOT, wait: Duration::from_secs(60) };
         let began = Instant::now();
         assert!(index.wait_for_change(plain("web"), than, &mut closes).await > BOOT);
         assert!(began.elapsed() < Duration::from_secs(1), "at once");
@@ -774,11 +786,28 @@ mod tests {
         lab.index.update_watched(["web"]);
         let began = Instant::now();
         assert!(of_web.await.unwrap() > index);
-        assert!((COALESCE_MIN..=COALESCE_MAX + Duration::from_millis(1)).contains(&began.elapsed()));
+        assert_eq!(began.elapsed(), Duration::ZERO, "the first change is not delayed");
         assert!(!of_other.is_finished());
         lab.up(&web("other", 1));
         lab.index.update_watched(["other"]);
         assert!(of_other.await.unwrap() > BOOT, "an unknown service can be waited for");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn changes_that_follow_closely_are_answered_together() {
+        let mut lab = Lab::new();
+        lab.up(&web("web", 1));
+        let began = Instant::now();
+        let mut answered = Vec::new();
+        for port in 2..=5 {
+            let waiting = lab.poll("web", lab.index.current(plain("web")));
+            tokio::task::yield_now().await;
+            lab.up(&web("web", port));
+            lab.index.update_watched(["web"]);
+            waiting.await.unwrap();
+            answered.push(began.elapsed());
+        }
+        assert_eq!(answered, [Duration::ZERO, Duration::ZERO, ANSWER_EVERY, 2 * ANSWER_EVERY]);
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,122 +1,57 @@
 //! Updates the change indexes while clients wait for changes.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::changes::{ChangeCursor, ChangedServices, Changes, Subscription, Topic};
 use super::index::ChangeIndexes;
-use crate::api::state::HttpState;
-use tidings::registry::EventStream;
-use tidings_core::effect::Event;
-use tidings_core::membership::NodeId;
-use tidings_core::view::ViewReader;
+use super::pace::Pace;
 
-/// Time after a change in which further changes are collected before the indexes are updated.
-const INDEX_UPDATE_DELAY: Duration = Duration::from_millis(15);
+/// The indexes are updated at once this often in a row, and then once in [`UPDATE_EVERY`]. Each update hashes the
+/// responses that clients wait for.
+const UPDATES_AT_ONCE: u32 = 6;
+const UPDATE_EVERY: Duration = Duration::from_millis(15);
 
 /// Updates the change indexes when the cluster or this agent's registrations change.
 pub(crate) struct ChangeIndexUpdater {
-    events: EventStream,
+    changes: Arc<Changes>,
+    cursor: ChangeCursor,
+    wakes: Subscription,
     local: watch::Receiver<u64>,
-    reader: ViewReader,
-    indexes: [Arc<ChangeIndexes>; 2],
+    indexes: Arc<ChangeIndexes>,
 }
 
 impl ChangeIndexUpdater {
-    /// Starts a task that updates these indexes until the server closes. Must be called within a tokio runtime, and
-    /// before the first response, so that no later change is missed.
-    pub(crate) fn spawn(http: &HttpState, indexes: [Arc<ChangeIndexes>; 2]) {
-        let updater = Self {
-            events: http.registry.events(),
-            local: http.services.changes(),
-            reader: http.reader.clone(),
-            indexes,
-        };
-        let run = updater.run(http.closing.clone());
-        tokio::spawn(http.registry.panics().clone().fatal("informs HTTP clients of changes", run));
+    /// Must be made before the first response, so that no later change is missed. `local` tells of changes of data
+    /// that only this agent has.
+    pub(crate) fn new(changes: &Arc<Changes>, local: watch::Receiver<u64>, indexes: Arc<ChangeIndexes>) -> Self {
+        let wakes = changes.subscribe([Topic::Any].into());
+        Self { changes: Arc::clone(changes), cursor: ChangeCursor::default(), wakes, local, indexes }
     }
 
-    async fn run(mut self, mut closing: watch::Receiver<bool>) {
+    /// Runs until the member has stopped.
+    pub(crate) async fn run(mut self) {
+        let mut pace = Pace::new(UPDATES_AT_ONCE, UPDATE_EVERY);
         loop {
-            let mut changed = PendingChanges::default();
-            tokio::select! {
-                _ = closing.wait_for(|is_closing| *is_closing) => return,
-                event = self.events.next() => match event {
-                    Some(Ok(event)) => changed.note(&event),
-                    Some(Err(_)) => changed.everything = true,
-                    None => return,
-                },
-                told = self.local.changed() => match told {
-                    Ok(()) => changed.everything = true,
+            let is_local = tokio::select! {
+                woken = self.wakes.changed() => match woken {
+                    Ok(()) => false,
                     Err(_) => return,
                 },
+                Ok(()) = self.local.changed() => true,
+            };
+            pace.wait().await;
+            let is_local = self.local.borrow_and_update().has_changed() || is_local;
+            match self.changes.since(&mut self.cursor) {
+                ChangedServices::These(names) if !is_local => self.update(&names),
+                _ => self.update(&self.indexes.requested_services()),
             }
-            tokio::time::sleep(INDEX_UPDATE_DELAY).await;
-            self.take_pending_events(&mut changed);
-            self.update_indexes(changed);
         }
     }
 
-    fn take_pending_events(&mut self, changed: &mut PendingChanges) {
-        while let Some(event) = self.events.try_next() {
-            match event {
-                Ok(event) => changed.note(&event),
-                Err(_) => changed.everything = true,
-            }
-        }
-        if self.local.has_changed().unwrap_or(false) {
-            self.local.mark_unchanged();
-            changed.everything = true;
-        }
-    }
-
-    fn update_indexes(&self, changed: PendingChanges) {
-        let PendingChanges { mut services, members, everything } = changed;
-        if everything {
-            services.extend(self.indexes.iter().flat_map(|index| index.requested_services()));
-        } else if !members.is_empty() {
-            // This finds only services that the members still have. Withdrawn ones are in `services` already, because
-            // each withdrawal has an event of its own.
-            let of = self
-                .reader
-                .services()
-                .into_iter()
-                .filter(|service| service.all().iter().any(|offered| members.contains(&offered.member.peer.id)));
-            services.extend(of.map(|service| Arc::clone(service.name())));
-        }
-        for index in &self.indexes {
-            index.update_watched(services.iter().map(|name| &**name));
-        }
-    }
-}
-
-/// Services and members that changed since the last update of the indexes.
-#[derive(Default)]
-struct PendingChanges {
-    services: BTreeSet<Arc<str>>,
-    members: BTreeSet<NodeId>,
-    everything: bool,
-}
-
-impl PendingChanges {
-    fn note(&mut self, event: &Event) {
-        match event {
-            Event::ServiceUp { instance, .. } | Event::ServiceDown { instance, .. } => {
-                self.services.insert(Arc::clone(&instance.service));
-            }
-            Event::ServiceChanged { before, instance, .. } => {
-                self.services.extend([Arc::clone(&before.service), Arc::clone(&instance.service)]);
-            }
-            Event::MemberUp(member)
-            | Event::MemberChanged(member)
-            | Event::MemberDown(member)
-            | Event::MemberLeft(member)
-            | Event::MemberForgotten(member) => {
-                self.members.insert(member.peer.id);
-            }
-            _ => {}
-        }
+    fn update<'n>(&self, services: impl IntoIterator<Item = &'n Arc<str>>) {
+        self.indexes.update_watched(services.into_iter().map(|name| &**name));
     }
 }

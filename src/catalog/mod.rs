@@ -1,4 +1,13 @@
 //! The agent's one reading of the view, which all its interfaces share. It knows no protocol.
+//!
+//! - [`listing`] decides which instances are listed, and which of them get calls.
+//! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
+//! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
+//! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 
+pub(crate) mod changes;
 pub(crate) mod index;
 pub(crate) mod index_updater;
+pub(crate) mod listing;
+pub(crate) mod metadata;
+mod pace;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use hickory_proto::rr::rdata::{A, AAAA, TXT};
 use hickory_proto::rr::{RData, RecordType};
 
+use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings_core::membership::Member;
 use tidings_core::view::ServiceInstance;
@@ -48,7 +49,7 @@ pub(super) fn instance_text(offered: &ServiceInstance) -> Option<RData> {
         of("protocol", instance.protocol.as_ref()),
     ];
     let is_mark = |key: &str| [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID].contains(&key);
-    let meta = instance.meta.iter().filter(|(key, _)| !is_mark(key)).map(|(key, value)| format!("{key}={value}"));
+    let meta = public_meta(instance).filter(|(key, _)| !is_mark(key)).map(|(key, value)| format!("{key}={value}"));
     texts(said.into_iter().flatten().chain(meta))
 }
 

@@ -12,6 +12,7 @@ use super::random::RandomNumbers;
 use super::record_data::{address_data, instance_text, is_of_type};
 use super::zone::{MembersByName, is_plain_label, prepend_label};
 use super::zone_ranks::ZoneRanks;
+use crate::catalog::listing::listed;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Host, InstanceStatus};
 use tidings_core::view::scope::LookupScope;
@@ -36,8 +37,7 @@ pub(super) struct AnswerInstances<'a> {
 }
 
 impl<'a> AnswerInstances<'a> {
-    /// The instances for a response: the healthy and the draining ones. If none is healthy, the last known good ones
-    /// take their place, provided that self-preservation keeps them in use.
+    /// The instances for a response: those that get calls, and the draining ones.
     pub(super) fn select(
         query: &'a QueryContext<'a>,
         services: &'a [Arc<Service>],
@@ -55,17 +55,17 @@ impl<'a> AnswerInstances<'a> {
         let is_passing = |offered: &&ServiceInstance| {
             !query.zone.plan.only_passing || offered.instance.status == InstanceStatus::Passing
         };
-        let weighed = |offered: &'a ServiceInstance| (offered, offered.instance.weight);
-        let healthy = services.iter().flat_map(|service| service.healthy());
-        let mut all: Vec<_> = healthy.filter(is_asked_for).filter(is_passing).map(weighed).collect();
-        let is_stale = all.is_empty();
-        if is_stale {
-            let stale = services.iter().flat_map(|service| service.stale());
-            all = stale.filter(is_asked_for).filter(is_passing).map(weighed).collect();
+        let (mut all, mut draining) = (Vec::new(), Vec::new());
+        let mut is_stale = false;
+        for listed in services.iter().flat_map(listed).filter(|listed| is_asked_for(&listed.one)) {
+            if listed.gets_calls && is_passing(&listed.one) {
+                is_stale |= listed.is_last_resort();
+                all.push((listed.one, listed.instance.weight));
+            } else if is_draining(listed.one) {
+                draining.push((listed.one, 0));
+            }
         }
-        let is_stale = is_stale && !all.is_empty();
-        let draining = services.iter().flat_map(|service| service.unhealthy()).filter(|offered| is_draining(offered));
-        all.extend(draining.filter(is_asked_for).map(|offered| (offered, 0)));
+        all.append(&mut draining);
         Self { query, all, is_stale, near: query.zone.zone_ranks() }
     }
 

@@ -4,14 +4,13 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::Response;
 use bytes::{Buf as _, BufMut as _, Bytes};
 use prost::Message;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::mpsc;
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, Encoder};
@@ -22,9 +21,6 @@ use crate::api::state::{GaugeGuard, HttpState};
 
 /// Maximum number of open gRPC streams.
 const GRPC_STREAMS_MAX: u64 = 16_384;
-
-/// Minimum time between two notifications of [`view_changes`]. Changes in between are passed on together.
-const NOTIFY_EVERY: Duration = Duration::from_millis(5);
 
 /// Answers a call that has one request and one response.
 #[cfg(feature = "etcd")]
@@ -94,26 +90,6 @@ async fn run_stream(http: &HttpState, serving: impl Future<Output = Result<(), S
 pub(crate) fn limited(http: &HttpState, what: &str, limit: usize) -> Status {
     http.counters.grpc_limited.fetch_add(1, Ordering::Relaxed);
     Status::resource_exhausted(format!("the limit of {limit} {what} is reached; end some, or use another agent"))
-}
-
-/// A receiver that is notified after changes of the view. It is closed when the member has stopped.
-pub(crate) fn view_changes(http: &HttpState) -> watch::Receiver<()> {
-    let (mut events, (sender, receiver)) = (http.registry.events(), watch::channel(()));
-    let (fallback, at_end) = (http.fallback.clone(), sender.clone());
-    if fallback.is_active() {
-        tokio::spawn(async move {
-            fallback.ended().await;
-            at_end.send_replace(());
-        });
-    }
-    tokio::spawn(async move {
-        while events.next().await.is_some() {
-            while events.try_next().is_some() {}
-            sender.send_replace(());
-            tokio::time::sleep(NOTIFY_EVERY).await;
-        }
-    });
-    receiver
 }
 
 /// The server's side of a call with streams in both directions.

@@ -15,6 +15,7 @@ use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
 use super::{ConsulApi, register};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::listing::listed;
 use crate::checks::{Check, CheckKind, CheckOutcome};
 use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
@@ -47,7 +48,7 @@ pub(super) async fn service(
     let filter = query.filter(&ROWS)?;
     let (index, is_stale) = api.wait_for_service(&name, &query).await?;
     let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
-    let entries = api.shapes.entries_of(service.as_deref());
+    let entries = api.shapes.entries_of(service.as_ref());
     let rows = entries
         .into_iter()
         .filter(|entry| query.meets_node_meta(&entry.node) && has_tags(entry, &query.parameters))
@@ -83,7 +84,7 @@ pub(super) fn on_node<'a>(
     asked: &str,
 ) -> Option<(ConsulNode<'a>, Vec<ServiceEntry<'a>>)> {
     let is_it = |node: &ConsulNode<'_>| node.node == asked || node.id == asked;
-    let all = services.iter().flat_map(|service| service.all()).map(|offered| (offered, shapes.entry(offered)));
+    let all = services.iter().flat_map(listed).map(|offered| (offered, shapes.entry(offered)));
     let on: Vec<_> = all.filter(|(_, entry)| is_it(&entry.node)).collect();
     let node = members.iter().map(|member| shapes.member(member)).find(is_it);
     let node = node.or_else(|| on.first().map(|(_, entry)| entry.node.clone()))?;

@@ -8,6 +8,8 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulAddress, ConsulCheck, ConsulNode, ConsulService, ConsulWeights, ServiceEntry};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
+use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Host, Instance, InstanceStatus};
@@ -19,8 +21,8 @@ pub(super) const MEMBER_CHECK: &str = "serfHealth";
 pub(super) const MEMBER_MAINTENANCE: &str = "_node_maintenance";
 /// Prefix of the id of the check that an instance has while it is in maintenance. The id of the instance follows.
 pub(super) const SERVICE_MAINTENANCE: &str = "_service_maintenance:";
-/// Prefix of the id of a check that marks an instance as critical while it is starting or draining, although its own
-/// checks may pass. The id of the instance follows.
+/// Prefix of the id of a check that marks an instance as critical if it gets no calls although its other checks
+/// pass. The id of the instance follows.
 const SERVICE_STATUS: &str = "_service_status:";
 
 /// Metadata key for the version of an instance. Consul has no field for the version, nor for the zone, the group and
@@ -111,8 +113,8 @@ impl ConsulShapes {
     }
 
     /// All instances of a service, with their nodes and checks.
-    pub(super) fn entries<'a>(&'a self, service: &'a Service) -> Vec<ServiceEntry<'a>> {
-        let mut entries: Vec<_> = service.all().iter().map(|offered| self.entry(offered)).collect();
+    pub(super) fn entries<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
+        let mut entries: Vec<_> = listed(service).map(|offered| self.entry(offered)).collect();
         if service.kept() == Some(KeepReason::Saved) {
             // These are to be called, and nothing is known against their members.
             let checks = entries.iter_mut().flat_map(|entry| &mut entry.checks);
@@ -124,11 +126,12 @@ impl ConsulShapes {
     }
 
     /// All instances of a service, with their nodes and checks. Empty if there is no service.
-    pub(super) fn entries_of<'a>(&'a self, service: Option<&'a Service>) -> Vec<ServiceEntry<'a>> {
+    pub(super) fn entries_of<'a>(&'a self, service: Option<&'a Arc<Service>>) -> Vec<ServiceEntry<'a>> {
         service.map(|service| self.entries(service)).unwrap_or_default()
     }
 
-    pub(super) fn entry<'a>(&'a self, offered: &'a ServiceInstance) -> ServiceEntry<'a> {
+    pub(super) fn entry<'a>(&'a self, listed: ListedInstance<'a>) -> ServiceEntry<'a> {
+        let offered = listed.one;
         let external = ExternalNode::of(&offered.instance);
         let node = match &external {
             Some(external) => self.external(external, offered),
@@ -151,7 +154,8 @@ impl ConsulShapes {
             namespace: service.namespace,
             ..ConsulCheck::of_node(&node, "", "", "critical")
         };
-        self.instance_checks(base, offered, local.as_deref(), &mut checks);
+        self.instance_checks(&base, offered, local.as_deref(), &mut checks);
+        follow_catalog(listed, base, &mut checks);
         ServiceEntry { node, service, checks }
     }
 
@@ -162,7 +166,7 @@ impl ConsulShapes {
         local: Option<&LocalInstance>,
     ) -> ConsulService<'a> {
         let instance = &*offered.instance;
-        let mut meta: BTreeMap<&str, &str> = instance.meta.iter().map(|(key, value)| (&**key, &**value)).collect();
+        let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect();
         for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
             meta.remove(mark);
         }
@@ -211,7 +215,7 @@ impl ConsulShapes {
     /// instance of another agent, one check stands for the published status.
     fn instance_checks<'a>(
         &self,
-        base: ConsulCheck<'a>,
+        base: &ConsulCheck<'a>,
         offered: &'a ServiceInstance,
         local: Option<&LocalInstance>,
         checks: &mut Vec<ConsulCheck<'a>>,
@@ -239,13 +243,6 @@ impl ConsulShapes {
                 kind: "tidings",
                 ..base.clone()
             });
-        } else if matches!(status, InstanceStatus::Starting | InstanceStatus::Draining) {
-            checks.push(ConsulCheck {
-                check_id: Cow::Owned(format!("{SERVICE_STATUS}{id}")),
-                name: Cow::Borrowed("Service Status"),
-                output: Cow::Borrowed(status.as_str()),
-                ..base.clone()
-            });
         }
         let reason = match (local.and_then(|local| local.maintenance.as_ref()), status) {
             (Some(maintenance), _) => Some(Cow::Owned(maintenance.reason.to_string())),
@@ -259,7 +256,7 @@ impl ConsulShapes {
                 name: Cow::Borrowed("Service Maintenance Mode"),
                 notes,
                 kind: "maintenance",
-                ..base
+                ..base.clone()
             });
         }
     }
@@ -268,14 +265,14 @@ impl ConsulShapes {
     /// instances.
     pub(super) fn tags(
         services: &[Arc<Service>],
-        is_such: impl Fn(&ServiceInstance) -> bool,
+        is_such: impl Fn(ListedInstance<'_>) -> bool,
     ) -> BTreeMap<&str, Vec<&str>> {
         let mut names = BTreeMap::new();
         for service in services {
-            let mut found = service.all().iter().filter(|offered| is_such(offered)).peekable();
+            let mut found = listed(service).filter(|offered| is_such(*offered)).peekable();
             if found.peek().is_some() {
                 let tags: BTreeSet<&str> =
-                    found.flat_map(|offered| offered.instance.tags.iter().map(|tag| &**tag)).collect();
+                    found.flat_map(|offered| offered.one.instance.tags.iter().map(|tag| &**tag)).collect();
                 names.insert(&**service.name(), tags.into_iter().collect());
             }
         }
@@ -285,7 +282,7 @@ impl ConsulShapes {
     /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
     pub(super) fn own_entries<'a>(&'a self, services: &'a [Arc<Service>]) -> impl Iterator<Item = ServiceEntry<'a>> {
         let own = self.own_id();
-        let all = services.iter().flat_map(|service| service.all());
+        let all = services.iter().flat_map(listed);
         all.filter(move |offered| offered.member.peer.id == own && !offered.instance.meta.contains_key(EXTERNAL_NODE))
             .map(|offered| self.entry(offered))
     }
@@ -305,11 +302,33 @@ impl ConsulShapes {
 
     /// The external nodes, by name. A node with several instances is listed once.
     pub(super) fn external_nodes<'a>(&'a self, services: &'a [Arc<Service>]) -> Vec<ConsulNode<'a>> {
-        let is_external = |offered: &&ServiceInstance| offered.instance.meta.contains_key(EXTERNAL_NODE);
-        let all = services.iter().flat_map(|service| service.all().iter().filter(is_external));
+        let is_external = |offered: &ListedInstance<'_>| offered.instance.meta.contains_key(EXTERNAL_NODE);
+        let all = services.iter().flat_map(listed).filter(is_external);
         let nodes = all.map(|offered| self.entry(offered).node);
         let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect();
         by_name.into_values().collect()
+    }
+}
+
+/// Clients call an instance unless one of its checks is critical. This makes the checks say what the catalog says.
+fn follow_catalog<'a>(listed: ListedInstance<'a>, base: ConsulCheck<'a>, checks: &mut Vec<ConsulCheck<'a>>) {
+    let mut critical = checks.iter_mut().filter(|check| check.status == "critical");
+    if listed.is_last_resort() {
+        for check in critical {
+            check.status = "passing";
+            check.output = Cow::Borrowed("Kept as last known good: no healthy instance is left");
+        }
+    } else if !listed.gets_calls && critical.next().is_none() {
+        let why = match listed.member.state {
+            MemberState::Reachable => Cow::Borrowed(listed.one.instance.status.as_str()),
+            state => Cow::Owned(format!("its member is {state}")),
+        };
+        checks.push(ConsulCheck {
+            check_id: Cow::Owned(format!("{SERVICE_STATUS}{}", base.service_id)),
+            name: Cow::Borrowed("Service Status"),
+            output: why,
+            ..base
+        });
     }
 }
 

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::hash::Hasher as _;
 use std::io;
+use std::sync::Arc;
 
 use serde::Serialize;
 use xxhash_rust::xxh3::Xxh3;
@@ -47,7 +48,7 @@ pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: Sc
 
 fn entries_without_output<'a>(
     shapes: &'a ConsulShapes,
-    service: &'a Service,
+    service: &'a Arc<Service>,
 ) -> impl Iterator<Item = ServiceEntry<'a>> {
     shapes.entries(service).into_iter().map(|mut entry| {
         for check in &mut entry.checks {
@@ -94,7 +95,7 @@ impl ResponseHasher<'_> {
         self.add(&tagged.collect::<BTreeSet<_>>());
     }
 
-    fn add_entries(&mut self, service: &Service) {
+    fn add_entries(&mut self, service: &Arc<Service>) {
         entries_without_output(self.shapes, service).for_each(|entry| self.add(&entry));
     }
 }

@@ -47,12 +47,12 @@ pub(super) async fn service(
     };
     if is_stale {
         let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
-        let entries: Vec<_> = api.shapes.entries_of(service.as_deref()).into_iter().filter(is_wanted).collect();
+        let entries: Vec<_> = api.shapes.entries_of(service.as_ref()).into_iter().filter(is_wanted).collect();
         return query.stale_answer(&api, index, &entries);
     }
     let body = || {
         let service = api.http.within(&query.scope).service(&name);
-        let entries = api.shapes.entries_of(service.as_deref());
+        let entries = api.shapes.entries_of(service.as_ref());
         query.json(&entries.into_iter().filter(is_wanted).collect::<Vec<_>>())
     };
     let (index, body) = if is_plain { api.indexes.cache_response(subject, kind, body) } else { (index, body()) };
@@ -67,7 +67,7 @@ pub(super) async fn checks(
     let filter = query.filter(&CHECKS)?;
     let index = api.wait_for_change(WatchedSubject::Service(&name), &query).await?;
     let service = api.http.within(&query.scope).service(&name);
-    let entries = api.shapes.entries_of(service.as_deref());
+    let entries = api.shapes.entries_of(service.as_ref());
     let entries = entries.into_iter().filter(|entry| query.meets_node_meta(&entry.node));
     let checks = entries.flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty());
     Ok(query.answer(index, &checks.filter(|check| filter.matches(check)).collect::<Vec<_>>()))

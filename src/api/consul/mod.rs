@@ -62,11 +62,8 @@ impl ConsulApi {
         };
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&hashed, subject));
         let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local));
+        http.follow(&indexes, http.services.changes());
         Self { http, shapes, indexes }
-    }
-
-    pub(super) fn indexes(&self) -> Arc<ChangeIndexes> {
-        Arc::clone(&self.indexes)
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least

@@ -13,7 +13,8 @@ use tokio::sync::watch;
 use super::entry::EtcdEntry;
 use super::messages::{KeyValue, ResponseHeader};
 use crate::api::state::HttpState;
-use crate::http::grpc::view_changes;
+use crate::catalog::changes::{ChangeCursor, Changes, Topic};
+use crate::catalog::listing::listed;
 use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
 /// Maximum number of deleted keys that are remembered for watchers that return.
@@ -25,6 +26,7 @@ const REVISIONS_KEPT: usize = 16_384;
 /// The keyspace of this agent. It follows the view.
 pub(super) struct SharedKeyspace {
     reader: ViewReader,
+    view_changes: Arc<Changes>,
     keyspace: Mutex<Keyspace>,
     revision: watch::Sender<i64>,
 }
@@ -38,11 +40,17 @@ impl SharedKeyspace {
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         keyspace.update(http.registry.saved_view().map(|saved| saved.reader().services()).unwrap_or_default());
         let (reader, revision) = (http.registry.reader(), watch::Sender::new(0));
-        let shared = Arc::new(Self { reader, keyspace: Mutex::new(keyspace), revision });
-        let (following, mut changes) = (Arc::clone(&shared), view_changes(http));
-        changes.mark_changed();
+        let shared = Arc::new(Self {
+            reader,
+            view_changes: Arc::clone(&http.changes),
+            keyspace: Mutex::new(keyspace),
+            revision,
+        });
+        let following = Arc::clone(&shared);
+        let wakes = http.changes.subscribe([Topic::Any].into());
+        drop(shared.read());
         tokio::spawn(http.registry.panics().clone().fatal("informs etcd clients of changes", async move {
-            while changes.changed().await.is_ok() {
+            while wakes.changed().await.is_ok() {
                 drop(following.read());
             }
         }));
@@ -52,11 +60,10 @@ impl SharedKeyspace {
     /// The keyspace, with all changes of the view so far. So a client reads what it has just written.
     pub(super) fn read(&self) -> MutexGuard<'_, Keyspace> {
         let mut keyspace = self.keyspace.lock().unwrap_or_else(PoisonError::into_inner);
-        let published = self.reader.published();
-        if keyspace.published.replace(published) != Some(published) {
-            keyspace.update(self.reader.services());
-            self.revision.send_if_modified(|known| std::mem::replace(known, keyspace.revision()) != *known);
-        }
+        let changed = self.view_changes.since(&mut keyspace.cursor);
+        let services = changed.snapshots(&self.reader, keyspace.services.keys());
+        keyspace.update(services);
+        self.revision.send_if_modified(|known| std::mem::replace(known, keyspace.revision()) != *known);
         keyspace
     }
 
@@ -85,9 +92,9 @@ pub(super) struct Keyspace {
     /// The revisions of the deleted keys.
     deleted: BTreeSet<i64>,
     latest_revisions: VecDeque<i64>,
-    /// The snapshots from which the keys are derived, and the number of their publication.
+    /// The snapshots from which the keys are derived.
     services: BTreeMap<Arc<str>, Arc<Service>>,
-    published: Option<u64>,
+    cursor: ChangeCursor,
 }
 
 impl Keyspace {
@@ -115,36 +122,32 @@ impl Keyspace {
         changed.filter(|(_, key)| range.contains(key)).map(|(_, key)| &self.keys[key])
     }
 
+    /// Takes the present snapshots of services that may have changed.
     fn update(&mut self, services: Vec<Arc<Service>>) {
-        let mut before = std::mem::take(&mut self.services);
         for service in services {
-            match before.remove(service.name()) {
-                Some(old) if Arc::ptr_eq(&old, &service) => {}
-                old => self.update_service(old.as_deref(), &service),
+            let before = self.services.remove(service.name());
+            if before.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &service)) {
+                self.update_service(before.as_deref(), &service);
             }
-            self.services.insert(Arc::clone(service.name()), service);
-        }
-        for (name, old) in before {
-            self.update_service(Some(&old), &Service::empty(&name));
+            if !service.all().is_empty() {
+                self.services.insert(Arc::clone(service.name()), service);
+            }
         }
     }
 
-    fn update_service(&mut self, before: Option<&Service>, service: &Service) {
+    fn update_service(&mut self, before: Option<&Service>, service: &Arc<Service>) {
         for one in service.unhealthy().iter().filter(|one| EtcdEntry::of(&one.instance).is_some()) {
             // A deletion must have a previous value, even if this agent has never listed the key.
             if !self.keys.contains_key(one.instance.id.as_str().as_bytes()) {
                 self.set(one.instance.id.as_str().as_bytes(), Some(one));
             }
         }
-        let known = before.into_iter().chain([service]).flat_map(Service::all);
+        let known = before.into_iter().chain([&**service]).flat_map(Service::all);
         let mut sources: BTreeMap<&str, Option<&ServiceInstance>> =
             known.filter_map(|one| Some((EtcdEntry::of(&one.instance)?.key, None))).collect();
-        // After a client has moved, two agents have its key for a while. The later registration counts.
-        for one in service.all().iter().filter(|one| service.is_usable(one)) {
-            if let Some(source) = EtcdEntry::of(&one.instance).and_then(|entry| sources.get_mut(entry.key))
-                && source.is_none_or(|other| other.instance.registered_at < one.instance.registered_at)
-            {
-                *source = Some(one);
+        for one in listed(service).filter(|one| one.gets_calls).map(|listed| listed.one) {
+            if let Some(entry) = EtcdEntry::of(&one.instance) {
+                sources.insert(entry.key, Some(one));
             }
         }
         for (key, source) in sources {

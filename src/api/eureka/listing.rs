@@ -7,9 +7,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::registration::DETAILS;
-use crate::api::prometheus::is_expected;
-use tidings_core::records::{Instance, Key};
-use tidings_core::view::{Service, ServiceInstance};
+use crate::catalog::changes::{ChangeCursor, Changes};
+use crate::catalog::listing::{self, ListedInstance, has_lost_its_lease};
+use tidings_core::records::Key;
+use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
 /// How long a change is part of the delta, as in Eureka. A client that misses one has a wrong hash code, and fetches
 /// everything.
@@ -28,18 +29,17 @@ pub(super) struct ListingKey {
     scope: [Option<Arc<str>>; 2],
 }
 
-/// The instances that responses list. One whose lease has run out is gone, unless self-preservation keeps it in use.
+/// The instances that responses list.
 pub(super) fn listed(services: &[Arc<Service>]) -> BTreeMap<ListingKey, ServiceInstance> {
-    let is_expired = |one: &ServiceInstance| one.instance.meta.contains_key(Instance::LEASE_EXPIRED);
-    let mut all: Vec<&ServiceInstance> = Vec::new();
-    for part in services.iter().flat_map(Service::parts) {
-        all.extend(
-            part.all().iter().filter(|one| if is_expired(one) { part.is_usable(one) } else { is_expected(one) }),
-        );
-    }
-    // After a client has moved, two agents have its instance for a while. The later one replaces the other.
-    all.sort_by_key(|one| (!one.is_kept(), one.instance.registered_at));
-    all.into_iter().map(|one| (key(one), one.clone())).collect()
+    let shown = services.iter().flat_map(listing::listed).filter(is_shown);
+    shown.map(|listed| (key(listed.one), listed.one.clone())).collect()
+}
+
+/// Clients call every instance that is `UP`. So one that gets no calls is listed only if its own status says so. As in
+/// Eureka, one whose lease has run out is gone.
+fn is_shown(listed: &ListedInstance<'_>) -> bool {
+    let says_why = !listed.instance.status.is_serving() && !has_lost_its_lease(&listed.instance);
+    listed.gets_calls || (says_why && listed.is_accounted_for())
 }
 
 fn key(one: &ServiceInstance) -> ListingKey {
@@ -56,7 +56,9 @@ fn key(one: &ServiceInstance) -> ListingKey {
 /// enough: no client can have seen it before.
 #[derive(Default)]
 pub(super) struct EurekaListing {
-    instances: BTreeMap<ListingKey, ServiceInstance>,
+    cursor: ChangeCursor,
+    by_service: BTreeMap<Arc<str>, BTreeMap<ListingKey, ServiceInstance>>,
+    len: usize,
     changes: BTreeMap<ListingKey, ListingChange>,
 }
 
@@ -69,10 +71,22 @@ pub(super) struct ListingChange {
 }
 
 impl EurekaListing {
-    pub(super) fn update(&mut self, services: &[Arc<Service>], now: Instant) {
+    /// Takes over what has changed in the view since the last request.
+    pub(super) fn follow(&mut self, changes: &Changes, reader: &ViewReader) {
+        let services = changes.since(&mut self.cursor).snapshots(reader, self.by_service.keys());
+        self.update(&services, Instant::now());
+    }
+
+    fn update(&mut self, services: &[Arc<Service>], now: Instant) {
         self.changes.retain(|_, change| now - change.noticed_at < DELTA_KEPT);
-        let mut before = std::mem::replace(&mut self.instances, listed(services));
-        for (key, one) in &self.instances {
+        services.iter().for_each(|service| self.update_service(service, now));
+    }
+
+    fn update_service(&mut self, service: &Arc<Service>, now: Instant) {
+        let mut before = self.by_service.remove(service.name()).unwrap_or_default();
+        let after = listed(std::slice::from_ref(service));
+        self.len = self.len - before.len() + after.len();
+        for (key, one) in &after {
             let action = match before.remove(key) {
                 Some(old) if old.instance == one.instance => continue,
                 Some(_) => "MODIFIED",
@@ -82,14 +96,17 @@ impl EurekaListing {
         }
         for (key, instance) in before {
             self.changes.remove(&key);
-            if self.changes.len() < self.instances.len() + DELTA_DELETIONS_MAX {
+            if self.changes.len() < self.len + DELTA_DELETIONS_MAX {
                 self.changes.insert(key, ListingChange { instance, action: "DELETED", noticed_at: now });
             }
+        }
+        if !after.is_empty() {
+            self.by_service.insert(Arc::clone(service.name()), after);
         }
     }
 
     pub(super) fn instances(&self) -> impl Iterator<Item = &ServiceInstance> {
-        self.instances.values()
+        self.by_service.values().flat_map(BTreeMap::values)
     }
 
     pub(super) fn changes(&self) -> impl Iterator<Item = &ListingChange> {
@@ -115,6 +132,6 @@ mod tests {
         assert_eq!(delta(179, &first), ["ADDED"]);
         assert!(delta(180, &first).is_empty());
         assert_eq!(delta(190, &second), ["MODIFIED"]);
-        assert_eq!(delta(200, &[]), ["DELETED"]);
+        assert_eq!(delta(200, &[Arc::new(Service::empty("web"))]), ["DELETED"]);
     }
 }

@@ -16,7 +16,6 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::{get, put};
 use serde::Deserialize;
-use tokio::time::Instant;
 
 use self::listing::{EurekaListing, listed};
 pub use self::registration::parse_registration;
@@ -62,7 +61,7 @@ impl EurekaApi {
     /// The instances of a scope, and their recent changes.
     fn list(&self, scope: &LookupScope) -> (Vec<ServiceInstance>, Vec<listing::ListingChange>) {
         let mut listing = self.listing.lock().unwrap_or_else(PoisonError::into_inner);
-        listing.update(&self.http.reader.services(), Instant::now());
+        listing.follow(&self.http.changes, &self.http.reader);
         let instances = listing.instances().filter(|one| scope.takes_instance(&one.instance));
         let changes = listing.changes().filter(|change| scope.takes_instance(&change.instance.instance));
         (instances.cloned().collect(), changes.cloned().collect())

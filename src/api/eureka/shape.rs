@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::EurekaResponse;
-use super::registration::{DETAILS, EurekaDetails};
+use super::registration::EurekaDetails;
 use crate::api::state::HttpState;
+use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings::net::driver::unix_ms;
 use tidings_core::records::{Host, Instance, InstanceStatus};
@@ -170,8 +171,8 @@ impl<'a> EurekaInstance<'a> {
 /// precedence.
 fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMap<&'a str, Cow<'a, str>> {
     let mut all: BTreeMap<&str, Cow<'_, str>> =
-        instance.meta.iter().map(|(key, value)| (&**key, Cow::Borrowed(&**value))).collect();
-    for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID, DETAILS] {
+        public_meta(instance).map(|(key, value)| (key, Cow::Borrowed(value))).collect();
+    for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
         all.remove(mark);
     }
     // Clients look for the zone in the metadata.

@@ -14,11 +14,12 @@ use serde::Serialize;
 
 use super::state::HttpState;
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::metadata::public_meta;
 use crate::http::error_response::{ErrorResponse, json};
 use crate::http::query::QueryString;
 use crate::services::ExternalNode;
 use tidings::select::Filter;
-use tidings_core::membership::MemberState;
 use tidings_core::records::Endpoint;
 use tidings_core::view::ServiceInstance;
 
@@ -66,11 +67,12 @@ impl TargetFilter {
         asked.peek().is_none() || asked.any(|asked| asked == name)
     }
 
-    fn matches(&self, offered: &ServiceInstance) -> bool {
-        is_expected(offered)
-            && (!self.is_healthy || offered.is_healthy())
+    /// Critical and draining instances are targets too, because their metrics show the cause.
+    fn matches(&self, offered: &ListedInstance<'_>) -> bool {
+        offered.is_accounted_for()
+            && (!self.is_healthy || offered.gets_calls)
             && self.query.values("tag").all(|tag| offered.instance.tags.contains(tag))
-            && self.filter.as_ref().is_none_or(|filter| filter.holds(offered))
+            && self.filter.as_ref().is_none_or(|filter| filter.holds(offered.one))
     }
 
     /// The address to scrape: the instance's main port, or the named port of the request. `None` if the instance has no
@@ -85,13 +87,6 @@ impl TargetFilter {
     }
 }
 
-/// Whether an instance is listed as a target. Critical and draining instances are listed, because their metrics show
-/// the cause. Instances of silent members are not listed, unless self-preservation keeps them in use.
-pub(super) fn is_expected(offered: &ServiceInstance) -> bool {
-    (offered.is_present && matches!(offered.member.state, MemberState::Reachable | MemberState::Suspect))
-        || offered.is_kept()
-}
-
 async fn targets(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
     let wish = TargetFilter::of(query)?;
     http.require_current()?;
@@ -100,16 +95,16 @@ async fn targets(State(http): State<Arc<HttpState>>, query: QueryString) -> Resu
     let groups: Vec<_> = services
         .iter()
         .filter(|service| wish.matches_service(service.name()))
-        .flat_map(|service| service.all().iter().filter(|offered| wish.matches(offered)))
-        .filter_map(|offered| Some(group(offered, &wish.address(offered)?)))
+        .flat_map(|service| listed(service).filter(|offered| wish.matches(offered)))
+        .filter_map(|offered| Some(group(offered, &wish.address(&offered)?)))
         .collect();
     let mut response = json(StatusCode::OK, &groups);
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
 }
 
-fn group<'a>(offered: &'a ServiceInstance, address: &Endpoint) -> ScrapeTarget<'a> {
-    let (instance, member) = (&*offered.instance, &*offered.member);
+fn group<'a>(offered: ListedInstance<'a>, address: &Endpoint) -> ScrapeTarget<'a> {
+    let (instance, member) = (&*offered.one.instance, &*offered.one.member);
     let mut labels = BTreeMap::new();
     let mut put = |name: &str, value: Cow<'a, str>| {
         if !value.is_empty() {
@@ -126,7 +121,7 @@ fn group<'a>(offered: &'a ServiceInstance, address: &Endpoint) -> ScrapeTarget<'
     put("member_id", Cow::Owned(member.peer.id.to_string()));
     put("member_state", Cow::Borrowed(member.state.as_str()));
     put("status", Cow::Borrowed(instance.status.as_str()));
-    put("healthy", Cow::Borrowed(if offered.is_healthy() { "true" } else { "false" }));
+    put("healthy", Cow::Borrowed(if offered.gets_calls { "true" } else { "false" }));
     put("version", or_none(&instance.version));
     put("namespace", or_none(&instance.namespace));
     put("group", or_none(&instance.group));
@@ -144,7 +139,7 @@ fn group<'a>(offered: &'a ServiceInstance, address: &Endpoint) -> ScrapeTarget<'
     for (name, port) in &instance.ports {
         put(&format!("port_{}", label_part(name)), Cow::Owned(port.to_string()));
     }
-    for (key, value) in &instance.meta {
+    for (key, value) in public_meta(instance) {
         put(&format!("meta_{}", label_part(key)), Cow::Borrowed(value));
     }
     ScrapeTarget { targets: [address.to_string()], labels }
@@ -168,15 +163,16 @@ mod tests {
         Instance::new("web", "[::1]:80".parse::<SocketAddr>().unwrap()).unwrap().with_id("web-1")
     }
 
-    fn one(instance: Instance) -> ServiceInstance {
-        InMemory::of([instance]).unwrap().reader().service("web").unwrap().all()[0].clone()
+    fn service(instance: Instance) -> Arc<tidings_core::view::Service> {
+        InMemory::of([instance]).unwrap().reader().service("web").unwrap()
     }
 
     #[test]
     fn labels_have_names_that_prometheus_takes_whatever_the_metadata_is_called() {
         let instance = web().with_meta("a.b-c ü", "1").with_meta("a_b_c__", "2").with_tag("x").with_tag("y");
-        let offered = one(instance.with_meta("empty", ""));
-        let group = group(&offered, &offered.instance.address);
+        let service = service(instance.with_meta("empty", ""));
+        let offered = listed(&service).next().unwrap();
+        let group = group(offered, &offered.instance.address);
         assert_eq!(group.targets, ["[::1]:80"]);
         let is_name = |name: &str| name.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         assert!(group.labels.keys().all(|name| is_name(name)), "{:?}", group.labels);
@@ -187,7 +183,8 @@ mod tests {
 
     #[test]
     fn one_that_is_out_of_service_is_scraped_all_the_same_unless_only_healthy_ones_are_wanted() {
-        let offered = one(web().with_status(InstanceStatus::Critical));
+        let service = service(web().with_status(InstanceStatus::Critical));
+        let offered = listed(&service).next().unwrap();
         let takes = |text: &str| {
             let query = QueryString::parse(Some(text)).unwrap();
             TargetFilter::of(query).unwrap().matches(&offered)
@@ -202,7 +199,8 @@ mod tests {
     fn a_named_port_is_scraped_where_there_is_one() {
         let mut instance = web();
         instance.ports.insert(Arc::from("metrics"), 9_100);
-        let offered = one(instance);
+        let service = service(instance);
+        let offered = listed(&service).next().unwrap();
         let address = |text: &str| {
             let query = QueryString::parse(Some(text)).unwrap();
             TargetFilter::of(query).unwrap().address(&offered).map(|address| address.to_string())

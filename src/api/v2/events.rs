@@ -16,6 +16,7 @@ use tokio::sync::mpsc;
 
 use super::json::{MemberJson, partition};
 use crate::api::state::HttpState;
+use crate::catalog::metadata::public_record;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
@@ -149,7 +150,7 @@ fn event_text(http: &HttpState, event: &Event, wish: &EventFilter) -> Option<Str
     let mut put = |key: &str, value: Value| drop(fields.insert(key.to_owned(), value));
     let mut services: Vec<&str> = Vec::new();
     let of_instance = |owner: &tidings_core::membership::NodeId, instance: &Instance| {
-        let record = serde_json::to_value(instance).expect("keys are text");
+        let record = serde_json::to_value(public_record(instance)).expect("keys are text");
         let id = instance.id.to_string();
         [("service", json!(&*instance.service)), ("instance", json!(id)), ("record", record)]
             .into_iter()

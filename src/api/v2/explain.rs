@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use super::json::{InstanceJson, MemberJson};
 use crate::api::state::HttpState;
+use crate::catalog::listing::with_replaced;
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
 use tidings::registry::Explanation;
 use tidings_core::membership::Member;
@@ -41,12 +42,12 @@ pub(super) async fn instance(
     Path((asked, id)): Path<(String, String)>,
 ) -> Result<Response, ErrorResponse> {
     let (member, services) = (super::member(&http, &asked)?, http.reader.services());
-    let all = services.iter().flat_map(|service| service.all());
+    let all = services.iter().flat_map(with_replaced);
     let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
     let Explanation { reason, mut story, mut told_by, mut missing, .. } = explain(&http, &member).await?;
     if reason.is_none() {
-        let checks = http.registry.failed_checks(found).await?;
+        let checks = http.registry.failed_checks(&found).await?;
         (told_by, missing) = (member.name.to_string(), checks.as_ref().err().cloned());
         story = checks.unwrap_or_default();
     }

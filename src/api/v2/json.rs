@@ -1,5 +1,6 @@
 //! The JSON shapes of members, instances, checks and registered services in `/v2` responses. Knows nothing of requests.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,13 +8,15 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::api::state::HttpState;
+use crate::catalog::listing::ListedInstance;
+use crate::catalog::metadata::public_record;
 use crate::compat::json::OldInstanceKeys;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::net::driver::unix_ms;
 use tidings_core::effect::Partition;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::{Instance, MemberTags};
-use tidings_core::view::{ServiceInstance, UnhealthyReason};
+use tidings_core::view::UnhealthyReason;
 
 /// A member in a `/v2` response.
 #[derive(Debug, Serialize)]
@@ -52,7 +55,10 @@ pub(super) struct InstanceJson<'a> {
     /// differently.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(super) kept: bool,
-    pub(super) record: &'a Instance,
+    /// Whether callers should use the instance. `None` only while the fingerprint of the view is computed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) gets_calls: Option<bool>,
+    pub(super) record: Cow<'a, Instance>,
     #[serde(flatten)]
     pub(super) old_keys: OldInstanceKeys,
 }
@@ -137,7 +143,8 @@ impl<'a> MemberJson<'a> {
 }
 
 impl<'a> InstanceJson<'a> {
-    pub(super) fn of(http: &HttpState, offered: &'a ServiceInstance) -> Self {
+    pub(super) fn of(http: &HttpState, listed: ListedInstance<'a>) -> Self {
+        let offered = listed.one;
         let unhealthy_reason = offered.unhealthy_reason().map(|reason| match reason {
             UnhealthyReason::Status(status) => status.as_str().to_owned(),
             UnhealthyReason::Member(state) => format!("member_{state}"),
@@ -151,7 +158,8 @@ impl<'a> InstanceJson<'a> {
             old_keys: OldInstanceKeys::new(unhealthy_reason.clone()),
             unhealthy_reason,
             kept: offered.is_kept(),
-            record: &offered.instance,
+            gets_calls: Some(listed.gets_calls),
+            record: public_record(&offered.instance),
         }
     }
 }

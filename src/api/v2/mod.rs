@@ -118,17 +118,10 @@ impl V2Api {
         http.registry.time_stalls_closely();
         let reader = http.reader.clone();
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&reader, subject));
-        let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none());
-        Self {
-            kept_events: history::KeptEvents::start(&http),
-            http,
-            indexes: Arc::new(indexes),
-            shared_view: Arc::default(),
-        }
-    }
-
-    pub(super) fn indexes(&self) -> Arc<ChangeIndexes> {
-        Arc::clone(&self.indexes)
+        let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none()));
+        // No response of `/v2` with an index has data that only this agent has.
+        http.follow(&indexes, tokio::sync::watch::channel(0).1);
+        Self { kept_events: history::KeptEvents::start(&http), http, indexes, shared_view: Arc::default() }
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least
@@ -209,7 +202,7 @@ fn digest(reader: &ViewReader, ScopedSubject { subject, scope }: ScopedSubject<'
         WatchedSubject::Members => {
             for member in reader.members().iter() {
                 take(&(member.peer, &member.name, &member.zone, member.state, &member.software, member.wire));
-                take(&member.tags);
+                take(&(&member.tags, member.back_within, member.has_ended));
             }
         }
         WatchedSubject::Services | WatchedSubject::Checks | WatchedSubject::All => {

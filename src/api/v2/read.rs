@@ -1,5 +1,6 @@
 //! The `GET` handlers of `/v2`: the view, the agent, and the services registered at it.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::hash::Hasher as _;
 use std::sync::Arc;
@@ -20,11 +21,13 @@ use super::tags::TagFilter;
 use super::{V2Api, member as find, metrics};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::listing::{ListedInstance, listed, with_replaced};
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, check_service, json as answer, with_type};
 use tidings_core::membership::MemberState;
+use tidings_core::records::Instance;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
-use tidings_core::view::{KeepReason, Members, Service, ServiceInstance, Status};
+use tidings_core::view::{KeepReason, Members, Service, Status};
 
 fn ok(value: &impl Serialize) -> Response {
     answer(StatusCode::OK, value)
@@ -179,8 +182,8 @@ pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result
         service: service.name(),
         namespace: one.namespace.as_deref(),
         group: one.group.as_deref(),
-        instances: service.all().len(),
-        healthy: service.healthy().len(),
+        instances: listed(service).count(),
+        healthy: listed(service).filter(|one| one.is_healthy()).count(),
         kept: service.kept().map(KeepReason::as_str),
         tags: service.all().iter().flat_map(|o| o.instance.tags.iter().map(|tag| &**tag)).collect(),
         versions: service.all().iter().filter_map(|o| o.instance.version.as_deref()).collect(),
@@ -214,14 +217,13 @@ pub(super) async fn service(
         response.headers_mut().insert("x-tidings-index", HeaderValue::from(index));
         return Ok(response);
     };
-    let is_wanted = |offered: &&ServiceInstance| {
-        let is_kept = service.healthy().is_empty() && offered.is_kept();
-        (!query.is_healthy || offered.is_healthy() || is_kept)
+    let is_wanted = |offered: &ListedInstance<'_>| {
+        (!query.is_healthy || offered.gets_calls)
             && query.parameters.values("tag").all(|tag| offered.instance.tags.contains(tag))
             && query.matches_filter(offered)
     };
     let instances: Vec<_> =
-        service.all().iter().filter(is_wanted).map(|offered| InstanceJson::of(&api.http, offered)).collect();
+        listed(&service).filter(is_wanted).map(|offered| InstanceJson::of(&api.http, offered)).collect();
     let mut told = json!({
         "schema_version": SCHEMA_VERSION,
         "stale": api.http.why_outdated().is_some(),
@@ -241,36 +243,40 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
     }
     let index = api.wait_for_change(WatchedSubject::All, &query).await;
     let services = api.http.fallback.services(&api.http.within(&query.scope));
-    let is_wanted = |offered: &&ServiceInstance| {
-        (!query.is_healthy || offered.is_healthy())
+    let is_wanted = |offered: &ListedInstance<'_>| {
+        (!query.is_healthy || offered.gets_calls)
             && member.is_none_or(|asked| *offered.member.name == *asked || offered.member.peer.id.to_string() == asked)
             && query.matches_filter(offered)
     };
-    let instances: Vec<_> =
-        all_instances(&services).filter(is_wanted).map(|offered| InstanceJson::of(&api.http, offered)).collect();
+    let instances: Vec<_> = services
+        .iter()
+        .flat_map(listed)
+        .filter(is_wanted)
+        .map(|offered| InstanceJson::of(&api.http, offered))
+        .collect();
     let stale = api.http.why_outdated().is_some();
     Ok(with_index(index, &json!({ "schema_version": SCHEMA_VERSION, "stale": stale, "instances": instances })))
-}
-
-/// All instances of these services.
-fn all_instances(services: &[Arc<Service>]) -> impl Iterator<Item = &ServiceInstance> {
-    services.iter().flat_map(|service| service.all())
 }
 
 /// The members and instances of the view, in an order that is the same at every member.
 struct WholeView<'a> {
     members: Vec<MemberJson<'a>>,
     instances: Vec<InstanceJson<'a>>,
+    /// The records of these instances, with their private metadata.
+    records: Vec<&'a Instance>,
 }
 
 impl<'a> WholeView<'a> {
     fn of(http: &HttpState, members: &'a Members, services: &'a [Arc<Service>]) -> Self {
-        let mut instances: Vec<_> = all_instances(services).map(|offered| InstanceJson::of(http, offered)).collect();
-        instances.sort_by(|a, b| {
-            let key = |one: &InstanceJson<'a>| (&one.record.service, one.member, one.record.id.as_str());
-            key(a).cmp(&key(b)).then_with(|| a.member_id.cmp(&b.member_id))
+        let mut all: Vec<_> = services.iter().flat_map(with_replaced).collect();
+        all.sort_by_key(|&ListedInstance { one, .. }| {
+            (&one.instance.service, &one.member.name, &one.instance.id, one.member.peer.id)
         });
-        Self { members: members.iter().map(|member| MemberJson::of(http, member)).collect(), instances }
+        Self {
+            members: members.iter().map(|member| MemberJson::of(http, member)).collect(),
+            records: all.iter().map(|listed| &*listed.one.instance).collect(),
+            instances: all.into_iter().map(|listed| InstanceJson::of(http, listed)).collect(),
+        }
     }
 
     /// A hash that is equal at members with the same view. It leaves out what differs between members: the age of
@@ -285,10 +291,13 @@ impl<'a> WholeView<'a> {
         for member in &self.members {
             take(member.without_local_fields());
         }
-        for listed in &mut self.instances {
+        for (listed, record) in self.instances.iter_mut().zip(&self.records) {
             let (age, kept) = (listed.evidence_ms.take(), std::mem::take(&mut listed.kept));
             let old_keys = std::mem::take(&mut listed.old_keys);
+            let gets_calls = listed.gets_calls.take();
+            let public = std::mem::replace(&mut listed.record, Cow::Borrowed(record));
             take(serde_json::to_value(&*listed).expect("keys are text"));
+            (listed.gets_calls, listed.record) = (gets_calls, public);
             (listed.evidence_ms, listed.kept, listed.old_keys) = (age, kept, old_keys);
         }
         format!("{:016x}", hasher.finish())
@@ -301,7 +310,9 @@ impl MemberJson<'_> {
         if let Some(fields) = value.as_object_mut() {
             fields.remove("evidence_ms");
             fields.remove("is_self");
-            fields.remove("tags");
+            for newer in ["tags", "restarting", "ended"] {
+                fields.remove(newer);
+            }
         }
         value
     }

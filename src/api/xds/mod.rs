@@ -14,7 +14,6 @@ use axum::body::Body;
 use axum::extract::{Extension, State};
 use axum::response::Response;
 use axum::routing::post;
-use tokio::sync::watch;
 use tonic::Status;
 
 use self::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
@@ -24,57 +23,59 @@ use crate::connections::ClientOrigin;
 use crate::http::config::HTTP_LOG;
 use crate::http::grpc::{self, GrpcStream};
 
-pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+pub(super) fn router() -> Router<Arc<HttpState>> {
     let service = "/envoy.service.discovery.v3.AggregatedDiscoveryService";
     Router::new()
         .route(&format!("{service}/StreamAggregatedResources"), post(call::<DiscoveryRequest>))
         .route(&format!("{service}/DeltaAggregatedResources"), post(call::<DeltaDiscoveryRequest>))
-        .with_state(XdsApi { http: Arc::clone(http), changes: grpc::view_changes(http) })
 }
 
-#[derive(Clone)]
-struct XdsApi {
-    http: Arc<HttpState>,
-    changes: watch::Receiver<()>,
-}
-
-async fn call<R: XdsRequest>(State(api): State<XdsApi>, origin: Extension<ClientOrigin>, body: Body) -> Response {
-    let refusal = match api.http.apis.xds_client_authority {
+async fn call<R: XdsRequest>(
+    State(http): State<Arc<HttpState>>,
+    origin: Extension<ClientOrigin>,
+    body: Body,
+) -> Response {
+    let refusal = match http.apis.xds_client_authority {
         Some(_) if !origin.has_certificate => "xDS needs a client certificate of the authority in --xds-client-ca",
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
         _ => {
-            return grpc::stream(&Arc::clone(&api.http), body, crate::http::BODY_BYTES_MAX, |stream| {
-                serve::<R>(api, stream)
+            return grpc::stream(&Arc::clone(&http), body, crate::http::BODY_BYTES_MAX, |stream| {
+                serve::<R>(http, stream)
             });
         }
     };
-    api.http.counters.forbidden.fetch_add(1, Ordering::Relaxed);
+    http.counters.forbidden.fetch_add(1, Ordering::Relaxed);
     Status::permission_denied(refusal).into_http()
 }
 
-async fn serve<R: XdsRequest>(mut api: XdsApi, mut stream: GrpcStream) -> Result<(), Status> {
+async fn serve<R: XdsRequest>(http: Arc<HttpState>, mut stream: GrpcStream) -> Result<(), Status> {
     let (mut session, mut has_warned) = (XdsSession::default(), false);
+    let mut wakes = http.changes.subscribe(session.topics());
     loop {
         let handled = tokio::select! {
-            request = stream.receive::<R>() => match request? {
-                Some(request) => session.handle(request),
-                None => return Ok(()),
-            },
-            changed = api.changes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
-        };
+                   request = stream.receive::<R>() => match request? {
+                       Some(request) => {
+        let handled = session.handle(request);
+        wakes.set_topics(session.topics());
+        handled
+        }
+                       None => return Ok(()),
+                   },
+                   changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
+               };
         match handled {
             Ok(()) => {}
-            Err(XdsProblem::TooManyNames) => return Err(grpc::limited(&api.http, "names of a type", XDS_NAMES_MAX)),
+            Err(XdsProblem::TooManyNames) => return Err(grpc::limited(&http, "names of a type", XDS_NAMES_MAX)),
             // The other resources of the stream still work, so it stays open.
             Err(problem) => {
-                api.http.counters.xds_rejections.fetch_add(1, Ordering::Relaxed);
+                http.counters.xds_rejections.fetch_add(1, Ordering::Relaxed);
                 if !std::mem::replace(&mut has_warned, true) {
                     tracing::warn!(target: HTTP_LOG, "an xDS client {problem}");
                 }
             }
         }
-        if !api.http.knows_nothing() {
-            for response in session.responses::<R>(&api.http.reader) {
+        if !http.knows_nothing() {
+            for response in session.responses::<R>(&http.reader) {
                 stream.send(&response).await?;
             }
         }

@@ -12,6 +12,8 @@ use super::messages::{
     RouteAction, RouteConfiguration, RouteMatch, UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster,
     XdsEndpoint, XdsLocality, XdsSocketAddress,
 };
+use crate::catalog::changes::Topic;
+use crate::catalog::listing::listed;
 use tidings_core::records::{Host, InstanceStatus, check_name};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -48,6 +50,15 @@ impl ResourceType {
         if self == Self::Cluster { service_names(reader) } else { Vec::new() }
     }
 
+    /// The changes of the view that can change the resource with this name.
+    pub(super) fn topic(self, name: &str) -> Option<Topic> {
+        match self {
+            Self::Routes if name == ALL_ROUTES => Some(Topic::Any),
+            Self::Endpoints => parse_name(name).map(|(service, _)| Topic::Service(service.into())),
+            Self::Cluster | Self::Listener | Self::Routes => None,
+        }
+    }
+
     /// What the resource with this name is built from; `None` if there is no such resource.
     ///
     /// A service without instances has resources too. A client that starts before its servers then calls them as soon
@@ -65,7 +76,7 @@ impl ResourceType {
         let value = match (self, source) {
             (_, ResourceSource::ServiceNames(names)) => all_routes(names).encode_to_vec(),
             (_, ResourceSource::Instances(service)) => endpoints(name, service).encode_to_vec(),
-            (Self::Endpoints, _) => endpoints(name, &Service::empty(name)).encode_to_vec(),
+            (Self::Endpoints, _) => endpoints(name, &Arc::new(Service::empty(name))).encode_to_vec(),
             (Self::Cluster, _) => cluster(name).encode_to_vec(),
             (Self::Listener, _) => listener(name).encode_to_vec(),
             (Self::Routes, _) => {
@@ -150,27 +161,32 @@ fn cluster(name: &str) -> XdsCluster {
     }
 }
 
-fn endpoints(name: &str, service: &Service) -> ClusterLoadAssignment {
-    let mut instances: Vec<_> = service.all().iter().collect();
-    instances.sort_by_key(|one| !service.is_usable(one));
-    let (mut zones, mut listed) = (BTreeMap::<&str, LocalityLbEndpoints>::new(), BTreeSet::new());
-    for one in instances {
+/// The values of Envoy's `HealthStatus`.
+const HEALTHY: i32 = 1;
+const UNHEALTHY: i32 = 2;
+const DRAINING: i32 = 3;
+
+fn endpoints(name: &str, service: &Arc<Service>) -> ClusterLoadAssignment {
+    let mut instances: Vec<_> = listed(service).collect();
+    instances.sort_by_key(|one| !one.gets_calls);
+    let (mut zones, mut taken) = (BTreeMap::<&str, LocalityLbEndpoints>::new(), BTreeSet::new());
+    for one in &instances {
         // Clients reject all endpoints if one has a host name, no weight, or the address of another.
         let instance = &one.instance;
         let Host::Ip(ip) = instance.address.host else { continue };
         let addr = SocketAddr::new(ip.to_canonical(), instance.address.port);
-        if instance.weight == 0 || addr.port() == 0 || !listed.insert(addr) {
+        if instance.weight == 0 || addr.port() == 0 || !taken.insert(addr) {
             continue;
         }
         let zone = instance.zone.as_deref().unwrap_or(&one.member.zone);
         let locality = zones.entry(zone).or_default();
         locality.locality.get_or_insert_with(|| XdsLocality { zone: zone.to_owned() });
         let health_status = match instance.status {
-            _ if service.is_usable(one) => 1,
-            InstanceStatus::Draining => 3,
-            _ => 2,
+            _ if one.gets_calls => HEALTHY,
+            InstanceStatus::Draining => DRAINING,
+            _ => UNHEALTHY,
         };
-        if service.is_usable(one) {
+        if one.gets_calls {
             let sum = locality.load_balancing_weight.get_or_insert(0);
             *sum = sum.saturating_add(instance.weight);
         }

@@ -11,6 +11,7 @@ use super::messages::{
 };
 use super::resources::ResourceSource;
 pub use super::resources::ResourceType;
+use crate::catalog::changes::Topic;
 use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::ViewReader;
 
@@ -55,6 +56,16 @@ impl XdsSession {
             return Err(XdsProblem::TooManyNames);
         }
         rejection.map_or(Ok(()), |detail| Err(XdsProblem::Rejected(shortened(&detail.message))))
+    }
+
+    /// The changes of the view that can change a resource of this stream.
+    pub(super) fn topics(&self) -> BTreeSet<Topic> {
+        let mut topics = BTreeSet::new();
+        for (kind, subscription) in &self.subscriptions {
+            topics.extend(subscription.names.iter().filter_map(|name| kind.topic(name)));
+            topics.extend((*kind == ResourceType::Cluster && subscription.is_wildcard()).then_some(Topic::Any));
+        }
+        topics
     }
 
     /// The responses that bring the client up to date.

@@ -99,6 +99,7 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
             fields.remove("evidence_ms");
             fields.remove("is_self");
             fields.remove("kept");
+            fields.remove("gets_calls");
             OldInstanceKeys::remove_from(fields);
         }
         ((name.unwrap_or_default(), text(row, "/member_id")), lasting)

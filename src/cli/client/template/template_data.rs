@@ -48,6 +48,9 @@ pub(super) struct TemplateInstance {
     pub(super) weight: u64,
     pub(super) healthy: bool,
     pub(super) kept: bool,
+    /// `None` from an agent of f32790b.
+    #[serde(skip)]
+    gets_calls: Option<bool>,
     pub(super) status: String,
     pub(super) unhealthy_reason: String,
     pub(super) zone: String,
@@ -117,13 +120,14 @@ impl TemplateData {
         services
     }
 
-    /// Returns the instances that should get calls: the healthy ones. For a service without a healthy instance, these
-    /// are the last healthy ones, if the agent keeps them.
+    /// Returns the instances that get calls, as the agent says.
     pub(super) fn callable(&self, scope: &LookupScope) -> impl Iterator<Item = &TemplateInstance> {
         let services = self.services(scope);
         let has_healthy: BTreeSet<String> =
             services.values().filter(|service| service.healthy > 0).map(|service| service.name.clone()).collect();
-        self.within(scope).filter(move |one| one.healthy || (one.kept && !has_healthy.contains(one.service.as_str())))
+        let by_old_rule =
+            move |one: &TemplateInstance| one.healthy || (one.kept && !has_healthy.contains(&one.service));
+        self.within(scope).filter(move |one| one.gets_calls.unwrap_or_else(|| by_old_rule(one)))
     }
 }
 
@@ -170,6 +174,7 @@ fn instance(listed: &Value, zones: &BTreeMap<&str, &str>) -> Option<TemplateInst
         weight: record["weight"].as_u64().unwrap_or(1),
         healthy: listed["healthy"] == true,
         kept: listed["kept"] == true,
+        gets_calls: listed["gets_calls"].as_bool(),
         status: text(record, "/status/state"),
         unhealthy_reason: text(listed, "/unhealthy_reason"),
         old_keys: OldInstanceKeys::new(Some(text(listed, "/unhealthy_reason"))),

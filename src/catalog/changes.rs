@@ -1,0 +1,294 @@
+//! Which services have changed since a revision, and wake-ups for the tasks that wait for a change.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::Notify;
+
+use super::pace::Pace;
+use crate::fallback::Fallback;
+use tidings::registry::{EventStream, Registry};
+use tidings_core::effect::Event;
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ViewReader};
+
+/// Maximum number of services in the log of changes. A reader that is further behind reads all services again.
+const CHANGED_SERVICES_MAX: usize = 16_384;
+
+/// Subscribers are woken at once this often in a row, and then once in [`WAKE_EVERY`].
+const WAKES_AT_ONCE: u32 = 4;
+const WAKE_EVERY: Duration = Duration::from_millis(5);
+
+/// The changes of one member's view.
+pub(crate) struct Changes {
+    reader: ViewReader,
+    log: Mutex<(EventStream, ChangeLog)>,
+    subscribers: Mutex<Subscribers>,
+}
+
+/// How far a reader has followed the changes. A new one has seen nothing.
+#[derive(Default, Debug)]
+pub(crate) struct ChangeCursor(Option<u64>);
+
+/// The services that may have changed.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) enum ChangedServices {
+    These(BTreeSet<Arc<str>>),
+    All,
+}
+
+/// The changes that wake a subscriber.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Topic {
+    /// Every change of a service or a member.
+    Any,
+    Service(Arc<str>),
+}
+
+/// The member has stopped, so there are no more changes.
+#[derive(Debug)]
+pub(crate) struct Stopped;
+
+impl Changes {
+    /// Follows the view of a member. Must be called within a tokio runtime.
+    pub(crate) fn start(registry: &Registry, fallback: Fallback) -> Arc<Self> {
+        let changes = Arc::new(Self {
+            reader: registry.reader().scoped(LookupScope::all()),
+            log: Mutex::new((registry.events(), ChangeLog::default())),
+            subscribers: Mutex::default(),
+        });
+        let mut cursor = ChangeCursor::default();
+        let events = registry.events();
+        changes.since(&mut cursor);
+        let waking = Arc::clone(&changes).wake_subscribers(events, cursor, fallback);
+        tokio::spawn(registry.panics().clone().fatal("informs clients of changes", waking));
+        changes
+    }
+
+    /// What has changed since the last call with this cursor. A change that a caller has just made is included.
+    pub(crate) fn since(&self, cursor: &mut ChangeCursor) -> ChangedServices {
+        let (events, log) = &mut *lock(&self.log);
+        self.note_events(events, log);
+        cursor.0.replace(log.revision).map_or(ChangedServices::All, |seen| log.since(seen))
+    }
+
+    /// A subscription to these topics. It gets the changes from now on.
+    pub(crate) fn subscribe(self: &Arc<Self>, topics: BTreeSet<Topic>) -> Subscription {
+        let mut subscribers = lock(&self.subscribers);
+        let id = subscribers.next_id;
+        subscribers.next_id += 1;
+        let wake = Arc::new(Notify::new());
+        subscribers.by_id.insert(id, Arc::clone(&wake));
+        drop(subscribers);
+        let mut subscription = Subscription { changes: Arc::clone(self), id, wake, topics: BTreeSet::new() };
+        subscription.set_topics(topics);
+        subscription
+    }
+
+    fn note_events(&self, events: &mut EventStream, log: &mut ChangeLog) {
+        let mut members = BTreeSet::new();
+        while let Some(event) = events.try_next() {
+            match event {
+                Ok(Event::ServiceUp { instance, .. } | Event::ServiceDown { instance, .. }) => {
+                    log.note(&instance.service);
+                }
+                Ok(Event::ServiceChanged { before, instance, .. }) => {
+                    log.note(&before.service);
+                    log.note(&instance.service);
+                }
+                // A member that is no longer listed has lost each instance by an event of its own.
+                Ok(Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member)) => {
+                    members.insert(member.peer.id);
+                }
+                Ok(Event::Ready | Event::CutOff(_)) | Err(_) => log.note_all(),
+                Ok(_) => {}
+            }
+        }
+        if members.is_empty() {
+            return;
+        }
+        for service in self.reader.services() {
+            if service.all().iter().any(|one| members.contains(&one.member.peer.id)) {
+                log.note(service.name());
+            }
+        }
+    }
+
+    async fn wake_subscribers(self: Arc<Self>, mut events: EventStream, mut cursor: ChangeCursor, fallback: Fallback) {
+        let mut pace = Pace::new(WAKES_AT_ONCE, WAKE_EVERY);
+        let mut has_fallback = fallback.is_active();
+        loop {
+            tokio::select! {
+                event = events.next() => if event.is_none() {
+                    break;
+                },
+                () = fallback.ended(), if has_fallback => {
+                    has_fallback = false;
+                    lock(&self.log).1.note_all();
+                }
+            }
+            pace.wait().await;
+            while events.try_next().is_some() {}
+            let changed = self.since(&mut cursor);
+            lock(&self.subscribers).wake(&changed);
+        }
+        let mut subscribers = lock(&self.subscribers);
+        subscribers.has_stopped = true;
+        subscribers.wake(&ChangedServices::All);
+    }
+}
+
+impl ChangedServices {
+    /// The present snapshots of the services, for a reader that has `known` ones. One that has gone is empty.
+    #[cfg(any(feature = "etcd", feature = "eureka"))]
+    pub(crate) fn snapshots<'k>(
+        self,
+        reader: &ViewReader,
+        known: impl Iterator<Item = &'k Arc<str>>,
+    ) -> Vec<Arc<Service>> {
+        let names = match self {
+            Self::These(names) => names,
+            Self::All => known.cloned().chain(reader.services().iter().map(|one| Arc::clone(one.name()))).collect(),
+        };
+        names.iter().map(|name| reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)))).collect()
+    }
+}
+
+/// The wake-ups of one task.
+pub(crate) struct Subscription {
+    changes: Arc<Changes>,
+    id: u64,
+    wake: Arc<Notify>,
+    topics: BTreeSet<Topic>,
+}
+
+impl Subscription {
+    /// Replaces the topics. Call it before reading the services, so that no change is missed.
+    pub(crate) fn set_topics(&mut self, topics: BTreeSet<Topic>) {
+        let mut subscribers = lock(&self.changes.subscribers);
+        for topic in self.topics.difference(&topics) {
+            subscribers.by_topic.remove(&(topic.clone(), self.id));
+        }
+        subscribers.by_topic.extend(topics.difference(&self.topics).map(|topic| (topic.clone(), self.id)));
+        self.topics = topics;
+    }
+
+    /// Waits for a change since the last call. The future can be dropped without losing one.
+    pub(crate) async fn changed(&self) -> Result<(), Stopped> {
+        if lock(&self.changes.subscribers).has_stopped {
+            return Err(Stopped);
+        }
+        self.wake.notified().await;
+        Ok(())
+    }
+}
+
+impl Drop for Subscription {
+    fn drop(&mut self) {
+        self.set_topics(BTreeSet::new());
+        lock(&self.changes.subscribers).by_id.remove(&self.id);
+    }
+}
+
+#[derive(Default)]
+struct Subscribers {
+    by_id: BTreeMap<u64, Arc<Notify>>,
+    by_topic: BTreeSet<(Topic, u64)>,
+    next_id: u64,
+    has_stopped: bool,
+}
+
+impl Subscribers {
+    fn wake(&self, changed: &ChangedServices) {
+        let ChangedServices::These(names) = changed else {
+            return self.by_id.values().for_each(|wake| wake.notify_one());
+        };
+        for topic in names.iter().cloned().map(Topic::Service).chain([Topic::Any]) {
+            let subscribed = self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX));
+            subscribed.filter_map(|(_, id)| self.by_id.get(id)).for_each(|wake| wake.notify_one());
+        }
+    }
+}
+
+/// The revision at which each service has last changed.
+#[derive(Default)]
+struct ChangeLog {
+    revision: u64,
+    /// The changes up to this revision are no longer known one by one.
+    forgotten: u64,
+    by_service: BTreeMap<Arc<str>, u64>,
+    by_revision: BTreeMap<u64, Arc<str>>,
+}
+
+impl ChangeLog {
+    fn note(&mut self, service: &Arc<str>) {
+        self.revision += 1;
+        if let Some(earlier) = self.by_service.insert(Arc::clone(service), self.revision) {
+            self.by_revision.remove(&earlier);
+        }
+        self.by_revision.insert(self.revision, Arc::clone(service));
+        if self.by_revision.len() > CHANGED_SERVICES_MAX
+            && let Some((oldest, service)) = self.by_revision.pop_first()
+        {
+            self.by_service.remove(&service);
+            self.forgotten = self.forgotten.max(oldest);
+        }
+    }
+
+    fn note_all(&mut self) {
+        self.revision += 1;
+        self.forgotten = self.revision;
+    }
+
+    fn since(&self, seen: u64) -> ChangedServices {
+        if seen < self.forgotten {
+            return ChangedServices::All;
+        }
+        ChangedServices::These(self.by_revision.range(seen + 1..).map(|(_, service)| Arc::clone(service)).collect())
+    }
+}
+
+/// A panic of another thread leaves no half-made change, so a poisoned lock is used as it is.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::task::{Context, Waker};
+
+    use super::*;
+    use crate::fixture::members::{member, soon, web};
+
+    fn these(names: &[&str]) -> ChangedServices {
+        ChangedServices::These(names.iter().map(|name| Arc::from(*name)).collect())
+    }
+
+    #[test]
+    fn a_reader_that_is_behind_the_log_reads_everything() {
+        let mut log = ChangeLog::default();
+        ["a", "b", "a"].into_iter().for_each(|name| log.note(&name.into()));
+        assert_eq!([log.since(0), log.since(2), log.since(3)], [these(&["a", "b"]), these(&["a"]), these(&[])]);
+        (1..CHANGED_SERVICES_MAX).for_each(|number| log.note(&number.to_string().into()));
+        assert_eq!((log.since(1), log.by_service.len()), (ChangedServices::All, CHANGED_SERVICES_MAX));
+        assert_ne!(log.since(2), ChangedServices::All);
+    }
+
+    #[tokio::test]
+    async fn a_change_is_logged_at_once_and_wakes_only_its_subscribers() {
+        let a = member("a", &[]).await;
+        let changes = Changes::start(&a, Fallback::default());
+        let [of_web, of_db] = ["web", "db"].map(|name| changes.subscribe([Topic::Service(name.into())].into()));
+        let mut cursor = ChangeCursor::default();
+        assert_eq!(changes.since(&mut cursor), ChangedServices::All);
+        let _web = soon(a.register(web(80))).await.unwrap();
+        assert_eq!(changes.since(&mut cursor), these(&["web"]));
+        soon(of_web.changed()).await.unwrap();
+        assert!(std::pin::pin!(of_db.changed()).poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        drop(of_web);
+        assert_eq!(lock(&changes.subscribers).by_topic.len(), 1);
+        soon(a.leave()).await.unwrap();
+        soon(async { while of_db.changed().await.is_ok() {} }).await;
+    }
+}

@@ -1,0 +1,141 @@
+//! Which instances of a service are listed, and which of them get calls. No interface decides that by itself.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use super::metadata::id_space;
+use tidings_core::membership::{MemberState, NodeId};
+use tidings_core::records::{Instance, Key};
+use tidings_core::view::{Service, ServiceInstance};
+
+/// An instance, with the catalog's decision about it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ListedInstance<'a> {
+    pub(crate) one: &'a ServiceInstance,
+    /// Whether callers should use the instance. Self-preservation may keep it, so it need not be healthy.
+    pub(crate) gets_calls: bool,
+}
+
+impl ListedInstance<'_> {
+    /// Whether the instance gets calls only because self-preservation keeps it.
+    pub(crate) fn is_last_resort(&self) -> bool {
+        self.gets_calls && !self.one.is_healthy()
+    }
+
+    /// Whether the instance gets calls, or its owner can still say why it gets none.
+    pub(crate) fn is_accounted_for(&self) -> bool {
+        self.gets_calls || owner_answers(self.one)
+    }
+}
+
+impl Deref for ListedInstance<'_> {
+    type Target = ServiceInstance;
+
+    fn deref(&self) -> &ServiceInstance {
+        self.one
+    }
+}
+
+/// The instances of a service, the healthy ones first, without those that a later registration has replaced.
+pub(crate) fn listed(service: &Arc<Service>) -> impl Iterator<Item = ListedInstance<'_>> {
+    let latest = LatestCopies::of(service);
+    let current = service.all().iter().filter(move |one| !latest.replaces(one));
+    current.map(move |one| ListedInstance { one, gets_calls: gets_calls(service, one) })
+}
+
+/// Like [`listed`], but with the replaced instances too, which get no calls. This is for showing the view as it is.
+pub(crate) fn with_replaced(service: &Arc<Service>) -> impl Iterator<Item = ListedInstance<'_>> {
+    let latest = LatestCopies::of(service);
+    let decide = move |one| ListedInstance { one, gets_calls: !latest.replaces(one) && gets_calls(service, one) };
+    service.all().iter().map(decide)
+}
+
+/// The copies that a later registration at another member has replaced.
+#[allow(dead_code, reason = "only some features need it")]
+pub(crate) fn replaced(service: &Service) -> impl Iterator<Item = &ServiceInstance> {
+    let latest = LatestCopies::of(service);
+    service.all().iter().filter(move |one| latest.replaces(one))
+}
+
+/// Whether the instance stays the same one when its client registers it at another member. Other instances with equal
+/// ids are separate.
+#[allow(dead_code, reason = "only some features need it")]
+pub(crate) fn has_cluster_wide_id(instance: &Instance) -> bool {
+    id_space(instance).is_some()
+}
+
+/// Whether the lease of an instance has run out.
+pub(crate) fn has_lost_its_lease(instance: &Instance) -> bool {
+    instance.meta.contains_key(Instance::LEASE_EXPIRED)
+}
+
+/// The library's rule, for the namespace and group of the instance: it is healthy, or it is kept and none is healthy.
+fn gets_calls(service: &Arc<Service>, one: &ServiceInstance) -> bool {
+    let is_its_part = |part: &&Arc<Service>| part.all().first().is_some_and(|other| scope(other) == scope(one));
+    let part = if one.is_kept() { service.parts().iter().find(is_its_part) } else { None };
+    part.unwrap_or(service).is_usable(one)
+}
+
+fn owner_answers(one: &ServiceInstance) -> bool {
+    one.is_present && matches!(one.member.state, MemberState::Reachable | MemberState::Suspect)
+}
+
+type NamespaceAndGroup<'a> = (Option<&'a str>, Option<&'a str>);
+
+fn scope(one: &ServiceInstance) -> NamespaceAndGroup<'_> {
+    (one.instance.namespace.as_deref(), one.instance.group.as_deref())
+}
+
+/// What makes instances at different members copies of each other.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ClusterWideId<'a> {
+    id: &'a Key,
+    space: &'static str,
+    scope: NamespaceAndGroup<'a>,
+}
+
+impl<'a> ClusterWideId<'a> {
+    fn of(one: &'a ServiceInstance) -> Option<Self> {
+        Some(Self { space: id_space(&one.instance)?, id: &one.instance.id, scope: scope(one) })
+    }
+}
+
+/// Of several copies, the one with the highest rank counts. The fields are compared in this order.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct CopyRank {
+    /// A copy whose owner or client has gone says nothing against one that is still renewed.
+    is_renewed: bool,
+    registered_at: u64,
+    owner: NodeId,
+}
+
+impl CopyRank {
+    fn of(one: &ServiceInstance) -> Self {
+        Self {
+            is_renewed: owner_answers(one) && !has_lost_its_lease(&one.instance),
+            registered_at: one.instance.registered_at,
+            owner: one.member.peer.id,
+        }
+    }
+}
+
+/// The highest rank for each cluster-wide id of a service.
+struct LatestCopies<'a>(BTreeMap<ClusterWideId<'a>, CopyRank>);
+
+impl<'a> LatestCopies<'a> {
+    fn of(service: &'a Service) -> Self {
+        let mut latest = BTreeMap::new();
+        for one in service.all() {
+            if let Some(id) = ClusterWideId::of(one) {
+                let rank = CopyRank::of(one);
+                latest.entry(id).and_modify(|highest: &mut CopyRank| *highest = rank.max(*highest)).or_insert(rank);
+            }
+        }
+        Self(latest)
+    }
+
+    fn replaces(&self, one: &'a ServiceInstance) -> bool {
+        ClusterWideId::of(one).is_some_and(|id| self.0.get(&id).is_some_and(|highest| *highest > CopyRank::of(one)))
+    }
+}
