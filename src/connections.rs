@@ -42,20 +42,6 @@ pub(crate) struct ClientOrigin {
     pub(crate) has_certificate: bool,
 }
 
-/// Counters of connections.
-#[derive(Default, Debug)]
-pub(crate) struct ConnectionCounters {
-    pub(crate) connections: AtomicU64,
-    pub(crate) refused_full: AtomicU64,
-    pub(crate) accept_failed: AtomicU64,
-    pub(crate) handshakes_failed: AtomicU64,
-    pub(crate) broken: AtomicU64,
-    /// HTTP/2 responses that were refused because the client has not read earlier ones.
-    pub(crate) responses_limited: AtomicU64,
-    /// Connections closed because the client read too slowly. `broken` counts them as well.
-    pub(crate) slow: Arc<AtomicU64>,
-}
-
 /// The open connections of one server.
 #[derive(Debug)]
 pub(crate) struct ClientConnections {

@@ -13,6 +13,7 @@ pub mod checks;
 #[doc(hidden)]
 pub mod compat;
 mod connections;
+mod counters;
 pub mod dns;
 #[doc(hidden)]
 pub mod fallback;

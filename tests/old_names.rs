@@ -107,7 +107,7 @@ fn old_names_are_for_programs_and_not_in_tables() {
     assert_eq!((&debug["offers"]["offers"][0]["record"]["id"], &debug["stories"]), (&json!("x"), &json!([])));
 }
 
-/// Agents of a release that writes neither the old keys nor tags must come to the same fingerprint.
+/// Agents of a release that writes neither the old keys nor the newer ones must come to the same fingerprint.
 #[test]
 fn the_fingerprint_of_a_view_leaves_old_keys_out() {
     let (_agent, http) = Process::agent("a", &["--service", "name=web,addr=h:80,id=x"]);
@@ -117,7 +117,7 @@ fn the_fingerprint_of_a_view_leaves_old_keys_out() {
     assert_eq!(view["instances"][0]["out"], "maintenance");
     let hashed = [&view["members"][0], &view["instances"][0]].map(|row| {
         let mut fields = row.as_object().expect("an object").clone();
-        fields.retain(|key, _| !["is_self", "out", "tags"].contains(&key.as_str()));
+        fields.retain(|key, _| !["gets_calls", "is_self", "out", "tags"].contains(&key.as_str()));
         format!("{}\0", Value::Object(fields))
     });
     assert_eq!(view["fingerprint"], format!("{:016x}", xxhash_rust::xxh3::xxh3_64(hashed.concat().as_bytes())));

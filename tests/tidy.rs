@@ -115,9 +115,39 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/cli/client/write.rs",
     "src/cli/output/printer.rs",
     "src/api/metrics/table.rs",
-    "src/http/server.rs",
+    "src/http/listener.rs",
     "src/api/v2/json.rs",
 ];
+
+/// The folders of the protocols in `src/api`.
+const PROTOCOLS: [&str; 6] = ["consul", "etcd", "eureka", "prometheus", "v2", "xds"];
+
+/// The two files of `src/http` that join the transport and the APIs, and keep their public paths.
+const JOINING_FILES: [&str; 2] = ["src/http/mod.rs", "src/http/server.rs"];
+
+/// So that a protocol can be added, changed or left out by itself.
+#[test]
+fn no_protocol_imports_another_and_no_lower_layer_imports_one() {
+    let mut breaches = Vec::new();
+    for file in rust_files() {
+        let is_in = |folder: &str| file.name.starts_with(&format!("src/{folder}/"));
+        let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("api/{name}"))) {
+            let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("api/{name}")));
+            others.flat_map(|name| [format!("api::{name}"), format!("super::{name}")]).collect()
+        } else if ["catalog", "services", "dns"].into_iter().any(is_in) {
+            vec!["crate::api".to_owned(), "crate::http".to_owned()]
+        } else if is_in("http") && !JOINING_FILES.contains(&file.name.as_str()) {
+            vec!["crate::api".to_owned()]
+        } else {
+            continue;
+        };
+        for (line, code) in file.code() {
+            let found = forbidden.iter().filter(|path| code.contains(*path));
+            breaches.extend(found.map(|path| file.breach(line, format!("it names {path}"))));
+        }
+    }
+    none("no protocol imports another, and no lower layer imports one", breaches);
+}
 
 /// So that old names stay in one place, and today's code can be read without them.
 #[test]

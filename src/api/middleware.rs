@@ -10,7 +10,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::state::HttpState;
-use super::ui;
+use super::{Api, Style, ui};
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::{QueryError, QueryString};
@@ -24,14 +24,15 @@ pub(super) async fn authorize_and_count(
 ) -> Response {
     let figures = &http.counters;
     figures.requests.fetch_add(1, Ordering::Relaxed);
-    if let Some(api) = grpc_api(&http, request.uri().path()) {
+    let api = Api::of_path(request.uri().path());
+    if let Some(api) = api.filter(|api| api.style == Style::Grpc) {
         return serve_grpc(&http, api, request, next).await;
     }
-    let is_native = request.uri().path().starts_with("/v2");
+    let has_json_errors = api.is_some_and(|api| api.style == Style::JsonErrors);
     // Requests are counted by route, not by path: clients could invent any number of paths.
     let route = request.extensions().get::<MatchedPath>().cloned();
     let is_head = request.method() == Method::HEAD;
-    let mut response = match authorize(&http, &request, query) {
+    let mut response = match authorize(&http, api, &request, query) {
         Ok(()) => next.run(request).await,
         Err(refusal) => refusal.into_response(),
     };
@@ -54,34 +55,20 @@ pub(super) async fn authorize_and_count(
     } else if status.is_server_error() {
         figures.server_errors.fetch_add(1, Ordering::Relaxed);
     }
-    if is_native && !is_head && (status.is_client_error() || status.is_server_error()) {
+    if has_json_errors && !is_head && (status.is_client_error() || status.is_server_error()) {
         return as_json(response);
     }
     response
 }
 
-/// An API that is served over gRPC.
-struct GrpcApi {
-    flag: &'static str,
-    is_open: bool,
-}
-
-fn grpc_api(http: &HttpState, path: &str) -> Option<GrpcApi> {
-    match path.split_once('.')?.0 {
-        "/etcdserverpb" | "/v3lockpb" | "/v3electionpb" => Some(GrpcApi { flag: "--etcd", is_open: http.apis.etcd }),
-        "/envoy" => Some(GrpcApi { flag: "--xds", is_open: http.apis.xds }),
-        _ => None,
-    }
-}
-
 /// Runs the handler of a gRPC call, which checks the token or certificate itself.
-async fn serve_grpc(http: &HttpState, api: GrpcApi, request: Request, next: Next) -> Response {
+async fn serve_grpc(http: &HttpState, api: &Api, request: Request, next: Next) -> Response {
     http.counters.grpc_calls.fetch_add(1, Ordering::Relaxed);
     // Browsers send `Origin` with every POST request, so no web page gets past this.
     let response = if request.version() != Version::HTTP_2 || request.headers().contains_key(header::ORIGIN) {
         ErrorResponse::bad_request("this path is for gRPC clients, over HTTP/2").into_response()
-    } else if !api.is_open {
-        tonic::Status::unimplemented(format!("this API is closed; start the tidings agent with {}", api.flag))
+    } else if let Some(switch) = api.closed_by(&http.apis) {
+        tonic::Status::unimplemented(format!("this API is closed; start the tidings agent with --{}", switch.name))
             .into_http()
     } else if request.extensions().get::<MatchedPath>().is_none() {
         let text = format!("tidings does not serve {}; it serves xDS only as ADS, version 3", request.uri().path());
@@ -111,22 +98,21 @@ fn as_json(response: Response) -> Response {
     told
 }
 
-fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, QueryError>) -> Result<(), ErrorResponse> {
+fn authorize(
+    http: &HttpState,
+    api: Option<&Api>,
+    request: &Request,
+    query: Result<QueryString, QueryError>,
+) -> Result<(), ErrorResponse> {
     let path = request.uri().path();
     if path == "/livez" || path == "/readyz" {
         return Ok(());
     }
     let query = query?;
-    let is_eureka = path.starts_with("/eureka/");
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
-    if is_eureka && !cfg!(feature = "eureka") {
-        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, "this agent was built without the feature eureka"));
-    }
-    if is_eureka && !is_read && !http.apis.eureka {
-        let text = "this API is open only for reading; start the tidings agent with --eureka";
-        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
-    }
-    let basic = basic_token(request.headers()).filter(|_| is_eureka);
+    api.map_or(Ok(()), |api| require_open(http, api, is_read))?;
+    let basic =
+        basic_token(request.headers()).filter(|_| api.is_some_and(|api| api.style == Style::BasicAuthentication));
     let token = token(request.headers(), &query).or(basic.as_deref());
     // Foreign web pages know no token, so a request with a valid one cannot come from such a page.
     let tokens = http.config.tokens();
@@ -150,6 +136,19 @@ fn authorize(http: &HttpState, request: &Request, query: Result<QueryString, Que
         }
         None => Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, "this token is not known here")),
     }
+}
+
+/// Refuses a request for an API that this agent lacks, or has not opened for it.
+fn require_open(http: &HttpState, api: &Api, is_read: bool) -> Result<(), ErrorResponse> {
+    let Some(switch) = api.closed_by(&http.apis) else { return Ok(()) };
+    let name = switch.name;
+    let why = match (api.routes, switch.closes_reads) {
+        (None, _) => format!("this agent was built without the feature {name}"),
+        (_, true) => format!("this API is closed; start the tidings agent with --{name}"),
+        (_, false) if is_read => return Ok(()),
+        (_, false) => format!("this API is open only for reading; start the tidings agent with --{name}"),
+    };
+    Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, why))
 }
 
 fn required_scope(method: &Method, path: &str) -> TokenScope {

@@ -4,7 +4,6 @@
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use axum::http::StatusCode;
 use tokio::sync::watch;
@@ -13,53 +12,21 @@ use tokio::time::Instant;
 use crate::catalog::changes::Changes;
 use crate::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
 use crate::catalog::index_updater::ChangeIndexUpdater;
-use crate::connections::{CONNECTIONS_MAX, ClientConnections, ConnectionCounters, max_connections};
+use crate::connections::{CONNECTIONS_MAX, ClientConnections, max_connections};
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
-use crate::http::certificate::{CertificateReloads, ServerCertificate};
 use crate::http::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
+use crate::http::counters::{GaugeGuard, HttpCounters, HttpStats};
 use crate::http::error_response::ErrorResponse;
+use crate::http::listener::Transport;
 use crate::http::query::BlockingQuery;
 use crate::services::LocalServices;
-use tidings::net::name_counters::NameCounters;
 use tidings::registry::Registry;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};
 
 const KNOWS_NOTHING: &str =
     "the agent has reached no other member since its start, and cannot tell which services exist";
-
-/// Counters of HTTP requests.
-#[derive(Default, Debug)]
-pub(crate) struct HttpCounters {
-    pub(crate) requests: AtomicU64,
-    pub(crate) client_errors: AtomicU64,
-    pub(crate) server_errors: AtomicU64,
-    pub(crate) unauthorized: AtomicU64,
-    pub(crate) forbidden: AtomicU64,
-    pub(crate) bodies_refused: AtomicU64,
-    /// Request bodies refused because too many bytes of others were being read.
-    pub(crate) bodies_limited: AtomicU64,
-    /// Bytes of request bodies that are being read now.
-    pub(crate) bodies_bytes: AtomicU64,
-    pub(crate) unsupported: AtomicU64,
-    /// Requests that are waiting for a change now.
-    pub(crate) polls_open: AtomicU64,
-    /// Event streams that are open now.
-    pub(crate) streams_open: AtomicU64,
-    /// Event streams refused because too many were open.
-    pub(crate) streams_refused: AtomicU64,
-    pub(crate) grpc_calls: AtomicU64,
-    /// gRPC calls that ended with an error.
-    pub(crate) grpc_errors: AtomicU64,
-    pub(crate) grpc_streams_open: AtomicU64,
-    /// gRPC streams, watches, leases and subscriptions that were refused at a limit.
-    pub(crate) grpc_limited: AtomicU64,
-    /// xDS responses that a client rejected, and requests for types of resources that do not exist here.
-    pub(crate) xds_rejections: AtomicU64,
-    /// Requests by route and status code.
-    pub(crate) by_route: NameCounters<u16>,
-}
 
 /// The state that all HTTP handlers share.
 pub(crate) struct HttpState {
@@ -76,10 +43,8 @@ pub(crate) struct HttpState {
     /// The address on which the HTTP server listens.
     pub(crate) addr: SocketAddr,
     pub(crate) closing: watch::Receiver<bool>,
-    pub(crate) connection_counters: Arc<ConnectionCounters>,
     pub(crate) connections: Arc<ClientConnections>,
-    certificate: Option<Arc<ServerCertificate>>,
-    pub(crate) counters: HttpCounters,
+    pub(crate) counters: Arc<HttpCounters>,
     pub(crate) dns: Option<DnsCountersHandle>,
     pub(crate) apis: OptionalApis,
     pub(crate) started_at: Instant,
@@ -96,7 +61,6 @@ impl HttpState {
         services: LocalServices,
         config: HttpServerConfig,
         addr: SocketAddr,
-        certificate: Option<Arc<ServerCertificate>>,
         closing: watch::Receiver<bool>,
     ) -> Self {
         let registry = services.registry().clone();
@@ -111,10 +75,8 @@ impl HttpState {
             config: ReloadableConfig::new(config.tokens, config.settings, config.drain_timeout),
             addr,
             closing,
-            connection_counters: Arc::default(),
             connections: ClientConnections::new(CONNECTIONS_MAX.min(max_connections().0)),
-            certificate,
-            counters: HttpCounters::default(),
+            counters: Arc::default(),
             dns: config.dns,
             apis: config.apis,
             started_at: Instant::now(),
@@ -214,96 +176,25 @@ impl HttpState {
         }
     }
 
-    /// The names of all metrics of the HTTP server, in the order in which [`each`](Self::each) reads them.
-    pub(crate) const METRICS: [&'static str; 28] = [
-        "http_requests",
-        "http_client_errors",
-        "http_server_errors",
-        "http_unauthorized",
-        "http_forbidden",
-        "http_bodies_refused",
-        "http_bodies_limited",
-        "http_unsupported",
-        "http_polls_open",
-        "http_streams_open",
-        "http_streams_refused",
-        "http_grpc_calls",
-        "http_grpc_errors",
-        "http_grpc_streams_open",
-        "http_grpc_limited",
-        "http_xds_rejections",
-        "http_responses_limited",
-        "http_connections",
-        "http_connections_open",
-        "http_connections_refused",
-        "http_connections_evicted",
-        "http_connections_broken",
-        "http_connections_slow",
-        "http_accepts_failed",
-        "http_handshakes_failed",
-        "http_certificates_loaded",
-        "http_certificates_refused",
-        "log_lines_dropped",
-    ];
+    /// The counters of the HTTP server, with the numbers that other parts keep.
+    pub(crate) fn stats(&self) -> HttpStats {
+        HttpStats {
+            connections_open: self.connections.open(),
+            connections_evicted: self.connections.evicted(),
+            log_lines_dropped: crate::log::lines_dropped(),
+            ..self.counters.read()
+        }
+    }
 
-    /// Every metric of the HTTP server, as its name and value.
-    pub(crate) fn each(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
-        let (figures, traffic) = (&self.counters, &self.connection_counters);
-        let of = |figure: &AtomicU64| figure.load(Ordering::Relaxed);
-        let certificate = self.certificate.as_ref();
-        let readings = |one: fn(&CertificateReloads) -> &AtomicU64| {
-            certificate.map_or(0, |certificate| of(one(&certificate.reloads)))
-        };
-        let values = [
-            of(&figures.requests),
-            of(&figures.client_errors),
-            of(&figures.server_errors),
-            of(&figures.unauthorized),
-            of(&figures.forbidden),
-            of(&figures.bodies_refused),
-            of(&figures.bodies_limited),
-            of(&figures.unsupported),
-            of(&figures.polls_open),
-            of(&figures.streams_open),
-            of(&figures.streams_refused),
-            of(&figures.grpc_calls),
-            of(&figures.grpc_errors),
-            of(&figures.grpc_streams_open),
-            of(&figures.grpc_limited),
-            of(&figures.xds_rejections),
-            of(&traffic.responses_limited),
-            of(&traffic.connections),
-            self.connections.open(),
-            of(&traffic.refused_full),
-            self.connections.evicted(),
-            of(&traffic.broken),
-            of(&traffic.slow),
-            of(&traffic.accept_failed),
-            of(&traffic.handshakes_failed),
-            readings(|readings| &readings.taken),
-            readings(|readings| &readings.refused),
-            crate::log::lines_dropped(),
-        ];
-        Self::METRICS.into_iter().zip(values)
+    pub(crate) fn transport(&self) -> Transport {
+        Transport {
+            counters: Arc::clone(&self.counters),
+            closing: self.closing.clone(),
+            panics: self.registry.panics().clone(),
+        }
     }
 }
 
 fn fail_with(why: Option<String>) -> Result<(), ErrorResponse> {
     why.map_or(Ok(()), |why| Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, why)))
-}
-
-/// Increments a counter, and decrements it when dropped.
-pub(crate) struct GaugeGuard<'a>(&'a AtomicU64);
-
-impl<'a> GaugeGuard<'a> {
-    pub(crate) fn new(counter: &'a AtomicU64) -> Self {
-        counter.fetch_add(1, Ordering::Relaxed);
-        Self(counter)
-    }
-}
-
-impl Drop for GaugeGuard<'_> {
-    fn drop(&mut self) {
-        self.0.fetch_sub(1, Ordering::Relaxed);
-    }
 }

@@ -6,115 +6,118 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::RecordType;
 
-/// Declares the counters and their snapshot from one list. Each entry has a description, a field and a metric name.
-macro_rules! counters {
-    ($($(#[doc = $doc:literal])+ $name:ident => $told:literal,)+) => {
-        /// The live counters of the DNS server.
-        #[derive(Default, Debug)]
-        pub(super) struct DnsCounters {
-            $(pub(super) $name: DnsCounter,)+
-        }
-
-        /// The counters of a DNS server since its start.
-        #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-        #[non_exhaustive]
-        pub struct DnsStats {
-            $($(#[doc = $doc])+ pub $name: u64,)+
-        }
-
-        impl DnsCounters {
-            fn read(&self) -> DnsStats {
-                DnsStats { $($name: self.$name.read(),)+ }
-            }
-        }
-
-        impl DnsStats {
-            /// Every metric, as its name and value.
-            pub fn each(&self) -> impl Iterator<Item = (&'static str, u64)> + use<> {
-                [$(($told, self.$name),)+].into_iter()
-            }
-        }
-    };
-}
+use crate::counters::{LabeledFamily, counters};
 
 counters! {
-    /// Queries over UDP.
-    udp => "dns_queries_udp",
-    /// Queries over TCP.
-    tcp => "dns_queries_tcp",
-    /// Queries for A records.
-    a => "dns_queries_a",
-    /// Queries for AAAA records.
-    aaaa => "dns_queries_aaaa",
-    /// Queries for SRV records.
-    srv => "dns_queries_srv",
-    /// Queries for TXT records.
-    txt => "dns_queries_txt",
-    /// Queries for PTR records.
-    ptr => "dns_queries_ptr",
-    /// Queries for SOA records.
-    soa => "dns_queries_soa",
-    /// Queries for NS records.
-    ns => "dns_queries_ns",
-    /// Queries for records of any type.
-    any => "dns_queries_any",
-    /// Queries for record types that have no counter of their own.
-    other => "dns_queries_other",
-    /// Responses with records.
-    answered => "dns_answers_found",
-    /// Responses which say that the name exists, but has no records of the queried type.
-    nodata => "dns_answers_nodata",
-    /// Responses which say that the name does not exist.
-    nxdomain => "dns_answers_nxdomain",
-    /// Responses which say that this server is not responsible for the name.
-    refused => "dns_answers_refused",
-    /// Responses without a result, because the member has not joined yet or has stopped.
-    servfail => "dns_answers_servfail",
-    /// Responses to malformed queries.
-    formerr => "dns_answers_formerr",
-    /// Responses to messages that are not queries, such as updates.
-    notimp => "dns_answers_notimp",
-    /// Responses to queries with an unknown EDNS version.
-    badvers => "dns_answers_badvers",
-    /// Responses that were marked as truncated, because not all their records fit.
-    truncated => "dns_truncated",
-    /// Responses without some records, because there were more records than `ANSWERS_MAX`.
-    capped => "dns_capped",
-    /// Responses with the last known good instances, because no healthy one was left.
-    stale => "dns_answers_stale",
-    /// Responses sent while the member was isolated from all others.
-    isolated => "dns_answers_isolated",
-    /// Queries over UDP above the rate limit of their network that were told to use TCP.
-    slipped => "dns_rate_limited_truncated",
-    /// Queries over UDP above the rate limit of their network that got no response.
-    limited => "dns_rate_limited_dropped",
-    /// Messages that got no response, because they were responses themselves or shorter than a header.
-    dropped => "dns_malformed",
-    /// Responses that could not be sent.
-    sends_failed => "dns_sends_failed",
-    /// Times that receiving over UDP failed.
-    receives_failed => "dns_receives_failed",
-    /// TCP connections that clients opened.
-    connections => "dns_connections",
-    /// TCP connections that are open now.
-    connections_open => "dns_connections_open",
-    /// TCP connections closed at once, because too many were open.
-    connections_full => "dns_connections_refused",
-    /// TCP connections closed at once, because too many of the same network were open.
-    connections_crowded => "dns_connections_refused_network",
-    /// TCP connections closed because no query came in time, or the client did not read a response in time.
-    connections_idle => "dns_connections_idle",
-    /// Idle TCP connections closed for new ones.
-    connections_evicted => "dns_connections_evicted",
-    /// TCP connections that broke within a query, or on which the client sent something other than queries.
-    connections_broken => "dns_connections_broken",
-    /// Times that a TCP connection could not be accepted.
-    accepts_failed => "dns_accepts_failed",
-    /// Names of services and members that the DNS server remembers now.
-    heard => "dns_names_remembered",
-    /// Times that the DNS server forgot names, because it remembered too many.
-    forgotten => "dns_names_forgotten",
+    /// The live counters of the DNS server.
+    live pub(super) struct DnsCounters(DnsCounter, DnsCounter::read) {}
+    /// The counters of a DNS server since its start.
+    pub struct DnsStats {
+        /// Queries over UDP.
+        udp: "dns_queries_udp" => Series(&TRANSPORT_QUERIES, "udp"),
+        /// Queries over TCP.
+        tcp: "dns_queries_tcp" => Series(&TRANSPORT_QUERIES, "tcp"),
+        /// Queries for A records.
+        a: "dns_queries_a" => Series(&QUERIES, "A"),
+        /// Queries for AAAA records.
+        aaaa: "dns_queries_aaaa" => Series(&QUERIES, "AAAA"),
+        /// Queries for SRV records.
+        srv: "dns_queries_srv" => Series(&QUERIES, "SRV"),
+        /// Queries for TXT records.
+        txt: "dns_queries_txt" => Series(&QUERIES, "TXT"),
+        /// Queries for PTR records.
+        ptr: "dns_queries_ptr" => Series(&QUERIES, "PTR"),
+        /// Queries for SOA records.
+        soa: "dns_queries_soa" => Series(&QUERIES, "SOA"),
+        /// Queries for NS records.
+        ns: "dns_queries_ns" => Series(&QUERIES, "NS"),
+        /// Queries for records of any type.
+        any: "dns_queries_any" => Series(&QUERIES, "ANY"),
+        /// Queries for record types that have no counter of their own.
+        other: "dns_queries_other" => Series(&QUERIES, "other"),
+        /// Responses with records.
+        answered: "dns_answers_found" => Series(&ANSWERS, "found"),
+        /// Responses which say that the name exists, but has no records of the queried type.
+        nodata: "dns_answers_nodata" => Series(&ANSWERS, "nodata"),
+        /// Responses which say that the name does not exist.
+        nxdomain: "dns_answers_nxdomain" => Series(&ANSWERS, "nxdomain"),
+        /// Responses which say that this server is not responsible for the name.
+        refused: "dns_answers_refused" => Series(&ANSWERS, "refused"),
+        /// Responses without a result, because the member has not joined yet or has stopped.
+        servfail: "dns_answers_servfail" => Series(&ANSWERS, "servfail"),
+        /// Responses to malformed queries.
+        formerr: "dns_answers_formerr" => Series(&ANSWERS, "formerr"),
+        /// Responses to messages that are not queries, such as updates.
+        notimp: "dns_answers_notimp" => Series(&ANSWERS, "notimp"),
+        /// Responses to queries with an unknown EDNS version.
+        badvers: "dns_answers_badvers" => Series(&ANSWERS, "badvers"),
+        /// Responses that were marked as truncated, because not all their records fit.
+        truncated: "dns_truncated" => Series(&ANSWERS_SHORT, "truncated"),
+        /// Responses without some records, because there were more records than `ANSWERS_MAX`.
+        capped: "dns_capped" => Series(&ANSWERS_SHORT, "capped"),
+        /// DNS responses with the last known good instances, because no healthy one was left.
+        stale: "dns_answers_stale" => Counter,
+        /// DNS responses sent while this member was isolated.
+        isolated: "dns_answers_isolated" => Counter,
+        /// Queries over UDP above the rate limit of their network that were told to use TCP.
+        slipped: "dns_rate_limited_truncated" => Series(&RATE_LIMITED, "truncated"),
+        /// Queries over UDP above the rate limit of their network that got no response.
+        limited: "dns_rate_limited_dropped" => Series(&RATE_LIMITED, "none"),
+        /// DNS datagrams that were not a query.
+        dropped: "dns_malformed" => Counter,
+        /// Responses that could not be sent.
+        sends_failed: "dns_sends_failed" => Series(&FAILURES, "send"),
+        /// Times that receiving over UDP failed.
+        receives_failed: "dns_receives_failed" => Series(&FAILURES, "receive"),
+        /// DNS connections that clients opened.
+        connections: "dns_connections" => Counter,
+        /// DNS connections that are open.
+        connections_open: "dns_connections_open" => Gauge,
+        /// TCP connections closed at once, because too many were open.
+        connections_full: "dns_connections_refused" => Limit("dns_connections"),
+        /// TCP connections closed at once, because too many of the same network were open.
+        connections_crowded: "dns_connections_refused_network" => Limit("dns_connections_of_one_network"),
+        /// TCP connections closed because no query came in time, or the client did not read a response in time.
+        connections_idle: "dns_connections_idle" => Series(&CONNECTIONS_CUT, "idle"),
+        /// Idle TCP connections closed for new ones.
+        connections_evicted: "dns_connections_evicted" => Series(&CONNECTIONS_CUT, "evicted"),
+        /// TCP connections that broke within a query, or on which the client sent something other than queries.
+        connections_broken: "dns_connections_broken" => Series(&CONNECTIONS_CUT, "broken"),
+        /// Times that a TCP connection could not be accepted.
+        accepts_failed: "dns_accepts_failed" => Series(&FAILURES, "accept"),
+        /// Names of services and members that DNS remembers.
+        heard: "dns_names_remembered" => Gauge,
+        /// Times that the DNS server forgot names, because it remembered too many.
+        forgotten: "dns_names_forgotten" => Limit("dns_names"),
+    }
 }
+
+const QUERIES: LabeledFamily =
+    LabeledFamily { name: "tidings_dns_queries", label: "type", help: "DNS queries by record type." };
+const TRANSPORT_QUERIES: LabeledFamily =
+    LabeledFamily { name: "tidings_dns_transport_queries", label: "transport", help: "DNS queries by transport." };
+const ANSWERS: LabeledFamily =
+    LabeledFamily { name: "tidings_dns_answers", label: "code", help: "DNS responses by result." };
+const ANSWERS_SHORT: LabeledFamily = LabeledFamily {
+    name: "tidings_dns_answers_short",
+    label: "why",
+    help: "DNS responses without some records: they did not fit, or exceeded the limit on records.",
+};
+const RATE_LIMITED: LabeledFamily = LabeledFamily {
+    name: "tidings_dns_rate_limited",
+    label: "answer",
+    help: "DNS queries above the rate limit of their network.",
+};
+const FAILURES: LabeledFamily = LabeledFamily {
+    name: "tidings_dns_failures",
+    label: "of",
+    help: "Errors of the operating system while serving DNS.",
+};
+const CONNECTIONS_CUT: LabeledFamily = LabeledFamily {
+    name: "tidings_dns_connections_cut",
+    label: "why",
+    help: "DNS connections that were closed early.",
+};
 
 /// A counter that several threads can share.
 #[derive(Default, Debug)]

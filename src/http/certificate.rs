@@ -2,22 +2,14 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 
 use arc_swap::ArcSwap;
 use tokio_rustls::TlsAcceptor;
 
 use super::config::{HTTP_LOG, HttpsFiles};
+use super::counters::HttpCounters;
 use tidings::net::tls::{self, Https, PemError};
-
-/// Counters of attempts to read the certificate files again.
-#[derive(Default, Debug)]
-pub(crate) struct CertificateReloads {
-    /// Times that the files had a new certificate, which was then used.
-    pub(crate) taken: AtomicU64,
-    /// Times that the files could not be used, so that the previous certificate stayed.
-    pub(crate) refused: AtomicU64,
-}
 
 /// The certificate in use, and the files it came from.
 #[derive(Debug)]
@@ -25,7 +17,6 @@ pub(crate) struct ServerCertificate {
     files: HttpsFiles,
     client_authority: Option<PathBuf>,
     now: ArcSwap<Https>,
-    pub(crate) reloads: CertificateReloads,
 }
 
 impl ServerCertificate {
@@ -35,7 +26,7 @@ impl ServerCertificate {
     /// The files cannot be used.
     pub(crate) fn read(files: HttpsFiles, client_authority: Option<PathBuf>) -> Result<Self, PemError> {
         let now = ArcSwap::from_pointee(tls::https(&files.certificate, &files.key, client_authority.as_deref())?);
-        Ok(Self { files, client_authority, now, reloads: CertificateReloads::default() })
+        Ok(Self { files, client_authority, now })
     }
 
     /// Reads the files again and returns whether the certificate changed. Handshakes in progress continue with the
@@ -43,7 +34,7 @@ impl ServerCertificate {
     ///
     /// # Errors
     /// The files cannot be used, or do not belong together. The previous certificate stays in use.
-    pub(crate) fn reload(&self) -> Result<bool, PemError> {
+    pub(crate) fn reload(&self, counters: &HttpCounters) -> Result<bool, PemError> {
         match tls::https(&self.files.certificate, &self.files.key, self.client_authority.as_deref()) {
             Ok(read) if read.chain == self.now.load().chain => {
                 // The authority of clients may have changed.
@@ -52,12 +43,12 @@ impl ServerCertificate {
             }
             Ok(read) => {
                 self.now.store(Arc::new(read));
-                self.reloads.taken.fetch_add(1, Ordering::Relaxed);
+                counters.certificates_loaded.fetch_add(1, Ordering::Relaxed);
                 tracing::info!(target: HTTP_LOG, path = %self.files.certificate.display(), "a new certificate is in use");
                 Ok(true)
             }
             Err(error) => {
-                self.reloads.refused.fetch_add(1, Ordering::Relaxed);
+                counters.certificates_refused.fetch_add(1, Ordering::Relaxed);
                 tracing::warn!(target: HTTP_LOG, %error, "the certificate cannot be read again; the previous one stays in use");
                 Err(error)
             }

@@ -2,7 +2,6 @@
 //!
 //! tonic frames the messages as plain bytes, so that its generic code is compiled once and not for each method.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use axum::body::Body;
@@ -16,8 +15,9 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, Encoder};
 use tonic::{Status, Streaming};
 
+use super::counters::{GaugeGuard, HttpCounters};
 use super::error_response::with_type;
-use crate::api::state::{GaugeGuard, HttpState};
+use super::listener::Transport;
 
 /// Maximum number of open gRPC streams.
 const GRPC_STREAMS_MAX: u64 = 16_384;
@@ -34,8 +34,8 @@ pub(crate) fn reply(message: &impl Message) -> Response {
 
 /// Reads the request of a call that has only one.
 #[cfg(feature = "etcd")]
-pub(crate) async fn request<M: Message + Default>(http: &HttpState, body: Body) -> Result<M, Status> {
-    let bytes = super::request_json::read_in_time(body, &http.counters).await?;
+pub(crate) async fn request<M: Message + Default>(counters: &HttpCounters, body: Body) -> Result<M, Status> {
+    let bytes = super::request_json::read_in_time(body, counters).await?;
     let message = messages(Body::from(bytes), super::BODY_BYTES_MAX).message().await?;
     decode(message.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
 }
@@ -50,7 +50,7 @@ pub(crate) async fn anonymous_request<M: Message + Default>(body: Body) -> Resul
 /// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, or the server
 /// closes.
 pub(crate) fn stream<F>(
-    http: &Arc<HttpState>,
+    transport: Transport,
     body: Body,
     request_bytes_max: usize,
     serve: impl FnOnce(GrpcStream) -> F,
@@ -61,24 +61,24 @@ where
     let (responses, receiver) = mpsc::channel(1);
     let serving =
         Box::pin(serve(GrpcStream { requests: messages(body, request_bytes_max), responses: responses.clone() }));
-    let (http, panics) = (Arc::clone(http), http.registry.panics().clone());
+    let panics = transport.panics.clone();
     tokio::spawn(panics.contained("serves a gRPC stream", async move {
-        if let Err(status) = run_stream(&http, serving).await {
+        if let Err(status) = run_stream(&transport, serving).await {
             // Sending fails if the client is gone, which is the usual end of a stream.
             if responses.send(Err(Box::new(status))).await.is_ok() {
-                http.counters.grpc_errors.fetch_add(1, Ordering::Relaxed);
+                transport.counters.grpc_errors.fetch_add(1, Ordering::Relaxed);
             }
         }
     }));
     response(receiver)
 }
 
-async fn run_stream(http: &HttpState, serving: impl Future<Output = Result<(), Status>>) -> Result<(), Status> {
-    let _open = GaugeGuard::new(&http.counters.grpc_streams_open);
-    if http.counters.grpc_streams_open.load(Ordering::Relaxed) > GRPC_STREAMS_MAX {
-        return Err(limited(http, "open gRPC streams", GRPC_STREAMS_MAX as usize));
+async fn run_stream(transport: &Transport, serving: impl Future<Output = Result<(), Status>>) -> Result<(), Status> {
+    let _open = GaugeGuard::new(&transport.counters.grpc_streams_open);
+    if transport.counters.grpc_streams_open.load(Ordering::Relaxed) > GRPC_STREAMS_MAX {
+        return Err(limited(&transport.counters, "open gRPC streams", GRPC_STREAMS_MAX as usize));
     }
-    let mut closing = http.closing.clone();
+    let mut closing = transport.closing.clone();
     tokio::select! {
         biased;
         _ = closing.wait_for(|is_closing| *is_closing) => Err(Status::unavailable("the agent is shutting down")),
@@ -87,8 +87,8 @@ async fn run_stream(http: &HttpState, serving: impl Future<Output = Result<(), S
 }
 
 /// Counts a refusal at a limit, and returns its error.
-pub(crate) fn limited(http: &HttpState, what: &str, limit: usize) -> Status {
-    http.counters.grpc_limited.fetch_add(1, Ordering::Relaxed);
+pub(crate) fn limited(counters: &HttpCounters, what: &str, limit: usize) -> Status {
+    counters.grpc_limited.fetch_add(1, Ordering::Relaxed);
     Status::resource_exhausted(format!("the limit of {limit} {what} is reached; end some, or use another agent"))
 }
 

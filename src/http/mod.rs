@@ -14,12 +14,14 @@
 
 pub mod auth;
 pub mod body;
-pub(crate) mod certificate;
+mod certificate;
 pub(crate) mod config;
 pub(crate) mod content_negotiation;
+pub(crate) mod counters;
 pub(crate) mod error_response;
 #[cfg(feature = "grpc")]
 pub(crate) mod grpc;
+pub(crate) mod listener;
 pub mod query;
 pub(crate) mod request_json;
 pub mod server;

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::body::Body;
-use axum::extract::{FromRef, FromRequest, Request};
+use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde_json::Value;
 
 use super::body;
+use super::counters::HttpCounters;
 use super::error_response::ErrorResponse;
-use crate::api::state::{HttpCounters, HttpState};
 
 /// Maximum size of a request body, in bytes.
 pub const BODY_BYTES_MAX: usize = 512 * 1024;
@@ -26,15 +26,13 @@ pub(crate) const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
 /// A request body parsed as JSON, whatever its content type. An empty body counts as an empty object.
 pub(crate) struct RequestJson(pub(crate) Value);
 
-impl<S: Sync> FromRequest<S> for RequestJson
-where
-    Arc<HttpState>: FromRef<S>,
-{
+impl<S: Sync> FromRequest<S> for RequestJson {
     type Rejection = ErrorResponse;
 
-    async fn from_request(request: Request, state: &S) -> Result<Self, ErrorResponse> {
-        let http = Arc::<HttpState>::from_ref(state);
-        Ok(Self(body::parse(&read_in_time(request.into_body(), &http.counters).await?)?))
+    async fn from_request(request: Request, _: &S) -> Result<Self, ErrorResponse> {
+        let (head, body) = request.into_parts();
+        let counters = head.extensions.get::<Arc<HttpCounters>>().expect("the listener adds them to every request");
+        Ok(Self(body::parse(&read_in_time(body, counters).await?)?))
     }
 }
 

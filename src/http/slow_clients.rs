@@ -3,13 +3,14 @@
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep};
 
+use super::counters::HttpCounters;
 use crate::connections::ClientConnection;
 
 /// Time within which a client must read [`WRITE_BYTES_MIN`] bytes while more data waits for it.
@@ -25,7 +26,7 @@ pub const WRITE_BYTES_MIN: u64 = 64 * 1024;
 pub(super) struct MinimumSpeedStream<S> {
     stream: S,
     /// Counts clients that were disconnected because they read too slowly.
-    slow: Arc<AtomicU64>,
+    counters: Arc<HttpCounters>,
     /// The deadline of the client; set while data waits to be written.
     deadline: Option<ReadDeadline>,
     /// Informed when a write has to wait, and when all data is written.
@@ -40,8 +41,8 @@ struct ReadDeadline {
 }
 
 impl<S> MinimumSpeedStream<S> {
-    pub(super) fn new(stream: S, slow: Arc<AtomicU64>, connection: Arc<ClientConnection>) -> Self {
-        Self { stream, slow, deadline: None, connection }
+    pub(super) fn new(stream: S, counters: Arc<HttpCounters>, connection: Arc<ClientConnection>) -> Self {
+        Self { stream, counters, deadline: None, connection }
     }
 
     /// Passes on the result of a write. While writes have to wait, enforces the minimum reading speed.
@@ -69,7 +70,7 @@ impl<S> MinimumSpeedStream<S> {
             behind.bytes_read = 0;
             behind.until.as_mut().reset(Instant::now() + WRITE_WAIT_MAX);
         }
-        self.slow.fetch_add(1, Ordering::Relaxed);
+        self.counters.connections_slow.fetch_add(1, Ordering::Relaxed);
         Poll::Ready(Err(io::Error::new(io::ErrorKind::TimedOut, "the client reads too slowly")))
     }
 }

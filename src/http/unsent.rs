@@ -9,8 +9,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse as _, Response};
 use http_body_util::BodyExt as _;
 
+use super::counters::HttpCounters;
 use super::error_response::ErrorResponse;
-use crate::connections::ConnectionCounters;
 
 /// A connection gets no further responses while this many bytes wait for its client.
 const UNSENT_BYTES_MAX: u64 = 16 * 1024 * 1024;
@@ -25,11 +25,11 @@ pub(super) struct CompleteResponse {
 #[derive(Clone)]
 pub(super) struct UnsentResponses {
     bytes: Arc<AtomicU64>,
-    counters: Arc<ConnectionCounters>,
+    counters: Arc<HttpCounters>,
 }
 
 impl UnsentResponses {
-    pub(super) fn new(counters: Arc<ConnectionCounters>) -> Self {
+    pub(super) fn new(counters: Arc<HttpCounters>) -> Self {
         Self { bytes: Arc::default(), counters }
     }
 

@@ -16,8 +16,8 @@ use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
 use super::{ConsulApi, JSON, empty_ok, owned, register};
+use crate::api::operations;
 use crate::api::state::HttpState;
-use crate::api::v2;
 use crate::catalog::index::WatchedSubject;
 use crate::checks::{CheckOutcome, Level};
 use crate::http::body::JsonBody;
@@ -126,7 +126,7 @@ pub(super) async fn metrics(
     if query.value("format") == Some("prometheus") {
         return crate::api::metrics::page(&http, &headers).await;
     }
-    let figures = v2::metrics(&http).await?;
+    let figures = operations::metrics(&http).await?;
     let gauge = |(name, value): (&'static str, u64)| json!({ "Name": name, "Value": value, "Labels": {} });
     let answer = json!({
         "Gauges": figures.into_iter().map(gauge).collect::<Vec<_>>(),
@@ -431,7 +431,7 @@ pub(super) async fn join(
     State(http): State<Arc<HttpState>>,
     Path(address): Path<String>,
 ) -> Result<Response, ErrorResponse> {
-    let joined = v2::join(&http, &[owned(&address)], v2::JOIN_WAIT).await?;
+    let joined = operations::join::join(&http, &[owned(&address)], operations::join::JOIN_WAIT).await?;
     if joined.is_empty() {
         let text = format!("nobody at {address} is a member yet; it is tried on");
         return Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, text));
@@ -440,7 +440,7 @@ pub(super) async fn join(
 }
 
 pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
-    v2::drain_all(&http, http.config.drain_timeout()).await?;
+    operations::drain_all(&http, http.config.drain_timeout()).await?;
     Ok(empty_ok())
 }
 
@@ -448,6 +448,6 @@ pub(super) async fn force_leave(
     State(http): State<Arc<HttpState>>,
     Path(node): Path<String>,
 ) -> Result<Response, ErrorResponse> {
-    v2::forget::by_name(&http, &node, false).await?;
+    operations::forget::by_name(&http, &node, false).await?;
     Ok(empty_ok())
 }

@@ -92,7 +92,8 @@ impl ConsulApi {
 }
 
 /// All supported routes under `/v1`.
-pub(super) fn router(api: ConsulApi) -> Router<Arc<HttpState>> {
+pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let api = ConsulApi::new(Arc::clone(http));
     Router::new()
         .route("/v1/catalog/services", get(catalog::services))
         .route("/v1/catalog/service/{service}", get(catalog::service))

@@ -282,7 +282,7 @@ impl EtcdLeases {
         if table.len() >= ETCD_LEASES_MAX && !table.contains_key(&id) {
             table.retain(|id, lease| self.is_valid(*id, lease));
             if table.len() >= ETCD_LEASES_MAX {
-                return Err(limited(&self.http, "leases", ETCD_LEASES_MAX));
+                return Err(limited(&self.http.counters, "leases", ETCD_LEASES_MAX));
             }
         }
         Ok(table)

@@ -70,25 +70,27 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         return Err(not_joined());
     }
     Ok(match method {
-        "KV/Range" => reply(&kv::range(&api, &request(http, body).await?)?),
-        "KV/Put" => reply(&kv::put(&api, &request(http, body).await?).await?),
-        "KV/DeleteRange" => reply(&kv::delete_range(&api, &request(http, body).await?).await?),
-        "KV/Txn" => reply(&kv::txn(&api, &request(http, body).await?, &head.headers).await?),
-        "Watch/Watch" => grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream)),
-        "Lease/LeaseGrant" => reply(&api.leases.grant(&request(http, body).await?)?),
-        "Lease/LeaseRevoke" => reply(&api.leases.revoke(request(http, body).await?).await?),
-        "Lease/LeaseTimeToLive" => reply(&api.leases.time_to_live(&request(http, body).await?)),
+        "KV/Range" => reply(&kv::range(&api, &request(&http.counters, body).await?)?),
+        "KV/Put" => reply(&kv::put(&api, &request(&http.counters, body).await?).await?),
+        "KV/DeleteRange" => reply(&kv::delete_range(&api, &request(&http.counters, body).await?).await?),
+        "KV/Txn" => reply(&kv::txn(&api, &request(&http.counters, body).await?, &head.headers).await?),
+        "Watch/Watch" => {
+            grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream))
+        }
+        "Lease/LeaseGrant" => reply(&api.leases.grant(&request(&http.counters, body).await?)?),
+        "Lease/LeaseRevoke" => reply(&api.leases.revoke(request(&http.counters, body).await?).await?),
+        "Lease/LeaseTimeToLive" => reply(&api.leases.time_to_live(&request(&http.counters, body).await?)),
         "Lease/LeaseKeepAlive" => {
             let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
-            grpc::stream(http, body, STREAM_REQUEST_BYTES_MAX, |stream| async move {
+            grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| async move {
                 api.leases.keep_alive(stream, origin).await
             })
         }
-        "Lease/LeaseLeases" => request(http, body).await.map(|()| reply(&api.leases.list()))?,
-        "Maintenance/Status" => request(http, body).await.map(|()| reply(&api.status()))?,
+        "Lease/LeaseLeases" => request(&http.counters, body).await.map(|()| reply(&api.leases.list()))?,
+        "Maintenance/Status" => request(&http.counters, body).await.map(|()| reply(&api.status()))?,
         // `etcdctl endpoint health` asks for alarms. There are none.
-        "Maintenance/Alarm" => request(http, body).await.map(|()| reply(&()))?,
-        "Cluster/MemberList" => request(http, body).await.map(|()| reply(&api.members(&head.uri)))?,
+        "Maintenance/Alarm" => request(&http.counters, body).await.map(|()| reply(&()))?,
+        "Cluster/MemberList" => request(&http.counters, body).await.map(|()| reply(&api.members(&head.uri)))?,
         _ if method.starts_with("/v3") => return Err(needs_consensus("locks and elections")),
         _ => return Err(Status::unimplemented(format!("tidings is only a service registry: it has no {method}"))),
     })

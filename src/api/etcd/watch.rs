@@ -81,7 +81,7 @@ impl WatchStream {
             return refused("mvcc: duplicate watch ID provided on the WatchStream");
         }
         if self.watches.len() == ETCD_WATCHES_MAX {
-            return refused(limited(&self.api.http, "watches on one stream", ETCD_WATCHES_MAX).message());
+            return refused(limited(&self.api.http.counters, "watches on one stream", ETCD_WATCHES_MAX).message());
         }
         self.next_id += i64::from(request.watch_id == 0);
         self.watches.insert(id, KeyWatch::new(request, &keyspace));

@@ -14,8 +14,8 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::get;
 
+use super::operations;
 use super::state::HttpState;
-use super::v2;
 use crate::http::error_response::{ErrorResponse, with_type};
 use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
 use tidings::net::driver::unix_ms;
@@ -68,7 +68,7 @@ const CHECKS: MetricFamily = MetricFamily::new(
 );
 
 fn whole(page: &mut MetricsPage, http: &HttpState, stats: &Stats) {
-    let figures = v2::metrics_with(http, stats);
+    let figures = operations::metrics_with(http, stats);
     let tallies = http.registry.service_counters();
     let (results, results_left_out) = http.services.results();
     let left_out = [

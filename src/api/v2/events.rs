@@ -271,7 +271,7 @@ mod tests {
         let closing = tokio::sync::watch::Sender::new(false);
         let plan = HttpServerConfig::new("127.0.0.1:0".parse().expect("an address"), "events-test");
         let addr = plan.bind;
-        let http = Arc::new(HttpState::new(offers, plan, addr, None, closing.subscribe()));
+        let http = Arc::new(HttpState::new(offers, plan, addr, closing.subscribe()));
         let query = QueryString::parse(None).expect("no parameters");
         let one = async || events(State(Arc::clone(&http)), query.clone()).await;
         let mut open = Vec::new();

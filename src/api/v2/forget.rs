@@ -3,19 +3,18 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
 use axum::response::Response;
 use tokio::task::JoinSet;
 
 use super::query::flag;
 use super::write::done;
+use crate::api::operations::forget::{by_name, forget, refused, with_advice};
 use crate::api::state::HttpState;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
-use tidings::Registry;
 use tidings::registry::{ForgetError, ForgetRefusal};
 use tidings_core::effect::InputError;
-use tidings_core::membership::{Member, MemberState, NodeId};
+use tidings_core::membership::{Member, MemberState};
 use tidings_core::node::FORGETS_MAX;
 
 /// How many members an error names.
@@ -28,25 +27,6 @@ pub(super) async fn one(
 ) -> Result<Response, ErrorResponse> {
     let member = by_name(&http, &asked, flag(&query, "force")?).await?;
     Ok(done(format!("member {:?} ({}) is forgotten", &*member.name, member.peer.id)))
-}
-
-/// Finds an unreachable member by name or id, and declares it gone at the request of an operator.
-pub(in crate::api) async fn by_name(
-    http: &HttpState,
-    asked: &str,
-    is_forced: bool,
-) -> Result<Arc<Member>, ErrorResponse> {
-    let member = super::member(http, asked)?;
-    if let Some(within) = member.back_within.filter(|_| member.state == MemberState::Reachable) {
-        return Err(refused(format!(
-            "{asked:?} is restarting, and goes by itself unless it is back within {within:?}"
-        )));
-    }
-    match forget(&http.registry, member.peer.id, is_forced).await {
-        Ok(()) => Ok(member),
-        Err(ForgetError::Stopped(reason)) => Err(reason.into()),
-        Err(ForgetError::Refused(error)) => Err(refused(with_advice(&error))),
-    }
 }
 
 pub(super) async fn unreachable(
@@ -94,21 +74,4 @@ fn lost_members(http: &HttpState, is_forced: bool) -> Vec<Arc<Member>> {
         MemberState::Left => false,
     };
     http.reader.members().iter().filter(is_lost).cloned().collect()
-}
-
-async fn forget(registry: &Registry, id: NodeId, is_forced: bool) -> Result<(), ForgetError> {
-    if is_forced { registry.force_forget(id).await } else { registry.forget(id).await }
-}
-
-fn with_advice(error: &InputError) -> String {
-    match error {
-        InputError::NotForgotten(ForgetRefusal::CutOff) => {
-            format!("{error}; if all others are gone for good, use tidings forget --unreachable --force")
-        }
-        _ => error.to_string(),
-    }
-}
-
-fn refused(message: String) -> ErrorResponse {
-    ErrorResponse::new(StatusCode::CONFLICT, message)
 }

@@ -2,7 +2,7 @@
 
 mod events;
 mod explain;
-pub(super) mod forget;
+mod forget;
 mod history;
 mod json;
 mod measure;
@@ -12,12 +12,9 @@ mod read;
 mod tags;
 mod write;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::hash::Hasher as _;
-use std::net::SocketAddr;
 use std::sync::{Arc, LazyLock};
-use std::time::Duration;
 
 use axum::Router;
 use axum::extract::{FromRef, MatchedPath, Request, State};
@@ -32,30 +29,17 @@ use xxhash_rust::xxh3::Xxh3;
 pub use self::events::STREAMS_MAX;
 use self::query::V2Query;
 use self::read::SharedView;
+use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
+use super::operations::{drain_all, member, metrics};
 use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{QueryError, QueryString};
 use tidings::net::driver::unix_ms;
-use tidings::registry::{Drained, Stats, Target};
-use tidings_core::membership::{Member, NodeId};
-use tidings_core::records::Endpoint;
 use tidings_core::view::{Service, Status, ViewReader};
 
 /// The OpenAPI description of `/v2`.
 const OPENAPI: &str = include_str!("openapi.json");
-
-/// Maximum number of targets in one join request.
-const JOIN_TARGETS_MAX: usize = 16;
-
-/// Maximum length of one target in a join request, in characters.
-const JOIN_TARGET_CHARS_MAX: usize = 512;
-
-/// How long a join request waits for a member if the request does not set a time.
-pub(super) const JOIN_WAIT: Duration = Duration::from_secs(5);
-
-/// Interval at which a join request checks whether a member has been found.
-const JOIN_CHECK_EVERY: Duration = Duration::from_millis(50);
 
 /// The query parameters of each operation in the OpenAPI description, by path and method.
 static PARAMETERS: LazyLock<BTreeMap<(String, String), Vec<String>>> = LazyLock::new(|| {
@@ -132,7 +116,8 @@ impl V2Api {
 }
 
 /// The routes of `/v2`, and the health endpoints.
-pub(super) fn router(api: V2Api) -> Router<Arc<HttpState>> {
+pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
+    let api = V2Api::new(Arc::clone(http));
     Router::new()
         .route("/livez", get(livez))
         .route("/readyz", get(readyz))
@@ -239,107 +224,4 @@ async fn readyz(State(http): State<Arc<HttpState>>) -> Response {
 
 async fn openapi() -> Response {
     with_type(StatusCode::OK, "application/json", OPENAPI)
-}
-
-/// Every metric by name: of the member, the registered services, the HTTP server and DNS.
-pub(super) async fn metrics(http: &HttpState) -> Result<BTreeMap<&'static str, u64>, ErrorResponse> {
-    let stats = http.registry.stats().await?;
-    Ok(metrics_with(http, &stats))
-}
-
-/// Every metric by name, for a caller that has already read `stats`, the metrics of the member.
-pub(super) fn metrics_with(http: &HttpState, stats: &Stats) -> BTreeMap<&'static str, u64> {
-    let mut figures: BTreeMap<_, _> = stats.each().chain(http.services.stats().each()).chain(http.each()).collect();
-    figures.extend(http.dns.iter().flat_map(|dns| dns.read().each()));
-    figures
-}
-
-/// Finds a member by name or id. A name takes precedence over an id. If several members have the name, one that is
-/// present takes precedence.
-pub(super) fn member(http: &HttpState, asked: &str) -> Result<Arc<Member>, ErrorResponse> {
-    let members = http.reader.members();
-    let named = members.iter().filter(|member| *member.name == *asked).max_by_key(|member| member.state.is_present());
-    let id = || u64::from_str_radix(asked, 16).ok().filter(|_| asked.len() == 16).map(NodeId);
-    let found = named.or_else(|| id().and_then(|id| members.iter().find(|member| member.peer.id == id)));
-    found.cloned().ok_or_else(|| ErrorResponse::not_found(format!("no member {asked:?} is known")))
-}
-
-/// Resolves the targets of a join request. A target without a port gets the port of this agent. A target must be a
-/// host. Only the agent's own configuration can name files and commands as targets.
-async fn addresses(http: &HttpState, targets: &[Cow<'_, str>]) -> Result<Vec<SocketAddr>, ErrorResponse> {
-    if targets.is_empty() || targets.len() > JOIN_TARGETS_MAX {
-        return Err(ErrorResponse::bad_request(format!(
-            "there must be 1 to {JOIN_TARGETS_MAX} targets, not {}",
-            targets.len()
-        )));
-    }
-    let mut all = Vec::new();
-    for asked in targets {
-        if asked.chars().count() > JOIN_TARGET_CHARS_MAX {
-            return Err(ErrorResponse::bad_request(format!(
-                "a target is longer than {JOIN_TARGET_CHARS_MAX} characters"
-            )));
-        }
-        let with_port = match asked.strip_prefix("dns:").unwrap_or(asked) {
-            bare if bare.parse::<std::net::IpAddr>().is_ok() || !bare.contains(':') => {
-                let bare = bare.parse::<std::net::Ipv6Addr>().map_or(bare.to_owned(), |ip| format!("[{ip}]"));
-                format!("{bare}:{}", http.registry.local_addr().port())
-            }
-            whole => whole.to_owned(),
-        };
-        let is_host = with_port.parse::<Endpoint>().is_ok_and(|endpoint| endpoint.port != 0);
-        let target = with_port.parse::<Target>().ok().filter(|_| is_host);
-        let Some(target @ Target::Host(_)) = target else {
-            return Err(ErrorResponse::bad_request(format!("{asked:?} is not HOST:PORT or dns:NAME:PORT")));
-        };
-        let found = target.resolve().await;
-        all.extend(
-            found.map_err(|error| {
-                ErrorResponse::new(StatusCode::CONFLICT, format!("{asked:?} has no address: {error}"))
-            })?,
-        );
-    }
-    Ok(all)
-}
-
-/// Drains the member to the end, even if the client disconnects. A drain that is cancelled would leave the member
-/// draining for ever.
-pub(super) async fn drain_all(http: &Arc<HttpState>, timeout: Duration) -> Result<Drained, ErrorResponse> {
-    let http = Arc::clone(http);
-    let drained = tokio::spawn(async move { http.registry.drain(timeout).await }).await;
-    let drained = drained.map_err(|error| {
-        ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, format!("the drain was cut off: {error}"))
-    })?;
-    drained.map_err(|error| error.reason.into())
-}
-
-/// Joins the members at these targets. Waits until the first of them is known, but at most for `wait`. Returns those
-/// addresses at which members are known.
-pub(super) async fn join(
-    http: &HttpState,
-    targets: &[Cow<'_, str>],
-    wait: Duration,
-) -> Result<Vec<SocketAddr>, ErrorResponse> {
-    let addresses = addresses(http, targets).await?;
-    join_addresses(http, addresses, wait).await
-}
-
-async fn join_addresses(
-    http: &HttpState,
-    addresses: Vec<SocketAddr>,
-    wait: Duration,
-) -> Result<Vec<SocketAddr>, ErrorResponse> {
-    http.registry.join(addresses.iter().copied())?;
-    let deadline = tokio::time::Instant::now() + wait;
-    loop {
-        let members = http.reader.members();
-        let is_there =
-            |addr: &SocketAddr| members.iter().any(|member| member.peer.addr == *addr && member.state.is_present());
-        let joined: Vec<_> = addresses.iter().copied().filter(is_there).collect();
-        let is_over = tokio::time::Instant::now() >= deadline || *http.closing.borrow();
-        if !joined.is_empty() || is_over {
-            return Ok(joined);
-        }
-        tokio::time::sleep(JOIN_CHECK_EVERY).await;
-    }
 }

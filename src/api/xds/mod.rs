@@ -39,7 +39,7 @@ async fn call<R: XdsRequest>(
         Some(_) if !origin.has_certificate => "xDS needs a client certificate of the authority in --xds-client-ca",
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
         _ => {
-            return grpc::stream(&Arc::clone(&http), body, crate::http::BODY_BYTES_MAX, |stream| {
+            return grpc::stream(http.transport(), body, crate::http::BODY_BYTES_MAX, |stream| {
                 serve::<R>(http, stream)
             });
         }
@@ -65,7 +65,9 @@ async fn serve<R: XdsRequest>(http: Arc<HttpState>, mut stream: GrpcStream) -> R
                };
         match handled {
             Ok(()) => {}
-            Err(XdsProblem::TooManyNames) => return Err(grpc::limited(&http, "names of a type", XDS_NAMES_MAX)),
+            Err(XdsProblem::TooManyNames) => {
+                return Err(grpc::limited(&http.counters, "names of a type", XDS_NAMES_MAX));
+            }
             // The other resources of the stream still work, so it stays open.
             Err(problem) => {
                 http.counters.xds_rejections.fetch_add(1, Ordering::Relaxed);

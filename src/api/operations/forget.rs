@@ -1,0 +1,44 @@
+//! Removes a member that an operator says is gone.
+
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+
+use crate::api::state::HttpState;
+use crate::http::error_response::ErrorResponse;
+use tidings::Registry;
+use tidings::registry::{ForgetError, ForgetRefusal};
+use tidings_core::effect::InputError;
+use tidings_core::membership::{Member, MemberState, NodeId};
+
+/// Finds an unreachable member by name or id, and declares it gone at the request of an operator.
+pub(crate) async fn by_name(http: &HttpState, asked: &str, is_forced: bool) -> Result<Arc<Member>, ErrorResponse> {
+    let member = super::member(http, asked)?;
+    if let Some(within) = member.back_within.filter(|_| member.state == MemberState::Reachable) {
+        return Err(refused(format!(
+            "{asked:?} is restarting, and goes by itself unless it is back within {within:?}"
+        )));
+    }
+    match forget(&http.registry, member.peer.id, is_forced).await {
+        Ok(()) => Ok(member),
+        Err(ForgetError::Stopped(reason)) => Err(reason.into()),
+        Err(ForgetError::Refused(error)) => Err(refused(with_advice(&error))),
+    }
+}
+
+pub(crate) async fn forget(registry: &Registry, id: NodeId, is_forced: bool) -> Result<(), ForgetError> {
+    if is_forced { registry.force_forget(id).await } else { registry.forget(id).await }
+}
+
+pub(crate) fn with_advice(error: &InputError) -> String {
+    match error {
+        InputError::NotForgotten(ForgetRefusal::CutOff) => {
+            format!("{error}; if all others are gone for good, use tidings forget --unreachable --force")
+        }
+        _ => error.to_string(),
+    }
+}
+
+pub(crate) fn refused(message: String) -> ErrorResponse {
+    ErrorResponse::new(StatusCode::CONFLICT, message)
+}
