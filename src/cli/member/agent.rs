@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::registry::Registry;
-use tidings_agent::dns::{DnsServer, DnsServerConfig};
+use tidings_agent::dns::DnsServer;
 use tidings_agent::fallback::Fallback;
-use tidings_agent::http::server::{HttpServer, HttpServerConfig};
+use tidings_agent::http::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
 
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::node_args::{NodeArgs, ServerPlans};
 use crate::cli::settings::{dns, http};
 
 /// Longest time that a member may take to leave the cluster.
@@ -86,13 +86,6 @@ impl Agent {
         }
         Ok(())
     }
-}
-
-/// The HTTP and DNS servers to start. `None` for a server that is not wanted.
-#[derive(Debug)]
-pub(crate) struct ServerPlans {
-    pub(crate) http: Option<HttpServerConfig>,
-    pub(crate) dns: Option<DnsServerConfig>,
 }
 
 /// The running HTTP and DNS servers.

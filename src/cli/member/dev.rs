@@ -2,7 +2,6 @@
 //! and its way to find the members of this machine.
 
 use std::fmt::Write as _;
-use std::io::ErrorKind;
 use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
@@ -18,10 +17,9 @@ use crate::cli::output::Output;
 use crate::cli::output::jsonl::OwnMember;
 use crate::cli::output::printer::PrintMode;
 use crate::cli::settings::config;
-use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::node_args::{GOSSIP, NodeArgs, is_in_use};
 
 /// The default addresses. The client commands, the documentation and most clients of Consul use the same ports.
-pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
 const HTTP: &str = "127.0.0.1:8500";
 const DNS: &str = "127.0.0.1:8600";
 
@@ -119,10 +117,6 @@ pub(crate) fn explain_neighbour(failure: CliFailure, neighbour: Option<SocketAdd
         }
         _ => failure,
     }
-}
-
-pub(crate) fn is_in_use<T>(bound: std::io::Result<T>) -> bool {
-    bound.is_err_and(|error| error.kind() == ErrorKind::AddrInUse)
 }
 
 /// Changes a setting as `/v2/config` displays it.

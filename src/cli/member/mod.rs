@@ -8,8 +8,7 @@ pub(super) mod dev;
 pub(super) mod health_report;
 #[cfg(unix)]
 pub(super) mod init;
-#[cfg(unix)]
-pub(super) mod machine_agent;
+mod isolation;
 pub(super) mod node;
 pub(super) mod notify;
 pub(super) mod reload;

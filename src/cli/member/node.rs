@@ -16,6 +16,7 @@ use tokio::time::MissedTickBehavior;
 
 use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX, leave_without_drain};
 use super::control::{self, AfterCommand, Control};
+use super::isolation;
 use super::notify::{Notify, ProcessLifetime};
 use super::reload::{NodeSettings, ReloadTarget};
 use super::restart::{self, EndSignals, Ending};
@@ -24,7 +25,6 @@ use crate::cli::output::changes::ClusterChange;
 use crate::cli::output::jsonl::{self, OwnMember};
 use crate::cli::output::printer::{PrintMode, Printer, REDRAW_EVERY};
 use crate::cli::output::{Closed, Output, print_to_stderr};
-use crate::cli::settings::isolation;
 use crate::cli::settings::node_args::{ControlFrom, NodeArgs};
 
 /// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to end.

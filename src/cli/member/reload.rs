@@ -10,12 +10,13 @@ use clap::FromArgMatches as _;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
-use tidings_core::records::{Instance, Key, MemberTags};
+use tidings_core::records::{Key, MemberTags};
 use tokio::time::Instant;
 
 use crate::cli::exit::CliFailure;
+use crate::cli::output::reloaded::Reloaded;
 use crate::cli::settings::config::{self, ReloadedConfig, Values};
-use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::node_args::{NodeArgs, instance_id};
 use crate::cli::settings::tags;
 use crate::cli::{Cli, CliCommand, set_log_level};
 
@@ -32,44 +33,6 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The maximum number of retries after a reload. They take about a minute. After that, only the next SIGHUP tries
 /// again.
 const RETRIES_MAX: u32 = 6;
-
-/// The result of a reload.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub(crate) struct Reloaded {
-    /// Settings that changed and took effect.
-    pub(crate) changed: Vec<String>,
-    /// Ids of instances that were registered or changed.
-    pub(crate) registered: Vec<String>,
-    /// Ids of instances that were deregistered.
-    pub(crate) deregistered: Vec<String>,
-    /// Settings that changed, but need a restart.
-    pub(crate) needs_restart: Vec<String>,
-    /// Errors of single instances, of the tags or of the certificate. Everything else took effect.
-    pub(crate) failed: Vec<String>,
-    /// The pause before what failed is tried again. `None` if nothing failed, or if only the next SIGHUP tries again.
-    pub(crate) retry: Option<Duration>,
-}
-
-impl std::fmt::Display for Reloaded {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let parts = [
-            ("changed", &self.changed),
-            ("registered", &self.registered),
-            ("deregistered", &self.deregistered),
-            ("needs a restart", &self.needs_restart),
-            ("failed", &self.failed),
-        ];
-        let told = parts.iter().filter(|(_, list)| !list.is_empty());
-        let told: Vec<_> = told.map(|(what, list)| format!("{what}: {}", list.join(", "))).collect();
-        f.write_str(if told.is_empty() { "nothing changed" } else { "" })?;
-        f.write_str(&told.join("; "))?;
-        match self.retry {
-            Some(after) => write!(f, "; next attempt in {after:?}"),
-            None if !self.failed.is_empty() => f.write_str("; next attempt at the next SIGHUP"),
-            None => Ok(()),
-        }
-    }
-}
 
 /// The settings that are in effect in a running node.
 #[derive(Debug)]
@@ -255,16 +218,7 @@ fn differing(before: &Values, after: &Values) -> BTreeSet<String> {
 }
 
 fn configured_instances(args: &NodeArgs) -> BTreeMap<Key, ServiceDefinition> {
-    args.service.iter().map(|offer| (id(&offer.instance, &args.name), offer.clone())).collect()
-}
-
-/// Returns the id of an instance at the member with this name: its own id, or the default one.
-pub(crate) fn id(instance: &Instance, member: &str) -> Key {
-    if instance.id.is_member() {
-        Instance::default_id(&instance.service, member, instance.address.port)
-    } else {
-        instance.id.clone()
-    }
+    args.service.iter().map(|offer| (instance_id(&offer.instance, &args.name), offer.clone())).collect()
 }
 
 #[cfg(test)]

@@ -5,10 +5,8 @@ use std::time::Duration;
 use tidings::net::signals::Signals;
 use tidings::registry::Registry;
 use tidings_core::effect::UnconfirmedReason;
-use tidings_core::node::RESTART_WAIT_MAX;
 
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::parse_span;
 use crate::cli::settings::node_args::NodeArgs;
 
 /// The value of `--restart-timeout` if it is not given.
@@ -48,16 +46,6 @@ impl EndSignals {
             _ = restart => Ending::Restart,
         }
     }
-}
-
-/// Parses `--restart-timeout`.
-pub(crate) fn parse_timeout(text: &str) -> Result<Duration, String> {
-    let timeout = parse_span(text).map_err(|error| error.to_string())?;
-    if timeout > RESTART_WAIT_MAX {
-        let minutes = RESTART_WAIT_MAX.as_secs() / 60;
-        return Err(format!("the limit is {minutes}m, because instances are not checked during a restart"));
-    }
-    Ok(timeout)
 }
 
 /// The time within which the agent promises to be back. `None` if it must drain as for a stop.

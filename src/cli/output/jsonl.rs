@@ -16,8 +16,8 @@ use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::settings::estimate::Estimate;
 
 use super::changes::{ClusterChange, MemberInstance};
+use super::reloaded::Reloaded;
 use super::view::ShownView;
-use crate::cli::member::reload::Reloaded;
 
 /// Version of the JSON lines. It rises when a field changes its meaning or is removed, but not for new fields and
 /// events.

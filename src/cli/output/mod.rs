@@ -5,6 +5,7 @@
 pub(super) mod changes;
 pub(super) mod jsonl;
 pub(super) mod printer;
+pub(super) mod reloaded;
 pub(super) mod table;
 pub(super) mod view;
 

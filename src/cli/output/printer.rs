@@ -12,11 +12,11 @@ use tidings_core::view::Status;
 
 use super::changes::{ClusterChange, ReportedState};
 use super::jsonl::{self, OwnMember};
+use super::reloaded::Reloaded;
 use super::table;
 use super::view::ShownView;
 use super::{Closed, Output};
 use crate::cli::exit::CliFailure;
-use crate::cli::member::reload::Reloaded;
 
 /// Shortest time between two redraws of the table.
 pub(crate) const REDRAW_EVERY: Duration = Duration::from_millis(250);

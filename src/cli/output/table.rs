@@ -9,8 +9,8 @@ use tidings_core::settings::estimate::Estimate;
 
 use super::changes::{ClusterChange, MemberInstance};
 use super::jsonl;
+use super::reloaded::Reloaded;
 use super::view::ShownView;
-use crate::cli::member::reload::Reloaded;
 
 pub(crate) const BOLD: &str = "\x1b[1m";
 pub(crate) const DIM: &str = "\x1b[2m";

@@ -218,7 +218,7 @@ fn file_of_run(
     settings: &[Arg],
     named: Option<ConfigFile>,
 ) -> Option<ConfigFile> {
-    use crate::cli::member::machine_agent::{named_file, unnamed_file};
+    use super::machine_agent::{named_file, unnamed_file};
 
     let matches = command.clone().try_get_matches_from(arguments).ok();
     match (matches.as_ref().and_then(|matches| matches.subcommand_matches("run")), named) {

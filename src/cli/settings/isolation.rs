@@ -4,19 +4,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tidings_core::records::Instance;
-use tidings_core::view::Status;
-use tokio::time::Instant;
 
 use super::spec;
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::member::agent::Agent;
 use crate::cli::parse_span;
 
 /// The maximum number of instances in the fixed list.
 const FALLBACK_MAX: usize = 1_024;
 
 /// How often the process looks whether it is isolated, and so the least value of `--exit-after-isolation`.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+pub(crate) const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Cluster")]
@@ -73,20 +70,4 @@ fn parse_limit(text: &str) -> Result<Duration, String> {
         return Err(format!("the least is {LOOK_EVERY:?}; without this setting, isolation never ends the process"));
     }
     Ok(limit)
-}
-
-/// Waits until the agent has been without the other members for `limit`, without a break; forever if it is `None`.
-pub(crate) async fn too_long(agent: &Agent, limit: Option<Duration>) -> CliFailure {
-    let Some(limit) = limit else { return std::future::pending().await };
-    let reader = agent.registry.reader();
-    let mut since = None;
-    loop {
-        let is_isolated = reader.is_isolated() || reader.status() == Status::Joining || agent.fallback.is_active();
-        since = is_isolated.then(|| since.unwrap_or_else(Instant::now));
-        if since.is_some_and(|since| since.elapsed() >= limit) {
-            let message = format!("no other member has answered for {limit:?} (--exit-after-isolation)");
-            return CliFailure::new(Exit::Isolated, message);
-        }
-        tokio::time::sleep(LOOK_EVERY).await;
-    }
 }

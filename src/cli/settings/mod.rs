@@ -7,6 +7,8 @@ pub(super) mod config_location;
 pub(super) mod dns;
 pub(super) mod http;
 pub(super) mod isolation;
+#[cfg(unix)]
+mod machine_agent;
 pub(super) mod node_args;
 pub(super) mod setting;
 pub(super) mod spec;

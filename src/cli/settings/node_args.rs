@@ -10,9 +10,12 @@ use tidings::MemberTags;
 use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
 use tidings_agent::compat;
+use tidings_agent::dns::DnsServerConfig;
 use tidings_agent::http::ConfigEntry;
+use tidings_agent::http::server::HttpServerConfig;
 use tidings_agent::services::ServiceDefinition;
-use tidings_core::records::{InstanceError, check_name};
+use tidings_core::node::RESTART_WAIT_MAX;
+use tidings_core::records::{Instance, InstanceError, Key, check_name};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::settings::profile::Profile;
 
@@ -22,8 +25,6 @@ use super::isolation::IsolationArgs;
 use super::{check, config, spec, tags};
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::keys::KeyArgs;
-use crate::cli::member::agent::ServerPlans;
-use crate::cli::member::{dev, reload};
 use crate::cli::output::printer::PrintMode;
 use crate::cli::parse_span;
 
@@ -76,6 +77,9 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
 
 Exit codes: see tidings --help.";
 
+/// The default address of a member.
+pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
+
 /// Run a member and print the cluster view.
 ///
 /// On a terminal the view is a table that is updated in place. In a pipe, or with --control, each change is printed as
@@ -101,7 +105,7 @@ pub(crate) struct NodeArgs {
     pub(crate) cluster: String,
 
     /// The UDP address to listen on; without a cluster key it must be a loopback address
-    #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = dev::GOSSIP)]
+    #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP)]
     pub(crate) bind: SocketAddr,
 
     /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
@@ -150,7 +154,7 @@ pub(crate) struct NodeArgs {
     /// How long the other members keep the services after SIGUSR2, until the agent is back [default: 30s]
     ///
     /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
-    #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = crate::cli::member::restart::parse_timeout)]
+    #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = parse_restart_timeout)]
     #[arg(hide_short_help = true)]
     pub(crate) restart_timeout: Option<Duration>,
 
@@ -306,7 +310,7 @@ pub(crate) fn check_ids(services: &[&ServiceDefinition], member: &str) -> Result
     }
     let mut ids = BTreeSet::new();
     for ServiceDefinition { instance, .. } in services {
-        if let Some(id) = ids.replace(reload::id(instance, member)) {
+        if let Some(id) = ids.replace(instance_id(instance, member)) {
             let message = format!("two services have the id {:?}; give one of them id=...", id.as_str());
             return Err(CliFailure::new(Exit::Usage, message));
         }
@@ -356,4 +360,35 @@ impl JoinTargets {
 
 fn checked(what: &'static str, name: &str) -> Result<String, InstanceError> {
     check_name(what, name).map(|()| name.to_owned())
+}
+
+/// The HTTP and DNS servers to start. `None` for a server that is not wanted.
+#[derive(Debug)]
+pub(crate) struct ServerPlans {
+    pub(crate) http: Option<HttpServerConfig>,
+    pub(crate) dns: Option<DnsServerConfig>,
+}
+
+/// Returns the id of an instance at the member with this name: its own id, or the default one.
+pub(crate) fn instance_id(instance: &Instance, member: &str) -> Key {
+    if instance.id.is_member() {
+        Instance::default_id(&instance.service, member, instance.address.port)
+    } else {
+        instance.id.clone()
+    }
+}
+
+/// Whether binding failed because another socket has the address.
+pub(crate) fn is_in_use<T>(bound: std::io::Result<T>) -> bool {
+    bound.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+}
+
+/// Parses `--restart-timeout`.
+fn parse_restart_timeout(text: &str) -> Result<Duration, String> {
+    let timeout = parse_span(text).map_err(|error| error.to_string())?;
+    if timeout > RESTART_WAIT_MAX {
+        let minutes = RESTART_WAIT_MAX.as_secs() / 60;
+        return Err(format!("the limit is {minutes}m, because instances are not checked during a restart"));
+    }
+    Ok(timeout)
 }

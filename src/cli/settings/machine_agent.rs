@@ -7,7 +7,7 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches};
 use tidings::net::machine::DEFAULT_GOSSIP;
 
-use super::dev::is_in_use;
+use super::node_args::is_in_use;
 use crate::cli::settings::config_file::ConfigFile;
 use crate::cli::settings::config_location::find;
 
