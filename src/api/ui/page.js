@@ -49,8 +49,8 @@ const STATE_WORDS = new Set(WORST);
 const byId = (id) => document.getElementById(id);
 
 /** Control characters: they are invisible, and some change the direction of the text around them. */
-const UNSEEN = /[\u0000-\u001f\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069]/;
-const ALL_UNSEEN = new RegExp(UNSEEN, 'g');
+const UNSEEN = /[\p{Control}\p{Bidi_Control}\u2028\u2029]/u;
+const ALL_UNSEEN = new RegExp(UNSEEN, 'gu');
 
 /** Makes a text from the cluster safe to display: replaces control characters. */
 function shown(text) {
@@ -179,7 +179,7 @@ function takeInstance(memberId, record, isPresent, isKept) {
 /** The metadata of an instance, as text. */
 const metaOf = (instance) => Object.entries(instance.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
 
-/** Why an instance gets no calls, as in the field `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
+/** Why an instance gets no calls: `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
 function whyOut(instance, member) {
   if (member.state !== 'reachable') return member.state;
   if (!instance.isPresent) return 'down';
@@ -517,7 +517,6 @@ function keepReading() {
   setInterval(() => {
     if (link.word === 'live' && !document.hidden) readAll().catch(lose);
   }, VIEW_EVERY);
-  setInterval(drawLink, 1000);
   document.addEventListener('visibilitychange', lookAgain);
   window.addEventListener('online', lookAgain);
 }
@@ -688,8 +687,7 @@ const LISTS = {
     rows: (now) => now.services,
     key: (s) => s.key,
     fields: (s) => ({ name: s.name, service: s.name, tag: [...s.tags], version: [...s.versions], state: serviceWord(s) }),
-    choose: (s) => choose('service', s.key),
-    chosen: (s) => chosen.kind === 'service' && chosen.key === s.key,
+    kind: 'service',
   },
   instances: {
     word: 'Instances',
@@ -704,8 +702,7 @@ const LISTS = {
     rows: (now) => now.instances,
     key: (i) => i.key,
     fields: (i) => ({ state: [i.state, i.out ? 'out' : 'healthy', i.member.state], status: i.status, id: i.id, name: i.id, service: i.service, member: i.member.name, zone: [i.zone, i.member.zone], tag: i.tags, version: i.version, address: i.address, meta: metaOf(i).map((pair) => pair.join('=')) }),
-    choose: (i) => choose('instance', i.key),
-    chosen: (i) => chosen.kind === 'instance' && chosen.key === i.key,
+    kind: 'instance',
   },
   members: {
     word: 'Members',
@@ -722,8 +719,7 @@ const LISTS = {
     rows: () => [...known.members.values()],
     key: (m) => m.id,
     fields: (m) => ({ state: m.state, name: m.name, member: m.name, zone: m.zone, id: m.id, version: m.software, addr: m.addr }),
-    choose: (m) => choose('member', m.id),
-    chosen: (m) => chosen.kind === 'member' && chosen.key === m.id,
+    kind: 'member',
   },
   events: {
     word: 'Events',
@@ -735,8 +731,7 @@ const LISTS = {
     rows: () => known.events,
     key: (e) => e.key,
     fields: (e) => ({ name: e.kind, service: e.service, member: known.members.get(e.memberId)?.name ?? '', text: e.text, time: timeOf(new Date(e.at)) }),
-    choose: (e) => choose('event', e.key),
-    chosen: (e) => chosen.kind === 'event' && chosen.key === e.key,
+    kind: 'event',
   },
 };
 
@@ -775,6 +770,7 @@ const rows = {
     const list = LISTS[name];
     this.list = list;
     this.pool = [];
+    this.active = null;
     const classOf = (column) => [column.width, column.near ? 'c-near' : '', column.far ? 'c-far' : '', column.isNumber ? 'is-number' : ''].filter(Boolean).join(' ');
     const head = el('tr', '');
     list.columns.forEach((column, index) => {
@@ -821,9 +817,8 @@ const rows = {
 
   fill(line, item, index, now) {
     line.key = this.list.key(item);
-    line.item = item;
     setAttribute(line.row, 'aria-rowindex', `${index + 2}`);
-    setClass(line.row, this.list.chosen(item) ? 'is-chosen' : '');
+    setClass(line.row, chosen.kind === this.list.kind && chosen.key === line.key ? 'is-chosen' : '');
     this.list.columns.forEach((column, at) => {
       const place = line.cells[at];
       const shape = column.cell(item, now);
@@ -841,7 +836,7 @@ const rows = {
       button.type = 'button';
       button.addEventListener('click', (clicked) => {
         this.active = line.key;
-        this.list.choose(line.item);
+        choose(this.list.kind, line.key);
         // After a click by keyboard the focus moves to the details. `clicked.detail` is 0 then.
         if (clicked.detail === 0) byId('detail').querySelector('h2')?.focus();
       });
@@ -977,7 +972,6 @@ function show(name) {
   look.list = name;
   look.sort = null;
   look.isBack = false;
-  rows.active = null;
   writeHash();
   draw.at('look');
 }
@@ -1006,7 +1000,7 @@ function unchoose() {
   [chosen.kind, chosen.key] = [null, null];
   writeHash();
   draw.at('look');
-  if (hadFocus) (rows.pool.find((line) => line.pick?.tabIndex === 0)?.pick ?? byId('filter')).focus();
+  if (hadFocus) (byId('table').querySelector('.pick[tabindex="0"]') ?? byId('filter')).focus();
 }
 
 /** The explanations on the page, by their path. */
@@ -1035,6 +1029,8 @@ const draw = {
   timer: 0,
   last: 0,
   now: facts(),
+  /** Draws every part of the page. `begin` sets it, so that this module imports none of them. */
+  page: null,
 
   /** Draws the page soon, but not more often than every `DRAW_EVERY` milliseconds. */
   soon() {
@@ -1051,19 +1047,7 @@ const draw = {
   at(cause) {
     draw.last = performance.now();
     if (cause === 'change') draw.now = facts();
-    const now = draw.now;
-    drawLink();
-    setText(byId('headline'), headline(now));
-    drawTitle(now);
-    drawNotices(now);
-    drawTiles(now);
-    drawTroubles(now);
-    drawHour();
-    drawMap(now);
-    drawTabs(now);
-    drawRows(now);
-    drawDetail(now);
-    say(headline(now));
+    draw.page(draw.now);
     if (!first.isDone && known.readAt !== null) {
       first.isDone = true;
       performance.mark('tidings-drawn');
@@ -1594,6 +1578,21 @@ function say(sentence) {
 
 // ---------------------------------------------------------------------------------------------------------------------
 
+function drawPage(now) {
+    drawLink();
+    setText(byId('headline'), headline(now));
+    drawTitle(now);
+    drawNotices(now);
+    drawTiles(now);
+    drawTroubles(now);
+    drawHour();
+    drawMap(now);
+    drawTabs(now);
+    drawRows(now);
+    drawDetail(now);
+    say(headline(now));
+}
+
 function begin() {
   readHash();
   byId('filter').value = look.filter;
@@ -1640,7 +1639,9 @@ function begin() {
     byId('filter').value = look.filter;
     draw.at('look');
   });
+  draw.page = drawPage;
   draw.at('change');
+  setInterval(drawLink, 1000);
   keepReading();
   stayConnected();
 }
