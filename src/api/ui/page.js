@@ -39,8 +39,20 @@ const NAMED_MAX = 6;
 const STATES = ['reachable', 'suspect', 'unreachable', 'down', 'left'];
 const SERVING = ['passing', 'warning'];
 /** All states of members and instances, the worst first. */
-const WORST = ['unreachable', 'down', 'suspect', 'critical', 'kept', 'starting', 'warning', 'maintenance', 'draining',
-  'left', 'reachable', 'passing'];
+const WORST = [
+  'unreachable',
+  'down',
+  'suspect',
+  'critical',
+  'kept',
+  'starting',
+  'warning',
+  'maintenance',
+  'draining',
+  'left',
+  'reachable',
+  'passing',
+];
 const STATE_WORDS = new Set(WORST);
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -93,7 +105,12 @@ function span(ms) {
   return `${Math.round(s / 86400)} d`;
 }
 
-const clock = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', second: '2-digit', hourCycle: 'h23' });
+const clock = new Intl.DateTimeFormat(undefined, {
+  hour: '2-digit',
+  minute: '2-digit',
+  second: '2-digit',
+  hourCycle: 'h23',
+});
 const timeOf = (date) => (Number.isNaN(date.getTime()) ? '' : clock.format(date));
 
 function dot(state) {
@@ -214,11 +231,17 @@ function takeEvent(event) {
     case 'service_up':
     case 'service_changed': {
       const before = known.instances.get(placeOf(id, event.instance));
-      takeInstance(id, event.record, event.event === 'service_up' || before?.isPresent !== false, before?.isKept === true);
+      takeInstance(
+        id,
+        event.record,
+        event.event === 'service_up' || before?.isPresent !== false,
+        before?.isKept === true,
+      );
       return false;
     }
     case 'service_down':
-      if (event.reason === 'member_down') takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance))?.isKept === true);
+      if (event.reason === 'member_down')
+        takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance))?.isKept === true);
       else known.instances.delete(placeOf(id, event.instance));
       // The event does not say whether self-preservation keeps the instances of a member that is down.
       return event.reason === 'member_down';
@@ -247,25 +270,36 @@ function takeEvent(event) {
 
 /** How grave each kind of kept event is, as the state whose colour and shape it gets. All others are good news. */
 const GRADES = {
-  service_lost: 'critical', partition_suspected: 'critical', isolated: 'critical',
-  member_unreachable: 'warning', member_warning: 'warning', instance_out: 'warning', instance_not_drained: 'warning',
+  service_lost: 'critical',
+  partition_suspected: 'critical',
+  isolated: 'critical',
+  member_unreachable: 'warning',
+  member_warning: 'warning',
+  instance_out: 'warning',
+  instance_not_drained: 'warning',
   instance_drain_timed_out: 'warning',
-  member_down: 'down', member_left: 'left', instance_waiting: 'left', instance_draining: 'left', instance_removed: 'left',
+  member_down: 'down',
+  member_left: 'left',
+  instance_waiting: 'left',
+  instance_draining: 'left',
+  instance_removed: 'left',
 };
 
 function takeHistory(answer) {
   const offset = Date.now() - answer.now_ms;
-  const added = answer.events.filter((event) => event.number > (known.events[0]?.number ?? 0)).map((event) => ({
-    key: `${event.number}`,
-    number: event.number,
-    at: event.at_ms + offset,
-    kind: shown(event.event),
-    grade: GRADES[event.event] ?? 'passing',
-    text: shown(event.text),
-    service: serviceOf(event),
-    memberId: event.member_id,
-    place: event.instance && placeOf(event.member_id, event.instance),
-  }));
+  const added = answer.events
+    .filter((event) => event.number > (known.events[0]?.number ?? 0))
+    .map((event) => ({
+      key: `${event.number}`,
+      number: event.number,
+      at: event.at_ms + offset,
+      kind: shown(event.event),
+      grade: GRADES[event.event] ?? 'passing',
+      text: shown(event.text),
+      service: serviceOf(event),
+      memberId: event.member_id,
+      place: event.instance && placeOf(event.member_id, event.instance),
+    }));
   known.events = [...added.reverse(), ...known.events].slice(0, EVENTS_MAX);
   known.completeSince = answer.complete_since_ms + offset;
 }
@@ -415,15 +449,18 @@ async function follow() {
   // The agent may have restarted, and then numbers its events anew.
   known.events = [];
   let failed = null;
-  readAll().then(() => {
-    if (open !== given) return;
-    link.word = 'live';
-    link.failed = 0;
-    draw.soon();
-  }, (error) => {
-    failed = error;
-    given.abort();
-  });
+  readAll().then(
+    () => {
+      if (open !== given) return;
+      link.word = 'live';
+      link.failed = 0;
+      draw.soon();
+    },
+    (error) => {
+      failed = error;
+      given.abort();
+    },
+  );
   try {
     await listen(response);
   } catch (error) {
@@ -575,8 +612,16 @@ function facts() {
     const row = { ...instance, member, out, isKept, state };
     instances.push(row);
     healthy += out === null ? 1 : 0;
-    const service = services.get(row.service)
-      ?? { key: row.service, name: row.service, all: 0, healthy: 0, kept: 0, out: [], tags: new Set(), versions: new Set() };
+    const service = services.get(row.service) ?? {
+      key: row.service,
+      name: row.service,
+      all: 0,
+      healthy: 0,
+      kept: 0,
+      out: [],
+      tags: new Set(),
+      versions: new Set(),
+    };
     service.all += 1;
     if (out !== null) service.out.push(row);
     service.healthy += out === null ? 1 : 0;
@@ -609,17 +654,33 @@ const isOld = () => known.readAt !== null && (link.word !== 'live' || known.isSt
 function headline(now) {
   const all = known.members.size;
   if (known.readAt === null) {
-    return { connecting: 'Asking the agent', token: 'Waiting for a token', lost: 'The agent cannot be reached' }[link.word] ?? '';
+    return (
+      { connecting: 'Asking the agent', token: 'Waiting for a token', lost: 'The agent cannot be reached' }[
+        link.word
+      ] ?? ''
+    );
   }
   const are = (n) => (isOld() ? ['was', 'were'] : ['is', 'are'])[n === 1 ? 0 : 1];
   const named = (word) => {
-    const names = now.services.filter((service) => serviceWord(service) === word).map((service) => service.name).sort(order);
+    const names = now.services
+      .filter((service) => serviceWord(service) === word)
+      .map((service) => service.name)
+      .sort(order);
     return names.length > 0 && `${list(names)} ${are(names.length)} ${word}`;
   };
   const total = now.services.length;
-  const gone = troubles(now).filter((service) => service.all === 0).map((service) => service.name);
-  const services = [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} no longer registered`].filter(Boolean).join('; ')
-    || (total === 0 ? `No service ${are(1)} registered` : total === 1 ? named('up') : `All ${number(total)} services ${are(total)} up`);
+  const gone = troubles(now)
+    .filter((service) => service.all === 0)
+    .map((service) => service.name);
+  const services =
+    [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} no longer registered`]
+      .filter(Boolean)
+      .join('; ') ||
+    (total === 0
+      ? `No service ${are(1)} registered`
+      : total === 1
+        ? named('up')
+        : `All ${number(total)} services ${are(total)} up`);
   const reachable = now.states.reachable;
   const members = `${reachable === all && all > 1 ? 'All' : `${number(reachable)} of`} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
   const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
@@ -631,15 +692,29 @@ const SERVICE_GRADES = { down: 'critical', degraded: 'warning', up: 'passing' };
 
 /** The services that are down or degraded, and those that were lost in the last hour and are no longer listed. */
 function troubles(now) {
-  const lastOfService = new Map(known.events.filter((event) => event.kind.startsWith('service_')).reverse().map((event) => [event.service, event]));
+  const lastOfService = new Map(
+    known.events
+      .filter((event) => event.kind.startsWith('service_'))
+      .reverse()
+      .map((event) => [event.service, event]),
+  );
   const listed = new Set(now.services.map((service) => service.name));
-  const isGone = (event) => event.kind === 'service_lost' && !listed.has(event.service) && Date.now() - event.at < 60 * MINUTE;
-  const gone = [...lastOfService.values()].filter(isGone).map((event) => ({ name: event.service, all: 0, healthy: 0, out: [] }));
+  const isGone = (event) =>
+    event.kind === 'service_lost' && !listed.has(event.service) && Date.now() - event.at < 60 * MINUTE;
+  const gone = [...lastOfService.values()]
+    .filter(isGone)
+    .map((event) => ({ name: event.service, all: 0, healthy: 0, out: [] }));
   const all = [...now.services.filter((service) => service.out.length > 0), ...gone].map((service) => {
     const last = lastOfService.get(service.name);
     return { ...service, lost: last?.kind === 'service_lost' ? last : null };
   });
-  return all.sort((a, b) => (a.healthy > 0) - (b.healthy > 0) || (a.all === 0) - (b.all === 0) || (b.lost?.at ?? 0) - (a.lost?.at ?? 0) || order(a.name, b.name));
+  return all.sort(
+    (a, b) =>
+      (a.healthy > 0) - (b.healthy > 0) ||
+      (a.all === 0) - (b.all === 0) ||
+      (b.lost?.at ?? 0) - (a.lost?.at ?? 0) ||
+      order(a.name, b.name),
+  );
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -654,14 +729,15 @@ function wanted(text) {
     const field = term.slice(0, at);
     return at > 0 && FIELDS.includes(field) ? [field, term.slice(at + 1)] : [null, term];
   });
-  return (fields) => split.every(([field, text]) => {
-    const values = field === null ? Object.values(fields).flat() : [fields[field] ?? []].flat();
-    const exact = field === 'state' || field === 'status';
-    return values.some((value) => {
-      const low = String(value).toLowerCase();
-      return exact ? low === text : low.includes(text);
+  return (fields) =>
+    split.every(([field, text]) => {
+      const values = field === null ? Object.values(fields).flat() : [fields[field] ?? []].flat();
+      const exact = field === 'state' || field === 'status';
+      return values.some((value) => {
+        const low = String(value).toLowerCase();
+        return exact ? low === text : low.includes(text);
+      });
     });
-  });
 }
 
 // ---------------------------------------------------------------------------------------------------------------------
@@ -677,60 +753,190 @@ const LISTS = {
     word: 'Services',
     nothing: 'No service is registered yet.',
     columns: [
-      { title: 'State', width: 'c-state', cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[serviceWord(s)], word: serviceWord(s) }), sort: (a, b) => a.healthy / a.all - b.healthy / b.all },
+      {
+        title: 'State',
+        width: 'c-state',
+        cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[serviceWord(s)], word: serviceWord(s) }),
+        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+      },
       { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
-      { title: 'Healthy', width: 'c-meter', near: true, cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }), sort: (a, b) => a.healthy / a.all - b.healthy / b.all },
-      { title: 'Kept', width: 'c-small', near: true, isNumber: true, cell: (s) => text(s.kept ? number(s.kept) : ''), sort: (a, b) => b.kept - a.kept },
-      { title: 'Versions', width: 'c-mid', near: true, cell: (s) => text([...s.versions].sort(order).join(', ')), sort: (a, b) => b.versions.size - a.versions.size },
-      { title: 'Tags', width: 'c-wide', far: true, cell: (s) => text([...s.tags].sort(order).join(', ')), sort: (a, b) => b.tags.size - a.tags.size },
+      {
+        title: 'Healthy',
+        width: 'c-meter',
+        near: true,
+        cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }),
+        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+      },
+      {
+        title: 'Kept',
+        width: 'c-small',
+        near: true,
+        isNumber: true,
+        cell: (s) => text(s.kept ? number(s.kept) : ''),
+        sort: (a, b) => b.kept - a.kept,
+      },
+      {
+        title: 'Versions',
+        width: 'c-mid',
+        near: true,
+        cell: (s) => text([...s.versions].sort(order).join(', ')),
+        sort: (a, b) => b.versions.size - a.versions.size,
+      },
+      {
+        title: 'Tags',
+        width: 'c-wide',
+        far: true,
+        cell: (s) => text([...s.tags].sort(order).join(', ')),
+        sort: (a, b) => b.tags.size - a.tags.size,
+      },
     ],
     rows: (now) => now.services,
     key: (s) => s.key,
-    fields: (s) => ({ name: s.name, service: s.name, tag: [...s.tags], version: [...s.versions], state: serviceWord(s) }),
+    fields: (s) => ({
+      name: s.name,
+      service: s.name,
+      tag: [...s.tags],
+      version: [...s.versions],
+      state: serviceWord(s),
+    }),
     kind: 'service',
   },
   instances: {
     word: 'Instances',
     nothing: 'No instance is registered yet.',
     columns: [
-      { title: 'Status', width: 'c-status', cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }), sort: (a, b) => worst(a.state) - worst(b.state) },
-      { title: 'Instance', cell: (i) => ({ draw: 'pick', value: label(i) }), sort: (a, b) => order(label(a), label(b)) },
-      { title: 'Address', width: 'c-address', near: true, isCode: true, cell: (i) => text(i.address), sort: (a, b) => order(a.address, b.address) },
-      { title: 'Weight', width: 'c-small', far: true, isNumber: true, cell: (i) => text(number(i.weight)), sort: (a, b) => b.weight - a.weight },
-      { title: 'Version', width: 'c-small', far: true, cell: (i) => text(i.version), sort: (a, b) => order(a.version, b.version) },
+      {
+        title: 'Status',
+        width: 'c-status',
+        cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }),
+        sort: (a, b) => worst(a.state) - worst(b.state),
+      },
+      {
+        title: 'Instance',
+        cell: (i) => ({ draw: 'pick', value: label(i) }),
+        sort: (a, b) => order(label(a), label(b)),
+      },
+      {
+        title: 'Address',
+        width: 'c-address',
+        near: true,
+        isCode: true,
+        cell: (i) => text(i.address),
+        sort: (a, b) => order(a.address, b.address),
+      },
+      {
+        title: 'Weight',
+        width: 'c-small',
+        far: true,
+        isNumber: true,
+        cell: (i) => text(number(i.weight)),
+        sort: (a, b) => b.weight - a.weight,
+      },
+      {
+        title: 'Version',
+        width: 'c-small',
+        far: true,
+        cell: (i) => text(i.version),
+        sort: (a, b) => order(a.version, b.version),
+      },
     ],
     rows: (now) => now.instances,
     key: (i) => i.key,
-    fields: (i) => ({ state: [i.state, i.out ? 'out' : 'healthy', i.member.state], status: i.status, id: i.id, name: i.id, service: i.service, member: i.member.name, zone: [i.zone, i.member.zone], tag: i.tags, version: i.version, address: i.address, meta: metaOf(i).map((pair) => pair.join('=')) }),
+    fields: (i) => ({
+      state: [i.state, i.out ? 'out' : 'healthy', i.member.state],
+      status: i.status,
+      id: i.id,
+      name: i.id,
+      service: i.service,
+      member: i.member.name,
+      zone: [i.zone, i.member.zone],
+      tag: i.tags,
+      version: i.version,
+      address: i.address,
+      meta: metaOf(i).map((pair) => pair.join('=')),
+    }),
     kind: 'instance',
   },
   members: {
     word: 'Members',
     nothing: 'No member is known yet.',
     columns: [
-      { title: 'State', width: 'c-state', cell: (m) => ({ draw: 'state', value: m.state }), sort: (a, b) => worst(a.state) - worst(b.state) },
-      { title: 'Member', cell: (m) => ({ draw: 'pick', value: m.isSelf ? `${m.name} (this agent)` : m.name }), sort: (a, b) => order(a.name, b.name) },
+      {
+        title: 'State',
+        width: 'c-state',
+        cell: (m) => ({ draw: 'state', value: m.state }),
+        sort: (a, b) => worst(a.state) - worst(b.state),
+      },
+      {
+        title: 'Member',
+        cell: (m) => ({ draw: 'pick', value: m.isSelf ? `${m.name} (this agent)` : m.name }),
+        sort: (a, b) => order(a.name, b.name),
+      },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
-      { title: 'Last heard', width: 'c-age', isNumber: true, cell: (m) => text(m.state === 'reachable' ? '' : age(m)), sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1) },
-      { title: 'Instances', width: 'c-small', near: true, isNumber: true, cell: (m, now) => text(share(now.ofMember.get(m.id))), sort: (a, b, now) => (now.ofMember.get(b.id)?.all ?? 0) - (now.ofMember.get(a.id)?.all ?? 0) },
-      { title: 'Address', width: 'c-address', far: true, isCode: true, cell: (m) => text(m.addr), sort: (a, b) => order(a.addr, b.addr) },
-      { title: 'Software', width: 'c-small', far: true, cell: (m) => text(m.software), sort: (a, b) => order(a.software, b.software) },
+      {
+        title: 'Last heard',
+        width: 'c-age',
+        isNumber: true,
+        cell: (m) => text(m.state === 'reachable' ? '' : age(m)),
+        sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1),
+      },
+      {
+        title: 'Instances',
+        width: 'c-small',
+        near: true,
+        isNumber: true,
+        cell: (m, now) => text(share(now.ofMember.get(m.id))),
+        sort: (a, b, now) => (now.ofMember.get(b.id)?.all ?? 0) - (now.ofMember.get(a.id)?.all ?? 0),
+      },
+      {
+        title: 'Address',
+        width: 'c-address',
+        far: true,
+        isCode: true,
+        cell: (m) => text(m.addr),
+        sort: (a, b) => order(a.addr, b.addr),
+      },
+      {
+        title: 'Software',
+        width: 'c-small',
+        far: true,
+        cell: (m) => text(m.software),
+        sort: (a, b) => order(a.software, b.software),
+      },
     ],
     rows: () => [...known.members.values()],
     key: (m) => m.id,
-    fields: (m) => ({ state: m.state, name: m.name, member: m.name, zone: m.zone, id: m.id, version: m.software, addr: m.addr }),
+    fields: (m) => ({
+      state: m.state,
+      name: m.name,
+      member: m.name,
+      zone: m.zone,
+      id: m.id,
+      version: m.software,
+      addr: m.addr,
+    }),
     kind: 'member',
   },
   events: {
     word: 'Events',
     nothing: 'Nothing has happened since the agent started.',
     columns: [
-      { title: 'Time', width: 'c-time', cell: (e) => ({ draw: 'state', value: e.grade, word: timeOf(new Date(e.at)) }) },
+      {
+        title: 'Time',
+        width: 'c-time',
+        cell: (e) => ({ draw: 'state', value: e.grade, word: timeOf(new Date(e.at)) }),
+      },
       { title: 'What happened', cell: (e) => ({ draw: 'pick', value: e.text }) },
     ],
     rows: () => known.events,
     key: (e) => e.key,
-    fields: (e) => ({ name: e.kind, service: e.service, member: known.members.get(e.memberId)?.name ?? '', text: e.text, time: timeOf(new Date(e.at)) }),
+    fields: (e) => ({
+      name: e.kind,
+      service: e.service,
+      member: known.members.get(e.memberId)?.name ?? '',
+      text: e.text,
+      time: timeOf(new Date(e.at)),
+    }),
     kind: 'event',
   },
 };
@@ -745,7 +951,8 @@ function age(member) {
 
 const label = (instance) => `${instance.service} on ${instance.member.name}`;
 
-const share = (of) => (of ? (of.healthy === of.all ? number(of.all) : `${number(of.healthy)} of ${number(of.all)}`) : '');
+const share = (of) =>
+  of ? (of.healthy === of.all ? number(of.all) : `${number(of.healthy)} of ${number(of.all)}`) : '';
 
 function instanceWord(instance) {
   if (instance.isKept) return 'last known good';
@@ -771,7 +978,10 @@ const rows = {
     this.list = list;
     this.pool = [];
     this.active = null;
-    const classOf = (column) => [column.width, column.near ? 'c-near' : '', column.far ? 'c-far' : '', column.isNumber ? 'is-number' : ''].filter(Boolean).join(' ');
+    const classOf = (column) =>
+      [column.width, column.near ? 'c-near' : '', column.far ? 'c-far' : '', column.isNumber ? 'is-number' : '']
+        .filter(Boolean)
+        .join(' ');
     const head = el('tr', '');
     list.columns.forEach((column, index) => {
       const cell = el('th', classOf(column));
@@ -798,7 +1008,9 @@ const rows = {
     this.body = el('tbody', '');
     this.below = space();
     this.caption = el('caption', 'unseen', list.word);
-    this.classes = list.columns.map((column) => [classOf(column), column.isCode ? 'is-code' : ''].filter(Boolean).join(' '));
+    this.classes = list.columns.map((column) =>
+      [classOf(column), column.isCode ? 'is-code' : ''].filter(Boolean).join(' '),
+    );
     this.table.replaceChildren(this.caption, this.head, this.above, this.body, this.below);
   },
 
@@ -901,7 +1113,8 @@ const rows = {
     if (at) {
       at.pick.tabIndex = 0;
       // The element may display another item now. The focus stays with the item, not with the element.
-      if (hadFocus && document.activeElement !== at.pick && at.key === this.active) at.pick.focus({ preventScroll: true });
+      if (hadFocus && document.activeElement !== at.pick && at.key === this.active)
+        at.pick.focus({ preventScroll: true });
     }
     const measured = this.pool[0]?.row.getBoundingClientRect().height;
     if (measured && Math.abs(measured - this.height) > 0.5) {
@@ -1012,10 +1225,12 @@ function explanation(path, state) {
   if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > MEMBERS_EVERY)) {
     explanations.set(path, Object.assign(kept, { state, askedAt: performance.now() }));
     explanations.forEach((old, key) => kept.askedAt - old.askedAt > MINUTE && explanations.delete(key));
-    read(path).catch((error) => ({ ...kept.answer, missing: why(error) })).then((answer) => {
-      if (kept.state === state) kept.answer = answer;
-      draw.soon();
-    });
+    read(path)
+      .catch((error) => ({ ...kept.answer, missing: why(error) }))
+      .then((answer) => {
+        if (kept.state === state) kept.answer = answer;
+        draw.soon();
+      });
   }
   return kept.answer;
 }
@@ -1059,7 +1274,8 @@ const draw = {
 function drawTitle(now) {
   const off = known.members.size - now.states.reachable;
   const name = known.agent ? shown(known.agent.cluster) : 'tidings';
-  const mark = link.word === 'lost' ? 'lost · ' : off > 0 ? `${number(off)} of ${number(known.members.size)} away · ` : '';
+  const mark =
+    link.word === 'lost' ? 'lost · ' : off > 0 ? `${number(off)} of ${number(known.members.size)} away · ` : '';
   const title = `${mark}${name}${known.agent ? ' · tidings' : ''}`;
   if (document.title !== title) document.title = title;
   setText(byId('cluster'), name);
@@ -1083,7 +1299,12 @@ function drawLink() {
     words += `${words ? ', ' : ''}next try in ${Math.max(1, Math.ceil((link.retryAt - performance.now()) / 1000))} s`;
   }
   setText(byId('link-age'), words);
-  setClass(document.body, [`is-${isSilent ? 'silent' : link.word}`, isOld() ? 'is-stale' : '', chosen.kind ? 'has-detail' : ''].filter(Boolean).join(' '));
+  setClass(
+    document.body,
+    [`is-${isSilent ? 'silent' : link.word}`, isOld() ? 'is-stale' : '', chosen.kind ? 'has-detail' : '']
+      .filter(Boolean)
+      .join(' '),
+  );
   const stamp = document.querySelector('[data-old]');
   if (stamp && known.readAt !== null) setText(stamp, span(performance.now() - known.readAt));
 }
@@ -1092,49 +1313,107 @@ function drawLink() {
 function notices(now) {
   const all = [];
   if (known.readAt !== null && link.word === 'lost') {
-    all.push({ key: `lost ${link.trouble}`, grade: 'bad', title: 'The agent is lost: this data is old', build: (box) => {
-      const age = el('b', '', span(performance.now() - known.readAt));
-      age.dataset.old = '';
-      box.append(el('p', '', 'The displayed data is ', age, ` old. ${link.trouble ? `Last error: ${link.trouble}.` : ''}`));
-    } });
+    all.push({
+      key: `lost ${link.trouble}`,
+      grade: 'bad',
+      title: 'The agent is lost: this data is old',
+      build: (box) => {
+        const age = el('b', '', span(performance.now() - known.readAt));
+        age.dataset.old = '';
+        box.append(
+          el('p', '', 'The displayed data is ', age, ` old. ${link.trouble ? `Last error: ${link.trouble}.` : ''}`),
+        );
+      },
+    });
   } else if (known.readAt === null && link.word === 'lost') {
-    all.push({ key: `never ${link.trouble}`, grade: 'bad', title: 'The agent does not answer', words: link.trouble ? `Last error: ${link.trouble}.` : '' });
+    all.push({
+      key: `never ${link.trouble}`,
+      grade: 'bad',
+      title: 'The agent does not answer',
+      words: link.trouble ? `Last error: ${link.trouble}.` : '',
+    });
   }
   if (known.stopped !== null) {
-    all.push({ key: `stopped ${known.stopped}`, grade: 'bad', title: 'The agent’s member has stopped', words: `${known.stopped}. The displayed data is the last that it had.` });
+    all.push({
+      key: `stopped ${known.stopped}`,
+      grade: 'bad',
+      title: 'The agent’s member has stopped',
+      words: `${known.stopped}. The displayed data is the last that it had.`,
+    });
   } else if (known.agent?.isolated) {
-    all.push({ key: 'isolated', grade: 'bad', title: 'This member is cut off from all others', words: 'No other member answers it. The displayed data is the last that it had. Its last known good instances stay in use.' });
+    all.push({
+      key: 'isolated',
+      grade: 'bad',
+      title: 'This member is cut off from all others',
+      words:
+        'No other member answers it. The displayed data is the last that it had. Its last known good instances stay in use.',
+    });
   } else if (known.isStale) {
-    all.push({ key: 'joining', grade: 'warn', title: 'This member has not joined yet', words: 'The displayed data may be incomplete.' });
+    all.push({
+      key: 'joining',
+      grade: 'warn',
+      title: 'This member has not joined yet',
+      words: 'The displayed data may be incomplete.',
+    });
   }
   if (known.agent?.partition) {
     const split = sidesOf(now);
-    all.push({ key: `split ${JSON.stringify(split)}`, grade: 'bad', title: 'A network partition is suspected', build: (box) => buildSplit(box, split), beside: () => halves(split) });
+    all.push({
+      key: `split ${JSON.stringify(split)}`,
+      grade: 'bad',
+      title: 'A network partition is suspected',
+      build: (box) => buildSplit(box, split),
+      beside: () => halves(split),
+    });
   }
-  const kept = now.services.filter((service) => service.kept > 0).map((service) => service.name).sort(order);
+  const kept = now.services
+    .filter((service) => service.kept > 0)
+    .map((service) => service.name)
+    .sort(order);
   if (kept.length > 0) {
     const total = now.services.reduce((sum, service) => sum + service.kept, 0);
-    all.push({ key: `kept ${total} ${kept.join()}`, grade: 'warn', title: `${count(total, 'instance is', 'instances are')} kept as the last known good`, words: `So many instances were lost at once that a network problem is likelier than a crash: ${list(kept)}. They get calls if no healthy instance is left.` });
+    all.push({
+      key: `kept ${total} ${kept.join()}`,
+      grade: 'warn',
+      title: `${count(total, 'instance is', 'instances are')} kept as the last known good`,
+      words: `So many instances were lost at once that a network problem is likelier than a crash: ${list(kept)}. They get calls if no healthy instance is left.`,
+    });
   }
   if (known.agent?.draining) {
-    all.push({ key: 'draining', grade: 'note', title: 'This member is draining', words: 'It accepts no new work, and leaves when its current work is finished.' });
+    all.push({
+      key: 'draining',
+      grade: 'note',
+      title: 'This member is draining',
+      words: 'It accepts no new work, and leaves when its current work is finished.',
+    });
   }
   return all;
 }
 
 /** The members on each side of a partition now. The agent reports only those of the moment when it suspected it. */
 function sidesOf(now) {
-  const lost = [...known.members.values()].filter((member) => member.state !== 'reachable').map((member) => member.name).sort(order);
-  const zones = [...now.zones.values()].map((zone) => [zone.name, { lost: zone.lost, kept: zone.members.length - zone.lost }]);
+  const lost = [...known.members.values()]
+    .filter((member) => member.state !== 'reachable')
+    .map((member) => member.name)
+    .sort(order);
+  const zones = [...now.zones.values()].map((zone) => [
+    zone.name,
+    { lost: zone.lost, kept: zone.members.length - zone.lost },
+  ]);
   zones.sort(([a], [b]) => order(a, b));
   return { lost: lost.length, kept: known.members.size - lost.length, names: lost.slice(0, NAMED_MAX), zones };
 }
 
 function buildSplit(box, split) {
   const names = split.lost > 0 ? ` (${split.names.join(', ')}${split.names.length < split.lost ? ', …' : ''})` : '';
-  box.append(el('p', '',
-    `${count(split.lost, 'member', 'members')} cannot be reached${names}; ${number(split.kept)} on this side can. `
-    + 'No member is declared down meanwhile, and both sides will find each other again.'));
+  box.append(
+    el(
+      'p',
+      '',
+      `${count(split.lost, 'member', 'members')} cannot be reached${names}; ${number(split.kept)} on this side can. ` +
+        'No member is declared down meanwhile, and both sides will find each other again.',
+    ),
+  );
 }
 
 function halves(split) {
@@ -1157,7 +1436,16 @@ function halves(split) {
     }
     const row = el('th', '', name);
     row.scope = 'row';
-    body.append(el('tr', '', row, el('td', '', number(sides.kept ?? 0)), el('td', '', number(sides.lost ?? 0)), el('td', '', bar)));
+    body.append(
+      el(
+        'tr',
+        '',
+        row,
+        el('td', '', number(sides.kept ?? 0)),
+        el('td', '', number(sides.lost ?? 0)),
+        el('td', '', bar),
+      ),
+    );
   };
   for (const [zone, sides] of split.zones) line(zone || '(no zone)', sides);
   if (split.zones.length !== 1) line('All', split);
@@ -1186,12 +1474,46 @@ function drawNotices(now) {
 }
 
 const TILES = [
-  { name: 'reachable', word: 'reachable', state: 'reachable', list: 'members', filter: 'state:reachable', value: (now) => now.states.reachable },
-  { name: 'suspect', word: 'suspect', state: 'suspect', list: 'members', filter: 'state:suspect', value: (now) => now.states.suspect },
-  { name: 'unreachable', word: 'unreachable', state: 'unreachable', list: 'members', filter: 'state:unreachable', value: (now) => now.states.unreachable },
-  { name: 'down', word: 'members down', state: 'down', list: 'members', filter: 'state:down', value: (now) => now.states.down },
+  {
+    name: 'reachable',
+    word: 'reachable',
+    state: 'reachable',
+    list: 'members',
+    filter: 'state:reachable',
+    value: (now) => now.states.reachable,
+  },
+  {
+    name: 'suspect',
+    word: 'suspect',
+    state: 'suspect',
+    list: 'members',
+    filter: 'state:suspect',
+    value: (now) => now.states.suspect,
+  },
+  {
+    name: 'unreachable',
+    word: 'unreachable',
+    state: 'unreachable',
+    list: 'members',
+    filter: 'state:unreachable',
+    value: (now) => now.states.unreachable,
+  },
+  {
+    name: 'down',
+    word: 'members down',
+    state: 'down',
+    list: 'members',
+    filter: 'state:down',
+    value: (now) => now.states.down,
+  },
   { name: 'services', word: 'services', list: 'services', filter: '', value: (now) => now.services.length },
-  { name: 'out', word: 'instances out', list: 'instances', filter: 'state:out', value: (now) => now.instances.length - now.healthy },
+  {
+    name: 'out',
+    word: 'instances out',
+    list: 'instances',
+    filter: 'state:out',
+    value: (now) => now.instances.length - now.healthy,
+  },
 ];
 
 /** Shows a list with a filter. */
@@ -1230,13 +1552,32 @@ function trouble(service) {
   const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
   const told = instance && explanation(instance.path, instance.state);
   const since = service.lost ?? cause;
-  const checks = instance?.member.state === 'reachable' ? told?.history ?? [] : [];
+  const checks = instance?.member.state === 'reachable' ? (told?.history ?? []) : [];
   const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;
-  return el('section', `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`, el('div', '',
-    el('h2', '', `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}; this agent has no event that says since when`}`),
-    el('p', '', instance ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.` : `${(known.events.find((event) => event.place === service.lost.place && event.kind === 'instance_drained') ?? cause ?? service.lost).text}.`),
-    ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
-    instance ? reference(some, () => choose('service', service.name)) : reference('Its events', () => showOnly('events', `service:${service.name}`))));
+  return el(
+    'section',
+    `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`,
+    el(
+      'div',
+      '',
+      el(
+        'h2',
+        '',
+        `${service.name} ${since ? `has been ${serviceWord(service)} since ${when(since.at)}` : `is ${serviceWord(service)}; this agent has no event that says since when`}`,
+      ),
+      el(
+        'p',
+        '',
+        instance
+          ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.`
+          : `${(known.events.find((event) => event.place === service.lost.place && event.kind === 'instance_drained') ?? cause ?? service.lost).text}.`,
+      ),
+      ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
+      instance
+        ? reference(some, () => choose('service', service.name))
+        : reference('Its events', () => showOnly('events', `service:${service.name}`)),
+    ),
+  );
 }
 
 /** Draws a cell for each minute of the last hour, by its gravest event. */
@@ -1247,13 +1588,17 @@ function drawHour() {
   known.events.forEach((event) => minutes[Math.floor(event.at / MINUTE) - first]?.push(event));
   minutes.forEach((events, index) => {
     const cell = place.children[index] ?? place.appendChild(el('i', ''));
-    const gravest = ['critical', 'warning'].map((grade) => events.find((event) => event.grade === grade)).find(Boolean) ?? events[0];
+    const gravest =
+      ['critical', 'warning'].map((grade) => events.find((event) => event.grade === grade)).find(Boolean) ?? events[0];
     const isKnown = (first + index + 1) * MINUTE > known.completeSince;
     setClass(cell, gravest ? `has-events is-${gravest.grade}` : isKnown ? 'is-quiet' : '');
     cell.dataset.time = timeOf(new Date((first + index) * MINUTE)).slice(0, 5);
     cell.title = `${cell.dataset.time}: ${gravest?.text ?? (isKnown ? 'nothing happened' : 'not recorded')}`;
   });
-  const recorded = known.completeSince > first * MINUTE && known.readAt !== null ? `, recorded since ${timeOf(new Date(known.completeSince))}` : '';
+  const recorded =
+    known.completeSince > first * MINUTE && known.readAt !== null
+      ? `, recorded since ${timeOf(new Date(known.completeSince))}`
+      : '';
   setText(byId('hour-events'), `${count(minutes.flat().length, 'event', 'events')}${recorded}`);
 }
 
@@ -1302,7 +1647,13 @@ function drawMap(now) {
     setClass(row.firstChild.lastChild, zone.lost > 0 ? 'bad' : '');
     const [words, dots] = row.lastChild.children;
     const states = STATES.map((state) => [state, zone.members.filter((member) => member.state === state).length]);
-    setText(words, states.filter(([, many]) => many > 0).map(([state, many]) => `${many} ${state}`).join(', '));
+    setText(
+      words,
+      states
+        .filter(([, many]) => many > 0)
+        .map(([state, many]) => `${many} ${state}`)
+        .join(', '),
+    );
     zone.members.sort((a, b) => order(a.name, b.name));
     while (dots.children.length > zone.members.length) dots.lastChild.remove();
     while (dots.children.length < zone.members.length) dots.append(el('i', 'dot'));
@@ -1333,7 +1684,9 @@ function drawTabs(now) {
     place.addEventListener('keydown', (pressed) => {
       const tabs = [...place.children];
       const here = tabs.indexOf(document.activeElement);
-      const to = { ArrowRight: here + 1, ArrowLeft: here - 1 + tabs.length, Home: 0, End: tabs.length - 1 }[pressed.key];
+      const to = { ArrowRight: here + 1, ArrowLeft: here - 1 + tabs.length, Home: 0, End: tabs.length - 1 }[
+        pressed.key
+      ];
       if (here < 0 || to === undefined) return;
       pressed.preventDefault();
       const tab = tabs[to % tabs.length];
@@ -1341,7 +1694,12 @@ function drawTabs(now) {
       tab.click();
     });
   }
-  const sizes = { members: known.members.size, services: now.services.length, instances: now.instances.length, events: known.events.length };
+  const sizes = {
+    members: known.members.size,
+    services: now.services.length,
+    instances: now.instances.length,
+    events: known.events.length,
+  };
   for (const tab of place.children) {
     const name = tab.id.slice(4);
     setAttribute(tab, 'aria-selected', `${name === look.list}`);
@@ -1375,7 +1733,10 @@ function drawRows(now) {
   empty.hidden = items.length > 0;
   rows.table.hidden = items.length === 0;
   if (items.length === 0) {
-    setText(empty, known.readAt === null ? 'Waiting for the agent.' : all.length > 0 ? 'Nothing matches the filter.' : list.nothing);
+    setText(
+      empty,
+      known.readAt === null ? 'Waiting for the agent.' : all.length > 0 ? 'Nothing matches the filter.' : list.nothing,
+    );
   } else {
     rows.draw(now);
   }
@@ -1403,7 +1764,14 @@ function reference(text, act) {
 function instanceList(all, label) {
   const place = el('ul', 'instances');
   for (const instance of all.slice(0, INSTANCES_MAX)) {
-    place.append(el('li', '', reference(label(instance), () => choose('instance', instance.key)), stateWord(instance.state, instanceWord(instance))));
+    place.append(
+      el(
+        'li',
+        '',
+        reference(label(instance), () => choose('instance', instance.key)),
+        stateWord(instance.state, instanceWord(instance)),
+      ),
+    );
   }
   return place;
 }
@@ -1426,18 +1794,34 @@ function commands(member, all) {
   const api = isHere ? quoted(location.origin) : '"${AGENT:?}"';
   const title = isHere ? 'Commands' : `Commands; set AGENT to the HTTP address of ${member.name}`;
   const lines = all.filter(Boolean).map(([purpose, command, ...operands]) => {
-    const code = el('code', 'is-code', ['tidings', command, '--api', api, ...(operands[0]?.startsWith('-') ? ['--'] : []), ...operands.map(quoted)].join(' '));
+    const code = el(
+      'code',
+      'is-code',
+      ['tidings', command, '--api', api, ...(operands[0]?.startsWith('-') ? ['--'] : []), ...operands.map(quoted)].join(
+        ' ',
+      ),
+    );
     const copy = reference('Copy', () => {
       // Browsers offer the clipboard only to pages on loopback or HTTPS. Elsewhere the command stays selected.
       getSelection().selectAllChildren(code);
-      navigator.clipboard?.writeText(code.textContent).then(() => setText(copy, 'Copied'), () => {});
+      navigator.clipboard?.writeText(code.textContent).then(
+        () => setText(copy, 'Copied'),
+        () => {},
+      );
     });
     return el('li', '', el('span', 'quiet', purpose), copy, code);
   });
   return [el('h3', '', title), el('ul', 'commands', ...lines)];
 }
 
-const steps = (all) => el('ol', 'history', ...all.map(([ago, what]) => el('li', '', el('span', '', `${span(Math.max(0, ago))} ago`), el('span', '', shown(what)))));
+const steps = (all) =>
+  el(
+    'ol',
+    'history',
+    ...all.map(([ago, what]) =>
+      el('li', '', el('span', '', `${span(Math.max(0, ago))} ago`), el('span', '', shown(what))),
+    ),
+  );
 
 /** The reason and the story of an explanation. */
 function story(told) {
@@ -1453,10 +1837,16 @@ function detailOfEvent() {
   const event = known.events.find((event) => event.key === chosen.key);
   if (!event) return { title: 'Gone', parts: [el('p', 'sum', 'The agent no longer keeps this event.')] };
   const member = known.members.get(event.memberId);
-  return { title: when(event.at), parts: [el('p', 'sum', `${event.text}.`), pairs([
-    ['Service', event.service && reference(event.service, () => choose('service', event.service))],
-    ['Member', member && reference(member.name, () => choose('member', member.id))],
-  ])] };
+  return {
+    title: when(event.at),
+    parts: [
+      el('p', 'sum', `${event.text}.`),
+      pairs([
+        ['Service', event.service && reference(event.service, () => choose('service', event.service))],
+        ['Member', member && reference(member.name, () => choose('member', member.id))],
+      ]),
+    ],
+  };
 }
 
 const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.id, b.id);
@@ -1466,19 +1856,44 @@ function detailOfMember(now) {
   if (!member) return { title: 'Gone', parts: [el('p', 'sum', 'This member has left, or was forgotten.')] };
   const told = explanation(`/members/${encodeURIComponent(member.id)}/explain`, member.state);
   const mine = now.instances.filter((instance) => instance.memberId === member.id).sort(byWorst);
-  const heard = member.isSelf ? 'this page comes from this member' : member.heard === null || member.state === 'reachable' ? '' : `last heard from ${age(member)} ago`;
-  const parts = [el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`)), ...story(told), el('h3', '', 'Details')];
-  parts.push(pairs([
-    ['Address', member.addr, 'is-code'],
-    ['Zone', member.zone],
-    ['Round trip', typeof told?.rtt_us === 'number' ? `${(told.rtt_us / 1000).toFixed(told.rtt_us < 10000 ? 2 : 0)} ms` : ''],
-    ['Software', member.software],
-  ]));
+  const heard = member.isSelf
+    ? 'this page comes from this member'
+    : member.heard === null || member.state === 'reachable'
+      ? ''
+      : `last heard from ${age(member)} ago`;
+  const parts = [
+    el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`)),
+    ...story(told),
+    el('h3', '', 'Details'),
+  ];
+  parts.push(
+    pairs([
+      ['Address', member.addr, 'is-code'],
+      ['Zone', member.zone],
+      [
+        'Round trip',
+        typeof told?.rtt_us === 'number' ? `${(told.rtt_us / 1000).toFixed(told.rtt_us < 10000 ? 2 : 0)} ms` : '',
+      ],
+      ['Software', member.software],
+    ]),
+  );
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
-  if (mine.length > 0) parts.push(instanceList(mine, (instance) => `${instance.service} at ${instance.address}`), more(mine, `member:${member.name}`));
-  parts.push(...(member.state === 'reachable'
-    ? commands(member, [['Take all its instances out of service', 'maint on'], ['Drain it and leave', 'drain']])
-    : commands(null, [['Explain', 'explain', member.name], member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name]])));
+  if (mine.length > 0)
+    parts.push(
+      instanceList(mine, (instance) => `${instance.service} at ${instance.address}`),
+      more(mine, `member:${member.name}`),
+    );
+  parts.push(
+    ...(member.state === 'reachable'
+      ? commands(member, [
+          ['Take all its instances out of service', 'maint on'],
+          ['Drain it and leave', 'drain'],
+        ])
+      : commands(null, [
+          ['Explain', 'explain', member.name],
+          member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name],
+        ])),
+  );
   return { title: member.name, parts };
 }
 
@@ -1488,15 +1903,27 @@ function detailOfService(now) {
   const mine = now.instances.filter((instance) => instance.service === service.name).sort(byWorst);
   const grade = SERVICE_GRADES[serviceWord(service)];
   const parts = [el('p', 'sum', stateWord(grade, `${number(service.healthy)} of ${number(service.all)} get calls`))];
-  parts.push(pairs([
-    ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
-    ['Versions', [...service.versions].sort(order).join(', ')],
-  ]));
+  parts.push(
+    pairs([
+      ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
+      ['Versions', [...service.versions].sort(order).join(', ')],
+    ]),
+  );
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
-  parts.push(el('h3', '', 'Its instances'), instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`), more(mine, `service:${service.name}`));
+  parts.push(
+    el('h3', '', 'Its instances'),
+    instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`),
+    more(mine, `service:${service.name}`),
+  );
   const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
-  if (events.length > 0) parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
-  parts.push(...commands(null, [['Explain its instances', 'explain', mine[0].serviceName], ['Show its events', 'history', mine[0].serviceName]]));
+  if (events.length > 0)
+    parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
+  parts.push(
+    ...commands(null, [
+      ['Explain its instances', 'explain', mine[0].serviceName],
+      ['Show its events', 'history', mine[0].serviceName],
+    ]),
+  );
   return { title: service.name, parts };
 }
 
@@ -1505,28 +1932,51 @@ const chips = (all) => el('ul', 'chips', ...all.map((text) => el('li', '', text)
 function detailOfInstance(now) {
   const instance = now.instances.find((instance) => instance.key === chosen.key);
   if (!instance) return { title: 'Gone', parts: [el('p', 'sum', 'This instance is no longer registered.')] };
-  const parts = [el('p', 'sum', stateWord(instance.state, instanceWord(instance)), el('span', 'quiet', instance.out === null ? ' gets calls' : instance.isKept ? ' gets calls if no healthy one is left' : ' gets no calls'))];
-  if (instance.state !== 'passing') parts.push(...story(explanation(instance.path, instance.state)), el('h3', '', 'Details'));
-  parts.push(pairs([
-    ['Service', reference(instance.service, () => choose('service', instance.service))],
-    ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
-    ['Address', instance.address, 'is-code'],
-    ['Status', instance.status + (instance.reason ? `: ${instance.reason}` : '')],
-    ['Weight', number(instance.weight)],
-    ['Version', instance.version],
-    ['Zone', instance.zone || instance.member.zone],
-    ['Group', instance.group],
-    ['Namespace', instance.namespace],
-    ['Protocol', instance.protocol],
-  ]));
+  const parts = [
+    el(
+      'p',
+      'sum',
+      stateWord(instance.state, instanceWord(instance)),
+      el(
+        'span',
+        'quiet',
+        instance.out === null
+          ? ' gets calls'
+          : instance.isKept
+            ? ' gets calls if no healthy one is left'
+            : ' gets no calls',
+      ),
+    ),
+  ];
+  if (instance.state !== 'passing')
+    parts.push(...story(explanation(instance.path, instance.state)), el('h3', '', 'Details'));
+  parts.push(
+    pairs([
+      ['Service', reference(instance.service, () => choose('service', instance.service))],
+      ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
+      ['Address', instance.address, 'is-code'],
+      ['Status', instance.status + (instance.reason ? `: ${instance.reason}` : '')],
+      ['Weight', number(instance.weight)],
+      ['Version', instance.version],
+      ['Zone', instance.zone || instance.member.zone],
+      ['Group', instance.group],
+      ['Namespace', instance.namespace],
+      ['Protocol', instance.protocol],
+    ]),
+  );
   if (instance.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(instance.tags));
   const meta = metaOf(instance);
-  if (meta.length > 0) parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
-  parts.push(...commands(instance.member, [
-    instance.status === 'maintenance' ? ['Put it back into service', 'maint off', instance.id] : ['Take it out of service', 'maint on', instance.id],
-    ['Change its weight', 'weight', instance.id, `${instance.weight}`],
-    ['Withdraw it without losing a call', 'drain', instance.id],
-  ]));
+  if (meta.length > 0)
+    parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
+  parts.push(
+    ...commands(instance.member, [
+      instance.status === 'maintenance'
+        ? ['Put it back into service', 'maint off', instance.id]
+        : ['Take it out of service', 'maint on', instance.id],
+      ['Change its weight', 'weight', instance.id, `${instance.weight}`],
+      ['Withdraw it without losing a call', 'drain', instance.id],
+    ]),
+  );
   return { title: label(instance), parts };
 }
 
@@ -1538,7 +1988,12 @@ function drawDetail(now) {
     chosen.drawn = null;
     return;
   }
-  const { title, parts } = { member: detailOfMember, service: detailOfService, instance: detailOfInstance, event: detailOfEvent }[chosen.kind](now);
+  const { title, parts } = {
+    member: detailOfMember,
+    service: detailOfService,
+    instance: detailOfInstance,
+    event: detailOfEvent,
+  }[chosen.kind](now);
   const body = el('div', '', ...parts);
   const same = `${chosen.kind} ${chosen.key}`;
   if (chosen.drawn === same) {
@@ -1579,18 +2034,18 @@ function say(sentence) {
 // ---------------------------------------------------------------------------------------------------------------------
 
 function drawPage(now) {
-    drawLink();
-    setText(byId('headline'), headline(now));
-    drawTitle(now);
-    drawNotices(now);
-    drawTiles(now);
-    drawTroubles(now);
-    drawHour();
-    drawMap(now);
-    drawTabs(now);
-    drawRows(now);
-    drawDetail(now);
-    say(headline(now));
+  drawLink();
+  setText(byId('headline'), headline(now));
+  drawTitle(now);
+  drawNotices(now);
+  drawTiles(now);
+  drawTroubles(now);
+  drawHour();
+  drawMap(now);
+  drawTabs(now);
+  drawRows(now);
+  drawDetail(now);
+  say(headline(now));
 }
 
 function begin() {
@@ -1602,7 +2057,10 @@ function begin() {
     if (id) choose('member', id);
   });
   byId('hour-events').addEventListener('click', () => showOnly('events', ''));
-  byId('minutes').addEventListener('click', ({ target }) => target.dataset.time && showOnly('events', `time:${target.dataset.time}`));
+  byId('minutes').addEventListener(
+    'click',
+    ({ target }) => target.dataset.time && showOnly('events', `time:${target.dataset.time}`),
+  );
   rows.table.addEventListener('keydown', (pressed) => rows.keys(pressed));
   rows.table.addEventListener('focusin', (entered) => {
     const line = rows.pool.find((line) => line.pick === entered.target);
