@@ -639,7 +639,10 @@ async fn the_web_page_needs_no_token_and_refuses_other_origins() {
     guarded.tokens = Some(Tokens::parse(&format!("{READER} read")).unwrap());
     let a = agent_as("a", &[], guarded).await;
     assert_eq!(a.get("/v2/view").await.status, 401);
-    for path in ["/ui/", "/ui/style.css", "/ui/page.js", "/ui/icon.svg"] {
+    let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/src/api/ui")).unwrap();
+    let names = folder.map(|file| file.unwrap().file_name().into_string().unwrap());
+    let paths = names.filter(|name| name != "mod.rs").map(|name| format!("/ui/{}", name.replace("index.html", "")));
+    for path in &paths.collect::<Vec<_>>() {
         let file = a.get(path).await;
         assert_eq!(file.status, 200, "{path}");
         let policy = &file.headers["content-security-policy"];

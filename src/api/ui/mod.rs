@@ -25,11 +25,39 @@ struct PageFile {
     text: &'static str,
 }
 
-const FILES: [PageFile; 4] = [
+/// A JavaScript module of the page, from the file with this name.
+macro_rules! module {
+    ($name:literal) => {
+        PageFile { path: concat!("/ui/", $name), kind: "text/javascript; charset=utf-8", text: include_str!($name) }
+    };
+}
+
+const FILES: &[PageFile] = &[
     PageFile { path: "/ui/", kind: "text/html; charset=utf-8", text: include_str!("index.html") },
     PageFile { path: "/ui/style.css", kind: "text/css; charset=utf-8", text: include_str!("style.css") },
-    PageFile { path: "/ui/page.js", kind: "text/javascript; charset=utf-8", text: include_str!("page.js") },
     PageFile { path: "/ui/icon.svg", kind: "image/svg+xml", text: include_str!("icon.svg") },
+    module!("announcements.js"),
+    module!("commands.js"),
+    module!("connection.js"),
+    module!("details.js"),
+    module!("draw.js"),
+    module!("elements.js"),
+    module!("explanations.js"),
+    module!("facts.js"),
+    module!("filter.js"),
+    module!("header.js"),
+    module!("known.js"),
+    module!("lists.js"),
+    module!("notices.js"),
+    module!("overview.js"),
+    module!("page.js"),
+    module!("requests.js"),
+    module!("selection.js"),
+    module!("states.js"),
+    module!("table.js"),
+    module!("text.js"),
+    module!("token.js"),
+    module!("troubles.js"),
 ];
 
 /// The entity tag of each file, by which a browser knows whether its copy is current.
@@ -135,20 +163,17 @@ mod tests {
 
     #[test]
     fn the_page_names_nothing_outside_and_makes_no_markup_of_text() {
-        let [html, css, js, icon] = FILES.map(|file| file.text);
-        for (name, text) in [("index.html", html), ("style.css", css), ("page.js", js), ("icon.svg", icon)] {
-            let outside = text.replace("http://www.w3.org/2000/svg", "");
-            for wrong in ["http://", "https://", "//cdn", "@import", "javascript:"] {
-                assert!(!outside.contains(wrong), "{name} names {wrong}");
-            }
-        }
-        for wrong in [" style=", "<style", " onclick=", " onload=", "<script>"] {
-            assert!(!html.contains(wrong), "the policy forbids {wrong}");
-        }
         let makers =
             ["innerHTML", "outerHTML", "insertAdjacentHTML", "document.write", "eval(", "new Function", "localStorage"];
-        for wrong in makers {
-            assert!(!js.contains(wrong), "{wrong}");
+        for PageFile { path, text, .. } in FILES {
+            let outside = text.replace("http://www.w3.org/2000/svg", "");
+            for wrong in ["http://", "https://", "//cdn", "@import", "javascript:"].into_iter().chain(makers) {
+                assert!(!outside.contains(wrong), "{path} names {wrong}");
+            }
+        }
+        let html = FILES[0].text;
+        for wrong in [" style=", "<style", " onclick=", " onload=", "<script>"] {
+            assert!(!html.contains(wrong), "the policy forbids {wrong}");
         }
         assert_eq!(html.matches("<script").count(), 1);
     }

@@ -1,0 +1,243 @@
+// The details of one item: a member with its history, a service, an instance, or an event.
+
+import { commands } from './commands.js';
+import { byId, el, reference, renew, setText, stateWord } from './elements.js';
+import { explanation } from './explanations.js';
+import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
+import { known, metaOf } from './known.js';
+import { choose, chosen, filterBy, look, unchoose } from './selection.js';
+import { worst } from './states.js';
+import { number, order, shown, span, when } from './text.js';
+
+/** Maximum number of instances in the details of a service or a member. The list has all of them. */
+const INSTANCES_MAX = 50;
+
+function pairs(all) {
+  const place = el('dl', 'facts');
+  for (const [name, value, className] of all) {
+    if (value === '' || value === null || value === undefined) continue;
+    place.append(el('dt', '', name), el('dd', className ?? '', value));
+  }
+  return place;
+}
+
+function instanceList(all, label) {
+  const place = el('ul', 'instances');
+  for (const instance of all.slice(0, INSTANCES_MAX)) {
+    place.append(
+      el(
+        'li',
+        '',
+        reference(label(instance), () => choose('instance', instance.key)),
+        stateWord(instance.state, instanceWord(instance)),
+      ),
+    );
+  }
+  return place;
+}
+
+function more(all, filter) {
+  if (all.length <= INSTANCES_MAX) return null;
+  return reference(`All ${number(all.length)} in the list`, () => {
+    look.list = 'instances';
+    filterBy(filter);
+  });
+}
+
+const steps = (all) =>
+  el(
+    'ol',
+    'history',
+    ...all.map(([ago, what]) =>
+      el('li', '', el('span', '', `${span(Math.max(0, ago))} ago`), el('span', '', shown(what))),
+    ),
+  );
+
+/** The reason and the story of an explanation. */
+function story(told) {
+  const all = (told?.history ?? []).map((step) => [Number(step.ago_ms) || 0, step.what]);
+  return [
+    told?.reason ? el('p', 'sum', `Why: ${shown(told.reason)}.`) : null,
+    told?.missing ? el('p', 'sum quiet', `${shown(told.missing)}.`) : null,
+    ...(all.length > 0 ? [el('h3', '', `As ${shown(told.told_by)} saw it`), steps(all)] : []),
+  ];
+}
+
+function detailOfEvent() {
+  const event = known.events.find((event) => event.key === chosen.key);
+  if (!event) return { title: 'Gone', parts: [el('p', 'sum', 'The agent no longer keeps this event.')] };
+  const member = known.members.get(event.memberId);
+  return {
+    title: when(event.at),
+    parts: [
+      el('p', 'sum', `${event.text}.`),
+      pairs([
+        ['Service', event.service && reference(event.service, () => choose('service', event.service))],
+        ['Member', member && reference(member.name, () => choose('member', member.id))],
+      ]),
+    ],
+  };
+}
+
+const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.id, b.id);
+
+function detailOfMember(now) {
+  const member = known.members.get(chosen.key);
+  if (!member) return { title: 'Gone', parts: [el('p', 'sum', 'This member has left, or was forgotten.')] };
+  const told = explanation(`/members/${encodeURIComponent(member.id)}/explain`, member.state);
+  const mine = now.instances.filter((instance) => instance.memberId === member.id).sort(byWorst);
+  const heard = member.isSelf
+    ? 'this page comes from this member'
+    : member.heard === null || member.state === 'reachable'
+      ? ''
+      : `last heard from ${age(member)} ago`;
+  const parts = [
+    el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`)),
+    ...story(told),
+    el('h3', '', 'Details'),
+  ];
+  parts.push(
+    pairs([
+      ['Address', member.addr, 'is-code'],
+      ['Zone', member.zone],
+      [
+        'Round trip',
+        typeof told?.rtt_us === 'number' ? `${(told.rtt_us / 1000).toFixed(told.rtt_us < 10000 ? 2 : 0)} ms` : '',
+      ],
+      ['Software', member.software],
+    ]),
+  );
+  parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
+  if (mine.length > 0)
+    parts.push(
+      instanceList(mine, (instance) => `${instance.service} at ${instance.address}`),
+      more(mine, `member:${member.name}`),
+    );
+  parts.push(
+    ...(member.state === 'reachable'
+      ? commands(member, [
+          ['Take all its instances out of service', 'maint on'],
+          ['Drain it and leave', 'drain'],
+        ])
+      : commands(null, [
+          ['Explain', 'explain', member.name],
+          member.state === 'unreachable' && ['Remove it, if it is gone for good', 'forget', member.name],
+        ])),
+  );
+  return { title: member.name, parts };
+}
+
+function detailOfService(now) {
+  const service = now.services.find((service) => service.key === chosen.key);
+  if (!service) return { title: 'Gone', parts: [el('p', 'sum', 'This service has no instances any more.')] };
+  const mine = now.instances.filter((instance) => instance.service === service.name).sort(byWorst);
+  const grade = SERVICE_GRADES[serviceWord(service)];
+  const parts = [el('p', 'sum', stateWord(grade, `${number(service.healthy)} of ${number(service.all)} get calls`))];
+  parts.push(
+    pairs([
+      ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
+      ['Versions', [...service.versions].sort(order).join(', ')],
+    ]),
+  );
+  if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
+  parts.push(
+    el('h3', '', 'Its instances'),
+    instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`),
+    more(mine, `service:${service.name}`),
+  );
+  const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
+  if (events.length > 0)
+    parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
+  parts.push(
+    ...commands(null, [
+      ['Explain its instances', 'explain', mine[0].serviceName],
+      ['Show its events', 'history', mine[0].serviceName],
+    ]),
+  );
+  return { title: service.name, parts };
+}
+
+const chips = (all) => el('ul', 'chips', ...all.map((text) => el('li', '', text)));
+
+function detailOfInstance(now) {
+  const instance = now.instances.find((instance) => instance.key === chosen.key);
+  if (!instance) return { title: 'Gone', parts: [el('p', 'sum', 'This instance is no longer registered.')] };
+  const parts = [
+    el(
+      'p',
+      'sum',
+      stateWord(instance.state, instanceWord(instance)),
+      el(
+        'span',
+        'quiet',
+        instance.out === null
+          ? ' gets calls'
+          : instance.isKept
+            ? ' gets calls if no healthy one is left'
+            : ' gets no calls',
+      ),
+    ),
+  ];
+  if (instance.state !== 'passing')
+    parts.push(...story(explanation(instance.path, instance.state)), el('h3', '', 'Details'));
+  parts.push(
+    pairs([
+      ['Service', reference(instance.service, () => choose('service', instance.service))],
+      ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
+      ['Address', instance.address, 'is-code'],
+      ['Status', instance.status + (instance.reason ? `: ${instance.reason}` : '')],
+      ['Weight', number(instance.weight)],
+      ['Version', instance.version],
+      ['Zone', instance.zone || instance.member.zone],
+      ['Group', instance.group],
+      ['Namespace', instance.namespace],
+      ['Protocol', instance.protocol],
+    ]),
+  );
+  if (instance.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(instance.tags));
+  const meta = metaOf(instance);
+  if (meta.length > 0)
+    parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
+  parts.push(
+    ...commands(instance.member, [
+      instance.status === 'maintenance'
+        ? ['Put it back into service', 'maint off', instance.id]
+        : ['Take it out of service', 'maint on', instance.id],
+      ['Change its weight', 'weight', instance.id, `${instance.weight}`],
+      ['Withdraw it without losing a call', 'drain', instance.id],
+    ]),
+  );
+  return { title: label(instance), parts };
+}
+
+export function drawDetail(now) {
+  const place = byId('detail');
+  place.hidden = chosen.kind === null;
+  if (chosen.kind === null) {
+    place.replaceChildren();
+    chosen.drawn = null;
+    return;
+  }
+  const { title, parts } = {
+    member: detailOfMember,
+    service: detailOfService,
+    instance: detailOfInstance,
+    event: detailOfEvent,
+  }[chosen.kind](now);
+  const body = el('div', '', ...parts);
+  const same = `${chosen.kind} ${chosen.key}`;
+  if (chosen.drawn === same) {
+    setText(byId('detail-title'), title);
+    renew(place, body);
+    return;
+  }
+  chosen.drawn = same;
+  const heading = el('h2', '', title);
+  heading.id = 'detail-title';
+  heading.tabIndex = -1;
+  const close = el('button', 'close', 'Close');
+  close.type = 'button';
+  close.addEventListener('click', unchoose);
+  place.replaceChildren(el('div', 'detail-head', heading, close), body);
+  place.scrollTop = 0;
+}

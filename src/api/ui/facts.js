@@ -1,0 +1,151 @@
+// What follows from members and instances: counts, services, zones, and the headline.
+
+import { known } from './known.js';
+import { link } from './requests.js';
+import { SERVING, STATES, STATE_WORDS } from './states.js';
+import { MINUTE, count, list, number, order, span } from './text.js';
+
+/** Why an instance gets no calls: `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
+function whyOut(instance, member) {
+  if (member.state !== 'reachable') return member.state;
+  if (!instance.isPresent) return 'down';
+  return SERVING.includes(instance.status) ? null : instance.status;
+}
+
+export function facts() {
+  const states = Object.fromEntries(STATES.map((state) => [state, 0]));
+  const zones = new Map();
+  for (const member of known.members.values()) {
+    states[member.state] += 1;
+    const zone = zones.get(member.zone) ?? { name: member.zone, members: [], lost: 0 };
+    zone.members.push(member);
+    zone.lost += member.state === 'reachable' ? 0 : 1;
+    zones.set(member.zone, zone);
+  }
+  const services = new Map();
+  const instances = [];
+  let healthy = 0;
+  for (const instance of known.instances.values()) {
+    const member = known.members.get(instance.memberId);
+    // Instances can arrive before their member. They are displayed once it is known.
+    if (!member) continue;
+    const out = whyOut(instance, member);
+    const isKept = instance.isKept && out !== null;
+    const state = out === null ? instance.status : isKept ? 'kept' : STATE_WORDS.has(out) ? out : 'critical';
+    const row = { ...instance, member, out, isKept, state };
+    instances.push(row);
+    healthy += out === null ? 1 : 0;
+    const service = services.get(row.service) ?? {
+      key: row.service,
+      name: row.service,
+      all: 0,
+      healthy: 0,
+      kept: 0,
+      out: [],
+      tags: new Set(),
+      versions: new Set(),
+    };
+    service.all += 1;
+    if (out !== null) service.out.push(row);
+    service.healthy += out === null ? 1 : 0;
+    service.kept += isKept ? 1 : 0;
+    row.tags.forEach((tag) => service.tags.add(tag));
+    if (row.version) service.versions.add(row.version);
+    services.set(row.service, service);
+  }
+  const ofMember = new Map();
+  for (const row of instances) {
+    const of = ofMember.get(row.memberId) ?? { all: 0, healthy: 0 };
+    of.all += 1;
+    of.healthy += row.out === null ? 1 : 0;
+    ofMember.set(row.memberId, of);
+  }
+  return { states, zones, services: [...services.values()], instances, healthy, ofMember };
+}
+
+/** Whether the displayed data may be outdated. */
+export const isOld = () => known.readAt !== null && (link.word !== 'live' || known.isStale || known.stopped !== null);
+
+/** The state of the cluster in one sentence. */
+export function headline(now) {
+  const all = known.members.size;
+  if (known.readAt === null) {
+    return (
+      { connecting: 'Asking the agent', token: 'Waiting for a token', lost: 'The agent cannot be reached' }[
+        link.word
+      ] ?? ''
+    );
+  }
+  const are = (n) => (isOld() ? ['was', 'were'] : ['is', 'are'])[n === 1 ? 0 : 1];
+  const named = (word) => {
+    const names = now.services
+      .filter((service) => serviceWord(service) === word)
+      .map((service) => service.name)
+      .sort(order);
+    return names.length > 0 && `${list(names)} ${are(names.length)} ${word}`;
+  };
+  const total = now.services.length;
+  const gone = troubles(now)
+    .filter((service) => service.all === 0)
+    .map((service) => service.name);
+  const services =
+    [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} no longer registered`]
+      .filter(Boolean)
+      .join('; ') ||
+    (total === 0
+      ? `No service ${are(1)} registered`
+      : total === 1
+        ? named('up')
+        : `All ${number(total)} services ${are(total)} up`);
+  const reachable = now.states.reachable;
+  const members = `${reachable === all && all > 1 ? 'All' : `${number(reachable)} of`} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
+  const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
+  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}.`;
+}
+
+export const serviceWord = (service) =>
+  service.healthy === 0 ? 'down' : service.healthy < service.all ? 'degraded' : 'up';
+
+export const SERVICE_GRADES = { down: 'critical', degraded: 'warning', up: 'passing' };
+
+/** The services that are down or degraded, and those that were lost in the last hour and are no longer listed. */
+export function troubles(now) {
+  const lastOfService = new Map(
+    known.events
+      .filter((event) => event.kind.startsWith('service_'))
+      .reverse()
+      .map((event) => [event.service, event]),
+  );
+  const listed = new Set(now.services.map((service) => service.name));
+  const isGone = (event) =>
+    event.kind === 'service_lost' && !listed.has(event.service) && Date.now() - event.at < 60 * MINUTE;
+  const gone = [...lastOfService.values()]
+    .filter(isGone)
+    .map((event) => ({ name: event.service, all: 0, healthy: 0, out: [] }));
+  const all = [...now.services.filter((service) => service.out.length > 0), ...gone].map((service) => {
+    const last = lastOfService.get(service.name);
+    return { ...service, lost: last?.kind === 'service_lost' ? last : null };
+  });
+  return all.sort(
+    (a, b) =>
+      (a.healthy > 0) - (b.healthy > 0) ||
+      (a.all === 0) - (b.all === 0) ||
+      (b.lost?.at ?? 0) - (a.lost?.at ?? 0) ||
+      order(a.name, b.name),
+  );
+}
+
+/** Time since a member was last heard from, as last read. Without a connection, the time since then is added. */
+export function age(member) {
+  if (member.isSelf) return 'self';
+  if (member.heard === null) return 'never';
+  const since = link.word === 'live' ? 0 : performance.now() - known.readAt;
+  return span(member.heard + since);
+}
+
+export const label = (instance) => `${instance.service} on ${instance.member.name}`;
+
+export function instanceWord(instance) {
+  if (instance.isKept) return 'last known good';
+  return instance.out && instance.out !== instance.status ? `member ${instance.out}` : instance.status;
+}

@@ -1,0 +1,179 @@
+// What the agent has told: its members, instances and past events.
+
+import { STATES } from './states.js';
+import { shown } from './text.js';
+
+/** Maximum number of events in the list. Older ones are dropped. */
+const EVENTS_MAX = 2000;
+
+export const known = {
+  agent: null,
+  /** Members by id. */
+  members: new Map(),
+  /** Instances by the id of their member and their own id. */
+  instances: new Map(),
+  /** Whether the agent reports that its view may be outdated. */
+  isStale: false,
+  stopped: null,
+  /** When the members were read, for the time since each was last heard from; null before the first response. */
+  readAt: null,
+  /** The events that the agent has kept, the newest first. Their times are by the clock of the browser. */
+  events: [],
+  completeSince: Infinity,
+  eventsSeen: 0,
+};
+
+const placeOf = (memberId, id) => `${memberId}\u0000${id}`;
+
+export function takeMember(member) {
+  if (typeof member?.member_id !== 'string') return;
+  const state = STATES.includes(member.state) ? member.state : 'left';
+  known.members.set(member.member_id, {
+    id: member.member_id,
+    name: shown(member.member) || '(no name yet)',
+    zone: shown(member.zone),
+    addr: shown(member.addr),
+    software: shown(member.software),
+    isSelf: member.is_self === true,
+    heard: typeof member.evidence_ms === 'number' ? member.evidence_ms : null,
+    state,
+  });
+}
+
+/** Instances with a namespace or a group are displayed as a service of their own. */
+function serviceOf(record) {
+  const named = ['namespace', 'group'].filter((word) => record[word]).map((word) => `${word}=${record[word]}`);
+  return shown([record.service, ...named].join(' '));
+}
+
+function takeInstance(memberId, record, isPresent, isKept) {
+  if (typeof record?.id !== 'string') return;
+  const text = (value) => shown(typeof value === 'string' ? value : '');
+  const host = text(record.address?.host);
+  known.instances.set(placeOf(memberId, record.id), {
+    key: placeOf(memberId, record.id),
+    memberId,
+    id: shown(record.id),
+    path: `/members/${encodeURIComponent(memberId)}/instances/${encodeURIComponent(record.id)}/explain`,
+    serviceName: shown(record.service),
+    service: serviceOf(record),
+    address: `${host.includes(':') ? `[${host}]` : host}:${Number(record.address?.port) || 0}`,
+    status: text(record.status?.state) || 'passing',
+    reason: text(record.status?.reason),
+    weight: Number(record.weight) || 0,
+    version: text(record.version),
+    zone: text(record.zone),
+    group: text(record.group),
+    namespace: text(record.namespace),
+    protocol: text(record.protocol),
+    tags: Array.isArray(record.tags) ? record.tags.map(shown) : [],
+    meta: record.meta,
+    isPresent,
+    isKept,
+  });
+}
+
+/** The metadata of an instance, as text. */
+export const metaOf = (instance) =>
+  Object.entries(instance.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
+
+export function takeView(view) {
+  known.members.clear();
+  known.instances.clear();
+  for (const member of view.members ?? []) takeMember(member);
+  for (const listed of view.instances ?? []) {
+    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', listed.kept === true);
+  }
+  known.isStale = view.stale === true;
+  known.readAt = performance.now();
+}
+
+/** Applies an event to the data. Returns whether the whole view must be read again. */
+export function takeEvent(event) {
+  known.eventsSeen += 1;
+  const id = event.member?.member_id ?? event.member_id;
+  switch (event.event) {
+    case 'member_up':
+    case 'member_changed':
+    case 'member_down':
+      takeMember(event.member);
+      return false;
+    case 'member_left':
+    case 'member_forgotten':
+      known.members.delete(id);
+      return false;
+    case 'service_up':
+    case 'service_changed': {
+      const before = known.instances.get(placeOf(id, event.instance));
+      takeInstance(
+        id,
+        event.record,
+        event.event === 'service_up' || before?.isPresent !== false,
+        before?.isKept === true,
+      );
+      return false;
+    }
+    case 'service_down':
+      if (event.reason === 'member_down')
+        takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance))?.isKept === true);
+      else known.instances.delete(placeOf(id, event.instance));
+      // The event does not say whether self-preservation keeps the instances of a member that is down.
+      return event.reason === 'member_down';
+    case 'partition_suspected':
+      if (known.agent) known.agent.partition = event;
+      return true;
+    case 'partition_over':
+      if (known.agent) delete known.agent.partition;
+      return true;
+    case 'isolated':
+    case 'rejoined':
+      if (known.agent) known.agent.isolated = event.event === 'isolated';
+      known.isStale = event.event === 'isolated';
+      return true;
+    case 'ready':
+    case 'mass_drop':
+    case 'mass_drop_over':
+    case 'drained':
+    case 'fatal':
+    case 'lagged':
+      return true;
+    default:
+      return false;
+  }
+}
+
+/** How grave each kind of kept event is, as the state whose colour and shape it gets. All others are good news. */
+const GRADES = {
+  service_lost: 'critical',
+  partition_suspected: 'critical',
+  isolated: 'critical',
+  member_unreachable: 'warning',
+  member_warning: 'warning',
+  instance_out: 'warning',
+  instance_not_drained: 'warning',
+  instance_drain_timed_out: 'warning',
+  member_down: 'down',
+  member_left: 'left',
+  instance_waiting: 'left',
+  instance_draining: 'left',
+  instance_removed: 'left',
+};
+
+export function takeHistory(answer) {
+  const offset = Date.now() - answer.now_ms;
+  const added = answer.events
+    .filter((event) => event.number > (known.events[0]?.number ?? 0))
+    .map((event) => ({
+      key: `${event.number}`,
+      number: event.number,
+      at: event.at_ms + offset,
+      kind: shown(event.event),
+      grade: GRADES[event.event] ?? 'passing',
+      text: shown(event.text),
+      service: serviceOf(event),
+      memberId: event.member_id,
+      place: event.instance && placeOf(event.member_id, event.instance),
+    }));
+  known.events = [...added.reverse(), ...known.events].slice(0, EVENTS_MAX);
+  known.completeSince = answer.complete_since_ms + offset;
+}

@@ -1,0 +1,204 @@
+// The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name.
+
+import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
+import { known, metaOf } from './known.js';
+import { worst } from './states.js';
+import { number, order, timeOf } from './text.js';
+
+const text = (value, more = {}) => ({ ...more, draw: 'text', value });
+
+export const LISTS = {
+  services: {
+    word: 'Services',
+    nothing: 'No service is registered yet.',
+    columns: [
+      {
+        title: 'State',
+        width: 'c-state',
+        cell: (s) => ({ draw: 'state', value: SERVICE_GRADES[serviceWord(s)], word: serviceWord(s) }),
+        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+      },
+      { title: 'Service', cell: (s) => ({ draw: 'pick', value: s.name }), sort: (a, b) => order(a.name, b.name) },
+      {
+        title: 'Healthy',
+        width: 'c-meter',
+        near: true,
+        cell: (s) => ({ draw: 'meter', value: s.healthy, of: s.all }),
+        sort: (a, b) => a.healthy / a.all - b.healthy / b.all,
+      },
+      {
+        title: 'Kept',
+        width: 'c-small',
+        near: true,
+        isNumber: true,
+        cell: (s) => text(s.kept ? number(s.kept) : ''),
+        sort: (a, b) => b.kept - a.kept,
+      },
+      {
+        title: 'Versions',
+        width: 'c-mid',
+        near: true,
+        cell: (s) => text([...s.versions].sort(order).join(', ')),
+        sort: (a, b) => b.versions.size - a.versions.size,
+      },
+      {
+        title: 'Tags',
+        width: 'c-wide',
+        far: true,
+        cell: (s) => text([...s.tags].sort(order).join(', ')),
+        sort: (a, b) => b.tags.size - a.tags.size,
+      },
+    ],
+    rows: (now) => now.services,
+    key: (s) => s.key,
+    fields: (s) => ({
+      name: s.name,
+      service: s.name,
+      tag: [...s.tags],
+      version: [...s.versions],
+      state: serviceWord(s),
+    }),
+    kind: 'service',
+  },
+  instances: {
+    word: 'Instances',
+    nothing: 'No instance is registered yet.',
+    columns: [
+      {
+        title: 'Status',
+        width: 'c-status',
+        cell: (i) => ({ draw: 'state', value: i.state, word: instanceWord(i) }),
+        sort: (a, b) => worst(a.state) - worst(b.state),
+      },
+      {
+        title: 'Instance',
+        cell: (i) => ({ draw: 'pick', value: label(i) }),
+        sort: (a, b) => order(label(a), label(b)),
+      },
+      {
+        title: 'Address',
+        width: 'c-address',
+        near: true,
+        isCode: true,
+        cell: (i) => text(i.address),
+        sort: (a, b) => order(a.address, b.address),
+      },
+      {
+        title: 'Weight',
+        width: 'c-small',
+        far: true,
+        isNumber: true,
+        cell: (i) => text(number(i.weight)),
+        sort: (a, b) => b.weight - a.weight,
+      },
+      {
+        title: 'Version',
+        width: 'c-small',
+        far: true,
+        cell: (i) => text(i.version),
+        sort: (a, b) => order(a.version, b.version),
+      },
+    ],
+    rows: (now) => now.instances,
+    key: (i) => i.key,
+    fields: (i) => ({
+      state: [i.state, i.out ? 'out' : 'healthy', i.member.state],
+      status: i.status,
+      id: i.id,
+      name: i.id,
+      service: i.service,
+      member: i.member.name,
+      zone: [i.zone, i.member.zone],
+      tag: i.tags,
+      version: i.version,
+      address: i.address,
+      meta: metaOf(i).map((pair) => pair.join('=')),
+    }),
+    kind: 'instance',
+  },
+  members: {
+    word: 'Members',
+    nothing: 'No member is known yet.',
+    columns: [
+      {
+        title: 'State',
+        width: 'c-state',
+        cell: (m) => ({ draw: 'state', value: m.state }),
+        sort: (a, b) => worst(a.state) - worst(b.state),
+      },
+      {
+        title: 'Member',
+        cell: (m) => ({ draw: 'pick', value: m.isSelf ? `${m.name} (this agent)` : m.name }),
+        sort: (a, b) => order(a.name, b.name),
+      },
+      { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },
+      {
+        title: 'Last heard',
+        width: 'c-age',
+        isNumber: true,
+        cell: (m) => text(m.state === 'reachable' ? '' : age(m)),
+        sort: (a, b) => (a.heard ?? -1) - (b.heard ?? -1),
+      },
+      {
+        title: 'Instances',
+        width: 'c-small',
+        near: true,
+        isNumber: true,
+        cell: (m, now) => text(share(now.ofMember.get(m.id))),
+        sort: (a, b, now) => (now.ofMember.get(b.id)?.all ?? 0) - (now.ofMember.get(a.id)?.all ?? 0),
+      },
+      {
+        title: 'Address',
+        width: 'c-address',
+        far: true,
+        isCode: true,
+        cell: (m) => text(m.addr),
+        sort: (a, b) => order(a.addr, b.addr),
+      },
+      {
+        title: 'Software',
+        width: 'c-small',
+        far: true,
+        cell: (m) => text(m.software),
+        sort: (a, b) => order(a.software, b.software),
+      },
+    ],
+    rows: () => [...known.members.values()],
+    key: (m) => m.id,
+    fields: (m) => ({
+      state: m.state,
+      name: m.name,
+      member: m.name,
+      zone: m.zone,
+      id: m.id,
+      version: m.software,
+      addr: m.addr,
+    }),
+    kind: 'member',
+  },
+  events: {
+    word: 'Events',
+    nothing: 'Nothing has happened since the agent started.',
+    columns: [
+      {
+        title: 'Time',
+        width: 'c-time',
+        cell: (e) => ({ draw: 'state', value: e.grade, word: timeOf(new Date(e.at)) }),
+      },
+      { title: 'What happened', cell: (e) => ({ draw: 'pick', value: e.text }) },
+    ],
+    rows: () => known.events,
+    key: (e) => e.key,
+    fields: (e) => ({
+      name: e.kind,
+      service: e.service,
+      member: known.members.get(e.memberId)?.name ?? '',
+      text: e.text,
+      time: timeOf(new Date(e.at)),
+    }),
+    kind: 'event',
+  },
+};
+
+const share = (of) =>
+  of ? (of.healthy === of.all ? number(of.all) : `${number(of.healthy)} of ${number(of.all)}`) : '';

@@ -1,0 +1,61 @@
+// Sends requests to the agent. Stores nothing but a token, which stays in this tab.
+
+import { shown } from './text.js';
+
+const API = '../v2';
+/** A request without a response within this time has failed. */
+export const ANSWER_MAX = 10000;
+const TOKEN = 'tidings-token';
+
+export const link = { word: 'connecting', heardAt: null, retryAt: null, failed: 0, trouble: '' };
+
+export class Refused extends Error {
+  constructor(status, message) {
+    super(message);
+    this.status = status;
+  }
+}
+
+export function token() {
+  try {
+    return sessionStorage.getItem(TOKEN) ?? '';
+  } catch {
+    return token.inMemory ?? '';
+  }
+}
+
+export function keepToken(text) {
+  token.inMemory = text;
+  try {
+    sessionStorage.setItem(TOKEN, text);
+  } catch {
+    // A browser without session storage has the token only as long as the page is open.
+  }
+}
+
+export async function ask(path, { signal, accept = 'application/json' } = {}) {
+  const headers = { accept };
+  if (token()) headers.authorization = `Bearer ${token()}`;
+  const response = await fetch(`${API}${path}`, { headers, signal, cache: 'no-store', credentials: 'same-origin' });
+  heard();
+  if (response.ok) return response;
+  const told = await response.json().catch(() => null);
+  throw new Refused(response.status, shown(told?.error?.message ?? `the agent answers ${response.status}`));
+}
+
+export async function read(path) {
+  const response = await ask(path, { signal: AbortSignal.timeout(ANSWER_MAX) });
+  return JSON.parse(await response.text());
+}
+
+export function heard() {
+  link.heardAt = performance.now();
+}
+
+/** Describes an error. The texts of browsers differ, and explain little. */
+export function why(error) {
+  if (error instanceof Refused) return error.message;
+  if (error?.name === 'TimeoutError' || error?.name === 'AbortError') return 'it took too long to answer';
+  if (error instanceof TypeError) return 'no connection to the agent';
+  return shown(error?.message);
+}

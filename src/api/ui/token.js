@@ -1,0 +1,33 @@
+// The dialog that asks for a token.
+
+import { draw } from './draw.js';
+import { byId, setText } from './elements.js';
+import { keepToken, link, token } from './requests.js';
+
+/** Asks the user for a token. Resolves when one was entered. */
+export function wantToken(reason) {
+  const dialog = byId('ask');
+  const input = byId('ask-token');
+  setText(byId('ask-wrong'), token() ? reason : '');
+  keepToken('');
+  input.value = '';
+  link.word = 'token';
+  draw.soon();
+  if (!dialog.open) dialog.showModal();
+  input.focus();
+  return new Promise((done) => {
+    byId('ask-form').onsubmit = (submitted) => {
+      submitted.preventDefault();
+      const text = input.value.trim();
+      // An HTTP header cannot carry other characters, and no token file has them.
+      if (!/^[\x21-\x7e]+$/.test(text)) {
+        setText(byId('ask-wrong'), 'A token has only letters, digits and other visible ASCII characters.');
+        return;
+      }
+      keepToken(text);
+      dialog.close();
+      link.word = 'connecting';
+      done();
+    };
+  });
+}
