@@ -2,9 +2,9 @@
 
 import { commands } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
-import { explanation } from './explanations.js';
+import { explanationOfInstance, explanationOfMember } from './explanations.js';
 import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
-import { known, metaOf } from './known.js';
+import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
 import { choose, chosen, filterBy, look, unchoose } from './selection.js';
 import { worst } from './states.js';
 import { number, order, shown, span, when } from './text.js';
@@ -79,12 +79,12 @@ function detailOfEvent() {
   };
 }
 
-const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.id, b.id);
+const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.record.id, b.record.id);
 
 function detailOfMember(now) {
   const member = known.members.get(chosen.key);
   if (!member) return { title: 'Gone', parts: [el('p', 'sum', 'This member has left, or was forgotten.')] };
-  const told = explanation(`/members/${encodeURIComponent(member.id)}/explain`, member.state);
+  const told = explanationOfMember(member);
   const mine = now.instances.filter((instance) => instance.memberId === member.id).sort(byWorst);
   const heard = member.isSelf
     ? 'this page comes from this member'
@@ -110,7 +110,7 @@ function detailOfMember(now) {
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
   if (mine.length > 0)
     parts.push(
-      instanceList(mine, (instance) => `${instance.service} at ${instance.address}`),
+      instanceList(mine, (instance) => `${instance.service} at ${addressOf(instance)}`),
       more(mine, `member:${member.name}`),
     );
   parts.push(
@@ -142,7 +142,7 @@ function detailOfService(now) {
   if (service.tags.size > 0) parts.push(el('h3', '', 'Tags'), chips([...service.tags].sort(order)));
   parts.push(
     el('h3', '', 'Its instances'),
-    instanceList(mine, (instance) => `${instance.address} on ${instance.member.name}`),
+    instanceList(mine, (instance) => `${addressOf(instance)} on ${instance.member.name}`),
     more(mine, `service:${service.name}`),
   );
   const events = known.events.filter((event) => event.service === service.name).slice(0, INSTANCES_MAX);
@@ -150,8 +150,8 @@ function detailOfService(now) {
     parts.push(el('h3', '', 'Its latest events'), steps(events.map((event) => [Date.now() - event.at, event.text])));
   parts.push(
     ...commands(null, [
-      ['Explain its instances', 'explain', mine[0].serviceName],
-      ['Show its events', 'history', mine[0].serviceName],
+      ['Explain its instances', 'explain', shown(mine[0].record.service)],
+      ['Show its events', 'history', shown(mine[0].record.service)],
     ]),
   );
   return { title: service.name, parts };
@@ -178,20 +178,19 @@ function detailOfInstance(now) {
       ),
     ),
   ];
-  if (instance.state !== 'passing')
-    parts.push(...story(explanation(instance.path, instance.state)), el('h3', '', 'Details'));
+  if (instance.state !== 'passing') parts.push(...story(explanationOfInstance(instance)), el('h3', '', 'Details'));
   parts.push(
     pairs([
       ['Service', reference(instance.service, () => choose('service', instance.service))],
       ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
-      ['Address', instance.address, 'is-code'],
-      ['Status', instance.status + (instance.reason ? `: ${instance.reason}` : '')],
+      ['Address', addressOf(instance), 'is-code'],
+      ['Status', [instance.status, shown(instance.record.status?.reason)].filter(Boolean).join(': ')],
       ['Weight', number(instance.weight)],
       ['Version', instance.version],
-      ['Zone', instance.zone || instance.member.zone],
-      ['Group', instance.group],
-      ['Namespace', instance.namespace],
-      ['Protocol', instance.protocol],
+      ['Zone', zoneOf(instance) || instance.member.zone],
+      ['Group', shown(instance.record.group)],
+      ['Namespace', shown(instance.record.namespace)],
+      ['Protocol', shown(instance.record.protocol)],
     ]),
   );
   if (instance.tags.length > 0) parts.push(el('h3', '', 'Tags'), chips(instance.tags));
@@ -201,10 +200,10 @@ function detailOfInstance(now) {
   parts.push(
     ...commands(instance.member, [
       instance.status === 'maintenance'
-        ? ['Put it back into service', 'maint off', instance.id]
-        : ['Take it out of service', 'maint on', instance.id],
-      ['Change its weight', 'weight', instance.id, `${instance.weight}`],
-      ['Withdraw it without losing a call', 'drain', instance.id],
+        ? ['Put it back into service', 'maint off', idOf(instance)]
+        : ['Take it out of service', 'maint on', idOf(instance)],
+      ['Change its weight', 'weight', idOf(instance), `${instance.weight}`],
+      ['Withdraw it without losing a call', 'drain', idOf(instance)],
     ]),
   );
   return { title: label(instance), parts };

@@ -9,7 +9,7 @@ import { MINUTE } from './text.js';
 const explanations = new Map();
 
 /** The last explanation at a path; undefined before the first. It is read again when it is old, or `state` differs. */
-export function explanation(path, state) {
+function explanation(path, state) {
   const kept = explanations.get(path) ?? {};
   if (link.word === 'live' && (kept.state !== state || performance.now() - kept.askedAt > MEMBERS_EVERY)) {
     explanations.set(path, Object.assign(kept, { state, askedAt: performance.now() }));
@@ -23,3 +23,10 @@ export function explanation(path, state) {
   }
   return kept.answer;
 }
+
+const pathOfMember = (id) => `/members/${encodeURIComponent(id)}`;
+
+export const explanationOfMember = (member) => explanation(`${pathOfMember(member.id)}/explain`, member.state);
+
+export const explanationOfInstance = ({ memberId, record, state }) =>
+  explanation(`${pathOfMember(memberId)}/instances/${encodeURIComponent(record.id)}/explain`, state);

@@ -15,7 +15,9 @@ function whyOut(instance, member) {
 export function facts() {
   const states = Object.fromEntries(STATES.map((state) => [state, 0]));
   const zones = new Map();
-  for (const member of known.members.values()) {
+  // Sorted once: the zones keep this order, and the list of members is quick to sort from it.
+  const members = [...known.members.values()].sort((a, b) => order(a.name, b.name));
+  for (const member of members) {
     states[member.state] += 1;
     const zone = zones.get(member.zone) ?? { name: member.zone, members: [], lost: 0 };
     zone.members.push(member);
@@ -60,7 +62,7 @@ export function facts() {
     of.healthy += row.out === null ? 1 : 0;
     ofMember.set(row.memberId, of);
   }
-  return { states, zones, services: [...services.values()], instances, healthy, ofMember };
+  return { states, members, zones, services: [...services.values()], instances, healthy, ofMember };
 }
 
 /** Whether the displayed data may be outdated. */

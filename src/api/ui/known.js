@@ -42,40 +42,40 @@ export function takeMember(member) {
 
 /** Instances with a namespace or a group are displayed as a service of their own. */
 function serviceOf(record) {
+  if (!record.namespace && !record.group) return shown(record.service);
   const named = ['namespace', 'group'].filter((word) => record[word]).map((word) => `${word}=${record[word]}`);
   return shown([record.service, ...named].join(' '));
 }
 
+/** Runs for thousands of instances before the page appears. So what only the details need stays in `record`. */
 function takeInstance(memberId, record, isPresent, isKept) {
   if (typeof record?.id !== 'string') return;
-  const text = (value) => shown(typeof value === 'string' ? value : '');
-  const host = text(record.address?.host);
-  known.instances.set(placeOf(memberId, record.id), {
-    key: placeOf(memberId, record.id),
+  const key = placeOf(memberId, record.id);
+  known.instances.set(key, {
+    key,
     memberId,
-    id: shown(record.id),
-    path: `/members/${encodeURIComponent(memberId)}/instances/${encodeURIComponent(record.id)}/explain`,
-    serviceName: shown(record.service),
+    record,
     service: serviceOf(record),
-    address: `${host.includes(':') ? `[${host}]` : host}:${Number(record.address?.port) || 0}`,
-    status: text(record.status?.state) || 'passing',
-    reason: text(record.status?.reason),
+    status: shown(record.status?.state) || 'passing',
     weight: Number(record.weight) || 0,
-    version: text(record.version),
-    zone: text(record.zone),
-    group: text(record.group),
-    namespace: text(record.namespace),
-    protocol: text(record.protocol),
+    version: shown(record.version),
     tags: Array.isArray(record.tags) ? record.tags.map(shown) : [],
-    meta: record.meta,
     isPresent,
     isKept,
   });
 }
 
+export const idOf = (instance) => shown(instance.record.id);
+export const zoneOf = (instance) => shown(instance.record.zone);
+
+export function addressOf({ record }) {
+  const host = shown(record.address?.host);
+  return `${host.includes(':') ? `[${host}]` : host}:${Number(record.address?.port) || 0}`;
+}
+
 /** The metadata of an instance, as text. */
 export const metaOf = (instance) =>
-  Object.entries(instance.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
+  Object.entries(instance.record.meta ?? {}).map(([key, value]) => [shown(key), shown(value)]);
 
 export function takeView(view) {
   known.members.clear();

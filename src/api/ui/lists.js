@@ -1,7 +1,7 @@
 // The lists and their columns. `sort` compares two rows: the worst comes first, or the first by name.
 
 import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
-import { known, metaOf } from './known.js';
+import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
 import { worst } from './states.js';
 import { number, order, timeOf } from './text.js';
 
@@ -80,8 +80,8 @@ export const LISTS = {
         width: 'c-address',
         near: true,
         isCode: true,
-        cell: (i) => text(i.address),
-        sort: (a, b) => order(a.address, b.address),
+        cell: (i) => text(addressOf(i)),
+        sort: (a, b) => order(addressOf(a), addressOf(b)),
       },
       {
         title: 'Weight',
@@ -104,14 +104,14 @@ export const LISTS = {
     fields: (i) => ({
       state: [i.state, i.out ? 'out' : 'healthy', i.member.state],
       status: i.status,
-      id: i.id,
-      name: i.id,
+      id: idOf(i),
+      name: idOf(i),
       service: i.service,
       member: i.member.name,
-      zone: [i.zone, i.member.zone],
+      zone: [zoneOf(i), i.member.zone],
       tag: i.tags,
       version: i.version,
-      address: i.address,
+      address: addressOf(i),
       meta: metaOf(i).map((pair) => pair.join('=')),
     }),
     kind: 'instance',
@@ -163,7 +163,7 @@ export const LISTS = {
         sort: (a, b) => order(a.software, b.software),
       },
     ],
-    rows: () => [...known.members.values()],
+    rows: (now) => now.members,
     key: (m) => m.id,
     fields: (m) => ({
       state: m.state,

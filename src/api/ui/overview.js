@@ -2,7 +2,7 @@
 
 import { byId, dot, el, setAttribute, setClass, setText } from './elements.js';
 import { known } from './known.js';
-import { chosen, look, showOnly } from './selection.js';
+import { choose, chosen, look, showOnly } from './selection.js';
 import { STATES } from './states.js';
 import { MINUTE, count, number, order, timeOf } from './text.js';
 
@@ -93,6 +93,21 @@ export function drawHour() {
   setText(byId('hour-events'), `${count(minutes.flat().length, 'event', 'events')}${recorded}`);
 }
 
+/** The member that each dot stands for. Attributes on a thousand dots would take longer to set. */
+const membersOfDots = new WeakMap();
+
+/** Lets a dot name its member when the pointer is on it, and select it at a click. */
+export function listenToMap() {
+  byId('zones').addEventListener('pointermove', ({ target }) => {
+    const member = membersOfDots.get(target);
+    if (member) target.title = `${member.name}, ${member.state}`;
+  });
+  byId('zones').addEventListener('click', ({ target }) => {
+    const member = membersOfDots.get(target);
+    if (member) choose('member', member.id);
+  });
+}
+
 export function drawMap(now) {
   const place = byId('zones');
   const size = known.members.size;
@@ -123,16 +138,13 @@ export function drawMap(now) {
         .map(([state, many]) => `${many} ${state}`)
         .join(', '),
     );
-    zone.members.sort((a, b) => order(a.name, b.name));
     while (dots.children.length > zone.members.length) dots.lastChild.remove();
     while (dots.children.length < zone.members.length) dots.append(el('i', 'dot'));
     let at = dots.firstChild;
     for (const member of zone.members) {
       const isChosen = chosen.kind === 'member' && chosen.key === member.id;
       setClass(at, `dot is-${member.state}${member.isSelf ? ' is-self' : ''}${isChosen ? ' is-chosen' : ''}`);
-      if (at.dataset.id !== member.id) at.dataset.id = member.id;
-      const title = `${member.name}, ${member.state}`;
-      if (at.title !== title) at.title = title;
+      membersOfDots.set(at, member);
       at = at.nextSibling;
     }
   });

@@ -8,8 +8,8 @@ import { byId, setText } from './elements.js';
 import { headline } from './facts.js';
 import { drawLink, drawTitle } from './header.js';
 import { drawNotices } from './notices.js';
-import { drawHour, drawMap, drawTiles } from './overview.js';
-import { choose, chosen, filterBy, look, readHash, showOnly, unchoose } from './selection.js';
+import { drawHour, drawMap, drawTiles, listenToMap } from './overview.js';
+import { chosen, filterBy, look, readHash, showOnly, unchoose } from './selection.js';
 import { drawRows, drawTabs, rows } from './table.js';
 import { drawTroubles } from './troubles.js';
 
@@ -32,10 +32,7 @@ function begin() {
   readHash();
   byId('filter').value = look.filter;
   byId('filter').addEventListener('input', (typed) => filterBy(typed.target.value));
-  byId('zones').addEventListener('click', (clicked) => {
-    const id = clicked.target.dataset?.id;
-    if (id) choose('member', id);
-  });
+  listenToMap();
   byId('hour-events').addEventListener('click', () => showOnly('events', ''));
   byId('minutes').addEventListener(
     'click',

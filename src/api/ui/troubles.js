@@ -1,7 +1,7 @@
 // The notices about services that are down or degraded.
 
 import { byId, el, reference, renew } from './elements.js';
-import { explanation } from './explanations.js';
+import { explanationOfInstance } from './explanations.js';
 import { label, serviceWord, troubles } from './facts.js';
 import { known } from './known.js';
 import { choose, showOnly } from './selection.js';
@@ -27,7 +27,7 @@ function trouble(service) {
     if (places.has(event.place)) cause = event;
   }
   const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
-  const told = instance && explanation(instance.path, instance.state);
+  const told = instance && explanationOfInstance(instance);
   const since = service.lost ?? cause;
   const checks = instance?.member.state === 'reachable' ? (told?.history ?? []) : [];
   const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;

@@ -225,8 +225,12 @@ async function aThousand(browser) {
   const times = [];
   for (let round = 0; round < 5; round += 1) {
     const page = await open(browser, url);
+    // `waitForFunction` would first load Playwright's own script, on the thread that is being timed.
+    await page.evaluate(() => new Promise((done, fail) => {
+      setTimeout(() => fail(new Error('the page was not drawn within 10 s')), 10000);
+      new PerformanceObserver((marks) => marks.getEntriesByName('tidings-seen').length > 0 && done()).observe({ type: 'mark', buffered: true });
+    }));
     await live(page);
-    await page.waitForFunction(() => performance.getEntriesByName('tidings-seen').length > 0);
     times.push(await page.evaluate(() => {
       const at = (name) => performance.getEntriesByName(name)[0].startTime;
       return { drawn: at('tidings-drawn') - at('tidings-answered'), seen: at('tidings-seen') - at('tidings-answered') };
@@ -259,6 +263,11 @@ async function aThousand(browser) {
   });
   figures['a frame while scrolling, ms, p95'] = Math.round(frames[Math.floor(frames.length * 0.95)]);
   await page.evaluate(() => window.scrollTo(0, 0));
+
+  const dot = page.locator('.dots .dot').nth(1);
+  await dot.click();
+  check((await dot.getAttribute('title')) === 'eu-node-0006, reachable' && (await page.locator('#detail-title').textContent()) === 'eu-node-0006', 'a dot names and selects its member');
+  await page.locator('.close').click();
 
   // By keyboard alone.
   await page.locator('#table .pick[tabindex="0"]').focus();
@@ -364,14 +373,15 @@ async function pictures(browser, standIn, url) {
   }
 }
 
+const TESTS = { cluster: aCluster, split: aSplit, alarm: afterTheAlarm, token: aToken, thousand: aThousand };
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
-const only = process.env.ONLY ?? 'cluster split alarm token thousand';
+const only = process.env.ONLY ?? Object.keys(TESTS);
 try {
-  if (only.includes('cluster')) await aCluster(browser);
-  if (only.includes('split')) await aSplit(browser);
-  if (only.includes('alarm')) await afterTheAlarm(browser);
-  if (only.includes('token')) await aToken(browser);
-  if (only.includes('thousand')) await aThousand(browser);
+  for (const [name, test] of Object.entries(TESTS)) {
+    if (only.includes(name)) await test(browser);
+    // Agents that go on running would take processor time from the times that later tests measure.
+    running.splice(0).forEach((child) => child.kill('SIGKILL'));
+  }
   console.log(JSON.stringify(figures, null, 1));
   console.log('all passed');
 } catch (error) {
