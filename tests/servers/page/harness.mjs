@@ -1,0 +1,116 @@
+// What the tests of the page share: agents, browser pages, and checks.
+
+import { spawn } from 'node:child_process';
+import fs from 'node:fs';
+import { createRequire } from 'node:module';
+import path from 'node:path';
+
+const { TIDINGS, WORK } = process.env;
+export const FIRST = Number(process.env.TIDINGS_TEST_PORT ?? 18700);
+export const HOSTILE = '<img src=x onerror=alert(1)>';
+const AXE = fs.readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+export const DESKTOP = { width: 1280, height: 900 };
+export const PHONE = { width: 390, height: 844 };
+
+export const running = [];
+
+export function check(isTrue, sentence) {
+  if (!isTrue) throw new Error(`NOT TRUE: ${sentence}`);
+  console.log(`ok: ${sentence}`);
+}
+
+export async function until(what, within, sentence) {
+  const began = performance.now();
+  for (;;) {
+    const found = await what();
+    if (found) return performance.now() - began;
+    if (performance.now() - began > within) throw new Error(`NOT TRUE within ${within} ms: ${sentence}`);
+    await new Promise((done) => setTimeout(done, 15));
+  }
+}
+
+export function agent(n, more = [], name = `node-${n}`) {
+  const args = [
+    'node',
+    '--name',
+    name,
+    '--cluster',
+    'page',
+    '--zone',
+    `z${n % 2}`,
+    '--bind',
+    `127.0.0.1:${FIRST + 100 + n}`,
+    '--http',
+    `127.0.0.1:${FIRST + n}`,
+    '--output',
+    'jsonl',
+    ...more,
+  ];
+  const log = fs.openSync(path.join(WORK, `node-${n}.log`), 'a');
+  const child = spawn(TIDINGS, args, { stdio: ['ignore', log, log] });
+  running.push(child);
+  return { child, url: `http://127.0.0.1:${FIRST + n}` };
+}
+
+export const kill = (node) =>
+  new Promise((done) => {
+    node.child.once('exit', done);
+    node.child.kill('SIGKILL');
+  });
+
+export async function json(url) {
+  try {
+    return await (await fetch(url)).json();
+  } catch {
+    return null;
+  }
+}
+
+/** Opens the page in its own browser context. `page.wrong` collects errors, policy violations and dialogs. */
+export async function open(browser, url, { dark = false, size = DESKTOP, bypass = false, hash = '#members' } = {}) {
+  const context = await browser.newContext({
+    viewport: size,
+    colorScheme: dark ? 'dark' : 'light',
+    bypassCSP: bypass,
+    hasTouch: size === PHONE,
+    isMobile: size === PHONE,
+    deviceScaleFactor: size === PHONE ? 2 : 1,
+  });
+  const page = await context.newPage();
+  page.wrong = [];
+  await page.addInitScript(() => {
+    globalThis.notReloaded = Math.random();
+    document.addEventListener('securitypolicyviolation', (told) =>
+      console.error(`policy: ${told.violatedDirective} ${told.blockedURI}`),
+    );
+  });
+  page.on('console', (line) => line.type() === 'error' && page.wrong.push(line.text()));
+  page.on('pageerror', (error) => page.wrong.push(String(error)));
+  page.on('dialog', (dialog) => {
+    page.wrong.push(`a dialog: ${dialog.message()}`);
+    dialog.dismiss();
+  });
+  await page.goto(`${url}/ui/${hash}`);
+  return page;
+}
+
+export const live = (page) =>
+  page.waitForFunction(() => document.body.classList.contains('is-live'), null, { timeout: 10000 });
+export const headline = (page) => page.locator('#headline').textContent();
+
+export async function accessible(page, what) {
+  await page.evaluate(AXE);
+  const { violations } = await page.evaluate(() =>
+    globalThis.axe.run(document, {
+      runOnly: ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'],
+    }),
+  );
+  const told = violations.map(
+    (one) =>
+      `${one.id}: ${one.nodes
+        .slice(0, 3)
+        .map((node) => `${node.html} (${node.failureSummary})`)
+        .join(' | ')}`,
+  );
+  check(told.length === 0, `axe finds nothing wrong with ${what}${told.length ? `: ${told.join('; ')}` : ''}`);
+}
