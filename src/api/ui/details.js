@@ -92,7 +92,7 @@ function detailOfMember(now) {
       ? ''
       : `last heard from ${age(member)} ago`;
   const parts = [
-    el('p', 'sum', stateWord(member.state), el('span', 'quiet', ` ${heard}`)),
+    el('p', 'sum', stateWord(member.word), el('span', 'quiet', ` ${heard}`)),
     ...story(told),
     el('h3', '', 'Details'),
   ];

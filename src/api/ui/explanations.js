@@ -26,7 +26,7 @@ function explanation(path, state) {
 
 const pathOfMember = (id) => `/members/${encodeURIComponent(id)}`;
 
-export const explanationOfMember = (member) => explanation(`${pathOfMember(member.id)}/explain`, member.state);
+export const explanationOfMember = (member) => explanation(`${pathOfMember(member.id)}/explain`, member.word);
 
 export const explanationOfInstance = ({ memberId, record, state }) =>
   explanation(`${pathOfMember(memberId)}/instances/${encodeURIComponent(record.id)}/explain`, state);

@@ -37,6 +37,8 @@ export function takeMember(member) {
     isSelf: member.is_self === true,
     heard: typeof member.evidence_ms === 'number' ? member.evidence_ms : null,
     state,
+    // A member in a planned restart counts as reachable, and its instances keep their calls.
+    word: member.restarting === true && state === 'reachable' ? 'restarting' : state,
   });
 }
 

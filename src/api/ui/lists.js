@@ -123,8 +123,8 @@ export const LISTS = {
       {
         title: 'State',
         width: 'c-state',
-        cell: (m) => ({ draw: 'state', value: m.state }),
-        sort: (a, b) => worst(a.state) - worst(b.state),
+        cell: (m) => ({ draw: 'state', value: m.word }),
+        sort: (a, b) => worst(a.word) - worst(b.word),
       },
       {
         title: 'Member',
@@ -166,7 +166,7 @@ export const LISTS = {
     rows: (now) => now.members,
     key: (m) => m.id,
     fields: (m) => ({
-      state: m.state,
+      state: [m.state, m.word],
       name: m.name,
       member: m.name,
       zone: m.zone,

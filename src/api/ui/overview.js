@@ -100,7 +100,7 @@ const membersOfDots = new WeakMap();
 export function listenToMap() {
   byId('zones').addEventListener('pointermove', ({ target }) => {
     const member = membersOfDots.get(target);
-    if (member) target.title = `${member.name}, ${member.state}`;
+    if (member) target.title = `${member.name}, ${member.word}`;
   });
   byId('zones').addEventListener('click', ({ target }) => {
     const member = membersOfDots.get(target);
@@ -143,7 +143,7 @@ export function drawMap(now) {
     let at = dots.firstChild;
     for (const member of zone.members) {
       const isChosen = chosen.kind === 'member' && chosen.key === member.id;
-      setClass(at, `dot is-${member.state}${member.isSelf ? ' is-self' : ''}${isChosen ? ' is-chosen' : ''}`);
+      setClass(at, `dot is-${member.word}${member.isSelf ? ' is-self' : ''}${isChosen ? ' is-chosen' : ''}`);
       membersOfDots.set(at, member);
       at = at.nextSibling;
     }

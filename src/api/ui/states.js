@@ -15,6 +15,7 @@ const WORST = [
   'maintenance',
   'draining',
   'left',
+  'restarting',
   'reachable',
   'passing',
 ];

@@ -70,6 +70,25 @@ async function aCluster(browser) {
   await page.context().close();
 }
 
+async function aRestart(browser) {
+  const start = () => agent(7, ['--join', `127.0.0.1:${FIRST + 106}`, '--data-dir', path.join(WORK, 'data-7')]);
+  const [stays, restarts] = [agent(6), start()];
+  await until(async () => (await json(`${stays.url}/v2/members`))?.members?.length === 2, 20000, 'two agents find each other');
+  const page = await open(browser, stays.url);
+  const row = (state) => page.locator('#table tr', { hasText: new RegExp(`^${state}node-7`) });
+  await row('reachable').waitFor();
+  const ended = new Promise((done) => restarts.child.once('exit', done));
+  restarts.child.kill('SIGUSR2');
+  await row('restarting').locator('.pick').click();
+  check((await page.locator('#detail .state').first().textContent()) === 'restarting', 'a member in a planned restart is shown as restarting');
+  await page.screenshot({ path: path.join(SHOTS, 'restarting.png') });
+  await ended;
+  start();
+  await row('reachable').waitFor();
+  check(await row('restarting').count() === 0, 'and as reachable when it is back');
+  await page.context().close();
+}
+
 async function aSplit(browser) {
   const nodes = [10, 11, 12, 13, 14, 15].map((n) => agent(n, ['--join', `127.0.0.1:${FIRST + 110}`, '--service', `name=web,addr=127.0.0.1:${9000 + n}`]));
   await until(async () => (await json(`${nodes[0].url}/v2/view`))?.instances?.length === 6, 20000, 'six agents find each other');
@@ -301,7 +320,7 @@ async function pictures(browser, standIn, url) {
   }
 }
 
-const TESTS = { cluster: aCluster, split: aSplit, alarm: afterTheAlarm, token: aToken, thousand: aThousand };
+const TESTS = { cluster: aCluster, restart: aRestart, split: aSplit, alarm: afterTheAlarm, token: aToken, thousand: aThousand };
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
 const only = process.env.ONLY ?? Object.keys(TESTS);
 try {
