@@ -11,14 +11,16 @@ use serde_json::{Value, json};
 use support::cluster;
 use support::members::{builder, member, soon, until};
 use support::polling::eventually;
+use tidings::InstanceStatus;
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings_agent::fallback::Fallback;
 use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::etcd::entry::EtcdEntry;
 use tidings_agent::http::etcd::messages::*;
 use tidings_agent::http::server::{HttpServer, HttpServerConfig};
 use tidings_agent::http::xds::messages::{ClusterLoadAssignment, DiscoveryRequest, DiscoveryResponse};
 use tidings_agent::http::xds::session::ResourceType;
-use tidings_agent::services::LocalServices;
+use tidings_agent::services::{LocalServices, Maintenance};
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::transport::Channel;
 use tonic::{Code, Status, Streaming};
@@ -37,6 +39,19 @@ struct Agent {
 
 async fn agent(name: &str, join: &[&Registry]) -> Agent {
     open(LocalServices::start(member(name, join).await, None).await.unwrap(), |_| {}).await
+}
+
+async fn three_agents() -> [Agent; 3] {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let c = agent("c", &[&a.registry, &b.registry]).await;
+    [a, b, c]
+}
+
+/// An agent with a data directory.
+async fn agent_in(dir: &std::path::Path, name: &str, join: &[&Registry]) -> Agent {
+    let registry = soon(builder(name, join).data_dir(dir).start()).await.unwrap();
+    open(LocalServices::start(registry, Some(dir.into())).await.unwrap(), |_| {}).await
 }
 
 async fn agent_with(configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
@@ -111,6 +126,16 @@ impl Agent {
         until(&mut self.registry.watch("web"), is_such).await;
     }
 
+    /// Waits until this agent sees `web` at exactly these members, once at each.
+    async fn until_web_at(&self, members: &[&str]) {
+        self.until_web(|web| {
+            let mut holders: Vec<_> = web.all().iter().map(|one| &*one.member.name).collect();
+            holders.sort_unstable();
+            holders == members
+        })
+        .await;
+    }
+
     fn eureka(&self, method: &str, path: &str, body: &Value) -> (u16, String) {
         support::request::request(&self.http.addr().to_string(), method, &format!("/eureka/{path}"), "", body).unwrap()
     }
@@ -131,6 +156,13 @@ impl Agent {
 
 fn put(key: &str, value: &str, lease: i64) -> PutRequest {
     PutRequest { key: key.into(), value: value.into(), lease, ..Default::default() }
+}
+
+/// Registers `web/1` at a member that never withdraws it by itself, as an agent with this clock would.
+async fn hold_key(member: &Registry, lease: i64, registered_at: u64) {
+    let mut instance = EtcdEntry { key: "web/1", value: "old:1", lease, ttl_s: 60 }.to_instance().unwrap();
+    instance.registered_at = registered_at;
+    soon(member.register_uncounted(instance)).await.unwrap().keep();
 }
 
 fn txn(puts: impl IntoIterator<Item = PutRequest>) -> TxnRequest {
@@ -170,7 +202,6 @@ async fn a_key_is_an_instance_at_another_agent_until_its_lease_is_revoked() {
     assert_eq!(a.keys().await, ["web/1= 10.0.0.1:80\n"]);
     assert_eq!(events(&mut watch).await, a.keys().await);
     assert_eq!(b.registry.lookup("web").unwrap().healthy()[0].instance.address.port, 80);
-    assert_refused(b.put("web/1", "h:1", b.grant(60).await).await, "belongs to the agent a");
     assert_refused(b.delete("web/1").await, "belongs to the agent a");
     a.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await.unwrap();
     assert_eq!(events(&mut watch).await, ["web/1="]);
@@ -266,16 +297,125 @@ async fn a_lease_follows_its_client_to_another_agent_and_over_a_restart() {
 async fn a_client_that_moves_leaves_nothing_behind_and_can_return() {
     let a = agent("a", &[]).await;
     let b = agent("b", &[&a.registry]).await;
-    let id = a.grant(2).await;
+    let id = a.grant(60).await;
     a.put("web/1", "h:1", id).await.unwrap();
     b.until_web(|web| !web.all().is_empty()).await;
     assert_refused(b.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await, "belong to the agent a");
-    eventually("the first agent has given up the lease", async || {
-        b.keep_alive(id).await;
-        a.services.instances().is_empty()
+    assert_eq!(b.keep_alive(id).await, 60);
+    a.until_web_at(&["b"]).await;
+    assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (60, 1));
+    b.until_web_at(&["a"]).await;
+}
+
+#[tokio::test]
+async fn keep_alives_at_one_agent_after_the_other_never_delete_a_key() {
+    let agents = three_agents().await;
+    let [a, _, c] = &agents;
+    let mut watch = c.watch(0).await;
+    let id = a.grant(60).await;
+    a.put("web/1", "h:1", id).await.unwrap();
+    assert_eq!(events(&mut watch).await, ["web/1=h:1"]);
+    for agent in agents.iter().cycle().take(30) {
+        assert_eq!(agent.keep_alive(id).await, 60);
+    }
+    eventually("only the last agent has the key", async || {
+        c.keep_alive(id).await;
+        agents.iter().map(|agent| agent.services.instances().len()).eq([0, 0, 1])
     })
     .await;
-    assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (2, 1));
+    c.put("web/2", "h:2", id).await.unwrap();
+    assert_eq!(events(&mut watch).await, ["web/2=h:2"]);
+}
+
+#[tokio::test]
+async fn each_keep_alive_of_a_stream_takes_over_what_was_put_elsewhere() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let id = b.grant(60).await;
+    let (renewals, requests) = tokio::sync::mpsc::channel(1);
+    let requests = tokio_stream::wrappers::ReceiverStream::new(requests);
+    let mut responses = b.stream::<_, LeaseResponse>(KEEP_ALIVE, requests).await.unwrap();
+    for value in ["h:1", "h:2", "h:3", "h:4"] {
+        a.put("web/1", value, id).await.unwrap();
+        eventually("b has the value", async || b.keys().await == [format!("web/1={value}")]).await;
+        renewals.send(IdMessage { id }).await.unwrap();
+        assert_eq!(next(&mut responses).await.ttl, 60);
+    }
+    a.until_web_at(&["b"]).await;
+    assert_eq!(a.keys().await, ["web/1=h:4"]);
+}
+
+#[tokio::test]
+async fn the_later_put_wins_and_the_earlier_lease_does_not_bring_its_key_back() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let earlier = a.grant(60).await;
+    a.put("web/1", "h:1", earlier).await.unwrap();
+    b.until_web_at(&["a"]).await;
+    b.put("web/1", "h:2", b.grant(60).await).await.unwrap();
+    a.until_web_at(&["b"]).await;
+    assert_eq!(a.keep_alive(earlier).await, 60);
+    assert_eq!(a.keys().await, ["web/1=h:2"]);
+}
+
+#[tokio::test]
+async fn a_put_wins_against_a_copy_from_a_clock_that_is_ahead() {
+    let a = agent("a", &[]).await;
+    let ahead = member("ahead", &[&a.registry]).await;
+    hold_key(&ahead, 7, u64::MAX / 2).await;
+    a.until_web_at(&["ahead"]).await;
+    a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
+    assert_eq!(a.keys().await, ["web/1=h:1"]);
+}
+
+#[tokio::test]
+async fn a_withdrawn_key_is_not_taken_over_from_an_old_copy() {
+    let a = agent("a", &[]).await;
+    let old = member("old", &[&a.registry]).await;
+    hold_key(&old, 7, 1).await;
+    a.until_web_at(&["old"]).await;
+    assert_eq!((a.keep_alive(7).await, a.services.instances().len()), (60, 1));
+    a.services.deregister(&"web/1".into()).await.unwrap();
+    assert_eq!((a.keep_alive(7).await, a.services.instances().len()), (60, 0));
+}
+
+#[tokio::test]
+async fn a_saved_copy_does_not_replace_a_later_put_after_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let b = agent("b", &[]).await;
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
+    b.until_web_at(&["a"]).await;
+    soon(a.registry.leave()).await.unwrap();
+    a.http.close().await;
+    b.put("web/1", "h:2", b.grant(60).await).await.unwrap();
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    a.until_web_at(&["b"]).await;
+    assert_eq!(a.keys().await, ["web/1=h:2"]);
+}
+
+#[tokio::test]
+async fn weight_and_maintenance_of_an_instance_move_along_but_not_those_of_its_agent() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let key = "web/1".into();
+    let id = a.grant(60).await;
+    let set_by_operator =
+        |agent: &Agent| agent.services.instance(&key).map(|one| (one.weight, one.maintenance.clone()));
+    a.put("web/1", "h:1", id).await.unwrap();
+    a.services.set_weight(&key, 9).await.unwrap();
+    a.services.set_maintenance(&key, Some(Maintenance::new("disk"))).await.unwrap();
+    b.until_web(|web| web.unhealthy().len() == 1).await;
+    b.keep_alive(id).await;
+    assert_eq!(set_by_operator(&b), Some((9, Some(Maintenance::new("disk")))));
+
+    b.services.set_member_maintenance(Some(Maintenance::new("move"))).await.unwrap();
+    b.services.set_maintenance(&key, None).await.unwrap();
+    a.until_web_at(&["b"]).await;
+    a.until_web(|web| web.all().iter().all(|one| one.instance.status == InstanceStatus::Maintenance("move".into())))
+        .await;
+    a.put("web/1", "h:2", id).await.unwrap();
+    assert_eq!(set_by_operator(&a), Some((9, None)));
 }
 
 #[tokio::test]
@@ -428,4 +568,18 @@ async fn a_eureka_instance_that_moves_is_listed_once_and_keeps_its_override() {
     assert_eq!(b.in_eureka("apps", "status"), ["OUT_OF_SERVICE"]);
     assert_eq!(b.eureka("DELETE", "apps/WEB/i/status", &Value::Null).0, 200);
     assert_eq!(b.in_eureka("apps", "status"), ["UP"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_last_registration_of_a_eureka_instance_counts_and_leaves_no_copy() {
+    let [a, b, c] = three_agents().await;
+    a.register_in_eureka("UP");
+    b.until_web_at(&["a"]).await;
+    b.register_in_eureka("UP");
+    a.until_web(|web| web.all().iter().any(|one| &*one.member.name == "b")).await;
+    a.register_in_eureka("DOWN");
+    c.until_web(|web| web.all().len() == 1 && web.healthy().is_empty()).await;
+    assert_eq!(c.in_eureka("apps", "status"), ["DOWN"]);
+    assert_eq!(a.eureka("DELETE", "apps/WEB/i", &Value::Null).0, 200);
+    c.until_web_at(&[]).await;
 }

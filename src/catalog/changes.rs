@@ -141,7 +141,6 @@ impl Changes {
 
 impl ChangedServices {
     /// The present snapshots of the services, for a reader that has `known` ones. One that has gone is empty.
-    #[cfg(any(feature = "etcd", feature = "eureka"))]
     pub(crate) fn snapshots<'k>(
         self,
         reader: &ViewReader,

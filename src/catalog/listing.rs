@@ -52,17 +52,24 @@ pub(crate) fn with_replaced(service: &Arc<Service>) -> impl Iterator<Item = List
 }
 
 /// The copies that a later registration at another member has replaced.
-#[allow(dead_code, reason = "only some features need it")]
 pub(crate) fn replaced(service: &Service) -> impl Iterator<Item = &ServiceInstance> {
     let latest = LatestCopies::of(service);
     service.all().iter().filter(move |one| latest.replaces(one))
 }
 
-/// Whether the instance stays the same one when its client registers it at another member. Other instances with equal
-/// ids are separate.
-#[allow(dead_code, reason = "only some features need it")]
-pub(crate) fn has_cluster_wide_id(instance: &Instance) -> bool {
-    id_space(instance).is_some()
+/// The copies of an instance at all members; the one that counts is the first. Empty unless its id is cluster-wide:
+/// other instances with equal ids are separate.
+pub(crate) fn copies<'s>(service: &'s Service, instance: &Instance) -> Vec<&'s ServiceInstance> {
+    let Some(id) = ClusterWideId::of(instance) else { return Vec::new() };
+    let same_id = service.all().iter().filter(|one| one.instance.id == instance.id);
+    let mut copies: Vec<_> = same_id.filter(|one| ClusterWideId::of(&one.instance).as_ref() == Some(&id)).collect();
+    copies.sort_by_key(|one| std::cmp::Reverse(CopyRank::of(one)));
+    copies
+}
+
+/// Whether the owner of an instance answers, and its lease has not run out.
+pub(crate) fn is_renewed(one: &ServiceInstance) -> bool {
+    owner_answers(one) && !has_lost_its_lease(&one.instance)
 }
 
 /// Whether the lease of an instance has run out.
@@ -72,7 +79,8 @@ pub(crate) fn has_lost_its_lease(instance: &Instance) -> bool {
 
 /// The library's rule, for the namespace and group of the instance: it is healthy, or it is kept and none is healthy.
 fn gets_calls(service: &Arc<Service>, one: &ServiceInstance) -> bool {
-    let is_its_part = |part: &&Arc<Service>| part.all().first().is_some_and(|other| scope(other) == scope(one));
+    let is_its_part =
+        |part: &&Arc<Service>| part.all().first().is_some_and(|other| scope(&other.instance) == scope(&one.instance));
     let part = if one.is_kept() { service.parts().iter().find(is_its_part) } else { None };
     part.unwrap_or(service).is_usable(one)
 }
@@ -83,8 +91,8 @@ fn owner_answers(one: &ServiceInstance) -> bool {
 
 type NamespaceAndGroup<'a> = (Option<&'a str>, Option<&'a str>);
 
-fn scope(one: &ServiceInstance) -> NamespaceAndGroup<'_> {
-    (one.instance.namespace.as_deref(), one.instance.group.as_deref())
+fn scope(instance: &Instance) -> NamespaceAndGroup<'_> {
+    (instance.namespace.as_deref(), instance.group.as_deref())
 }
 
 /// What makes instances at different members copies of each other.
@@ -96,8 +104,8 @@ struct ClusterWideId<'a> {
 }
 
 impl<'a> ClusterWideId<'a> {
-    fn of(one: &'a ServiceInstance) -> Option<Self> {
-        Some(Self { space: id_space(&one.instance)?, id: &one.instance.id, scope: scope(one) })
+    fn of(instance: &'a Instance) -> Option<Self> {
+        Some(Self { space: id_space(instance)?, id: &instance.id, scope: scope(instance) })
     }
 }
 
@@ -112,11 +120,7 @@ struct CopyRank {
 
 impl CopyRank {
     fn of(one: &ServiceInstance) -> Self {
-        Self {
-            is_renewed: owner_answers(one) && !has_lost_its_lease(&one.instance),
-            registered_at: one.instance.registered_at,
-            owner: one.member.peer.id,
-        }
+        Self { is_renewed: is_renewed(one), registered_at: one.instance.registered_at, owner: one.member.peer.id }
     }
 }
 
@@ -127,7 +131,7 @@ impl<'a> LatestCopies<'a> {
     fn of(service: &'a Service) -> Self {
         let mut latest = BTreeMap::new();
         for one in service.all() {
-            if let Some(id) = ClusterWideId::of(one) {
+            if let Some(id) = ClusterWideId::of(&one.instance) {
                 let rank = CopyRank::of(one);
                 latest.entry(id).and_modify(|highest: &mut CopyRank| *highest = rank.max(*highest)).or_insert(rank);
             }
@@ -136,6 +140,7 @@ impl<'a> LatestCopies<'a> {
     }
 
     fn replaces(&self, one: &'a ServiceInstance) -> bool {
-        ClusterWideId::of(one).is_some_and(|id| self.0.get(&id).is_some_and(|highest| *highest > CopyRank::of(one)))
+        ClusterWideId::of(&one.instance)
+            .is_some_and(|id| self.0.get(&id).is_some_and(|highest| *highest > CopyRank::of(one)))
     }
 }

@@ -4,8 +4,15 @@ use std::borrow::Cow;
 
 use tidings_core::records::Instance;
 
-/// The keys of private metadata. Members of f32790b write and read the same ones.
-const PRIVATE_KEYS: [&str; 3] = ["tidings-etcd-value", "tidings-etcd-lease", "tidings-eureka"];
+/// The key with an operator's changes of a leased instance, which move along with it.
+pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
+
+/// The key that says when and where a client has registered an instance that another agent has taken over since.
+pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
+
+/// The keys of private metadata. Members of f32790b write and read the first three.
+const PRIVATE_KEYS: [&str; 5] =
+    ["tidings-etcd-value", "tidings-etcd-lease", "tidings-eureka", OPERATOR_CHANGES, TAKEN_OVER];
 
 /// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
 const ID_SPACES: [&str; 2] = ["tidings-etcd-lease", "tidings-eureka"];

@@ -19,8 +19,10 @@ use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::saved_levels::{self, SavedLevel};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
+use super::session::ended::EndedRegistrations;
+use super::session::lease;
 use super::state::LocalServicesState;
-use super::{SERVICES_LOG, external_node, lease, saved};
+use super::{SERVICES_LOG, external_node, saved};
 use crate::checks::{Check, CheckOutcome};
 use tidings::net::data_dir::DataDirError;
 use tidings::net::driver::{MemberClock, unix_ms};
@@ -45,14 +47,11 @@ const DUE_WORK_WAIT_MIN: Duration = Duration::from_millis(1);
 /// Longest wait of the task that handles expired checks, retries and saving.
 const DUE_WORK_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// While a lease has run out, the agent looks this often whether its client has moved to another agent.
-const LOOK_FOR_MOVES_EVERY: Duration = Duration::from_secs(1);
-
 /// The state that all handles of `LocalServices` share. Tasks hold only weak references to it, so that it is dropped
 /// with the last handle.
 #[derive(Debug)]
 pub(super) struct LocalServicesInner {
-    me: Weak<LocalServicesInner>,
+    pub(super) me: Weak<LocalServicesInner>,
     pub(super) registry: Registry,
     pub(super) clock: MemberClock,
     /// The registrations as requested. The member publishes them afterwards. Never locked across an `await`.
@@ -69,6 +68,9 @@ pub(super) struct LocalServicesInner {
     pub(super) saver: Option<ServicesSaver>,
     /// Ensures that the log warns only once that there is no data directory.
     pub(super) loss_warning: Once,
+    pub(super) ended: Mutex<EndedRegistrations>,
+    /// Starts the task that withdraws instances that have moved to another agent.
+    pub(super) copies_followed: Once,
     /// The runtime on which all checks and operations run.
     pub(super) runtime: Handle,
 }
@@ -120,6 +122,8 @@ impl LocalServicesInner {
             runs: Mutex::default(),
             saver: data_dir.map(|dir| ServicesSaver { dir, saved: Arc::default(), levels: Arc::new(levels) }),
             loss_warning: Once::new(),
+            ended: Mutex::default(),
+            copies_followed: Once::new(),
             changes: watch::Sender::new(0),
             wake: Arc::default(),
             runtime: Handle::current(),
@@ -136,6 +140,9 @@ impl LocalServicesInner {
         // The log names each instance that the member refused. The others are published.
         let _ = shared.publish_or_retry(&ids).await;
         shared.update_check_tasks();
+        if ids.iter().any(|id| shared.state().registered(id).is_some_and(RegisteredInstance::has_lease)) {
+            shared.follow_copies();
+        }
         let keep_time = run_due_work(Arc::downgrade(&shared), Arc::clone(&shared.wake));
         tokio::spawn(shared.registry.panics().clone().fatal("keeps time for health checks", keep_time));
         Ok(shared)
@@ -175,7 +182,7 @@ impl LocalServicesInner {
 
     /// Saves the registered services, unless the file is current. A caller that waits for the lock often finds its
     /// change saved by the previous holder.
-    async fn save(&self) -> Result<(), LocalServiceError> {
+    pub(super) async fn save(&self) -> Result<(), LocalServiceError> {
         let Some(keeper) = &self.saver else { return Ok(()) };
         let wanted = self.state().save_revision;
         let deadline = tokio::time::Instant::now() + SAVE_WAIT_MAX;
@@ -227,7 +234,7 @@ impl LocalServicesInner {
         let wanted = self.state().effective_instance(id);
         match (guards.get_mut(id), wanted) {
             (Some(guard), Some(instance)) => {
-                guard.update(|offered| *offered = instance).await.map_err(LocalServiceError::from)
+                guard.update_with_time(|offered| *offered = instance).await.map_err(LocalServiceError::from)
             }
             (None, Some(instance)) => {
                 let guard = self.registry.register_uncounted(instance).await?;
@@ -291,7 +298,15 @@ impl LocalServicesInner {
         let id = instance.id.clone();
         let now = self.clock.now();
         let mut guards = self.registrations.lock().await;
-        let before = self.change(|state| state.register(offer, existing, now, unix_ms()))?;
+        let has_lease = offer.checks.iter().any(|check| check.is_lease);
+        let succession = has_lease.then(|| self.succession(&offer.instance, unix_ms())).transpose()?;
+        let before = self.change(|state| {
+            let before = state.register(offer, existing, now, unix_ms())?;
+            if let Some(succession) = succession {
+                state.succeed(&id, succession);
+            }
+            Ok::<_, LocalServiceError>(before)
+        })?;
         if let Err(error) = self.publish(&mut guards, &id).await {
             self.change(|state| state.undo(&id, before));
             // Publishes the previous state, in case the member took the change and only its answer failed.
@@ -319,6 +334,7 @@ impl LocalServicesInner {
         if !self.state().registered(id).is_some_and(is_such) {
             return Err(LocalServiceError::unknown(id));
         }
+        self.note_withdrawal(&local.instance);
         self.withdraw(&mut guards, id).await?;
         drop(guards);
         self.save().await?;
@@ -326,7 +342,7 @@ impl LocalServicesInner {
     }
 
     /// Withdraws an instance without saving that in the data directory.
-    async fn withdraw(&self, guards: &mut MemberRegistrations, id: &Key) -> Result<(), LocalServiceError> {
+    pub(super) async fn withdraw(&self, guards: &mut MemberRegistrations, id: &Key) -> Result<(), LocalServiceError> {
         self.change(|state| state.remove(id));
         self.publish(guards, id).await
     }
@@ -387,7 +403,7 @@ impl LocalServicesInner {
             return Err(LocalServiceError::IdChanged { before: id.clone(), after: after.id });
         }
         after.check()?;
-        if self.state().check(&lease::check_id(id), self.clock.now()).is_some() {
+        if self.state().registered(id).is_some_and(RegisteredInstance::has_lease) {
             lease::check_room(&after)?;
         }
         external_node::check_reserved_keys_unchanged(&before, &after)?;
@@ -518,31 +534,15 @@ impl LocalServicesInner {
         for id in &due.deregister {
             self.withdraw_overdue(id).await;
         }
-        let has_moved = self.withdraw_moved().await;
         // Failures to publish are logged, and the other work continues.
         let _ = self.publish_or_retry(&due.publish).await;
-        if let Some(me) = self.me.upgrade().filter(|_| due.save || has_moved || !due.deregister.is_empty()) {
+        if let Some(me) = self.me.upgrade().filter(|_| due.save || !due.deregister.is_empty()) {
             // The services are saved in a separate task, so that a slow disk delays no check. A failure is counted, and
             // saving is tried again.
             let panics = self.registry.panics().clone();
             self.runtime.spawn(panics.contained("saves registered services", async move { me.save().await.is_ok() }));
         }
-        let mut state = self.state();
-        let look_again = state.expired_leases().next().map(|_| now + LOOK_FOR_MOVES_EVERY);
-        state.next_due(self.clock.now(), unix_ms()).into_iter().chain(look_again).min()
-    }
-
-    /// Withdraws the instances whose lease has run out here because their client has moved to another agent. They would
-    /// count as lost, and self-preservation would bring them back. Returns whether there were any.
-    async fn withdraw_moved(&self) -> bool {
-        let mut guards = self.registrations.lock().await;
-        let has_moved = |instance: &&Instance| lease::is_held_elsewhere(&self.registry, instance);
-        let moved: Vec<Key> = self.state().expired_leases().filter(has_moved).map(|one| one.id.clone()).collect();
-        for id in &moved {
-            // A withdrawal does not fail.
-            let _ = self.withdraw(&mut guards, id).await;
-        }
-        !moved.is_empty()
+        self.state().next_due(self.clock.now(), unix_ms())
     }
 }
 

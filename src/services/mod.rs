@@ -33,7 +33,6 @@ mod error;
 mod external_node;
 mod inner;
 mod instance_table;
-mod lease;
 mod local_instance;
 mod maintenance;
 mod registered_instance;
@@ -41,6 +40,8 @@ mod saved;
 mod saved_levels;
 mod schedule;
 mod service_definition;
+#[cfg_attr(not(all(feature = "etcd", feature = "eureka")), allow(dead_code, reason = "those APIs use most of it"))]
+pub(crate) mod session;
 mod state;
 mod stats;
 
@@ -59,13 +60,13 @@ use tidings_core::records::{Instance, InstanceStatus, Key};
 pub use self::error::LocalServiceError;
 pub use self::external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};
 use self::inner::LocalServicesInner;
-pub use self::lease::{LEASED_META_BYTES_MAX, Lease};
 pub use self::local_instance::{LocalCheck, LocalInstance};
 pub use self::maintenance::Maintenance;
 pub use self::saved::SERVICES_BYTES_MAX;
 #[doc(hidden)]
 pub use self::saved::can_decode;
 pub use self::service_definition::{ExistingInstance, Origin, ServiceDefinition};
+pub use self::session::lease::{LEASED_META_BYTES_MAX, Lease};
 pub use self::stats::LocalServiceStats;
 
 /// Maximum number of instances registered at one agent.

@@ -45,6 +45,10 @@ impl RegisteredInstance {
         self.has_started |= self.health_checks().next().is_some() && self.worst_level(members) != Level::Critical;
     }
 
+    pub(super) fn has_lease(&self) -> bool {
+        self.checks.values().any(|state| state.check.is_lease)
+    }
+
     pub(super) fn is_lease_expired(&self) -> bool {
         self.checks.values().any(|state| state.check.is_lease && state.level() == Level::Critical)
     }

@@ -17,6 +17,7 @@ use super::saved::{SavedCheck, SavedInstance, SavedWildcards, WeightOverride};
 use super::saved_levels::SavedLevel;
 use super::schedule::{DueWork, WorkSchedule};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
+use super::session::copies::{OperatorChanges, Succession};
 use super::stats::LocalServiceStats;
 use super::{CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX};
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
@@ -66,6 +67,7 @@ pub(super) struct ReplacedInstance {
     /// Saved checks that were waiting for this instance to be registered again.
     checks_without_instance: Option<Vec<SavedCheck>>,
     set_weight: Option<WeightOverride>,
+    maintenance: Option<Maintenance>,
 }
 
 impl LocalServicesState {
@@ -86,7 +88,16 @@ impl LocalServicesState {
     /// The instance as it must be published, with its effective status. `None` if it is not registered.
     pub(super) fn effective_instance(&self, id: &Key) -> Option<Instance> {
         let entry = self.table.instances().get(id)?;
-        Some(entry.effective(self.maintenance.applying_to(id), self.table.member_level()))
+        let mut instance = entry.effective(self.maintenance.applying_to(id), self.table.member_level());
+        if entry.has_lease() {
+            let changes = OperatorChanges {
+                weight: self.set_weights.get(id).copied(),
+                maintenance: self.maintenance.of_instance(id).cloned(),
+                is_draining: entry.is_draining,
+            };
+            changes.write(&mut instance);
+        }
+        Some(instance)
     }
 
     /// `member` is the present address of the member.
@@ -162,9 +173,7 @@ impl LocalServicesState {
         let mut stated = offer.instance;
         stated.registered_at = before.as_ref().map_or(0, |before| before.stated.registered_at);
         let set_weight = self.set_weights.remove(&id);
-        if offer.origin == Origin::Program
-            && let Some(set) = set_weight.filter(|set| set.instead_of == stated.weight)
-        {
+        if let Some(set) = set_weight.filter(|set| set.instead_of == stated.weight) {
             stated.weight = set.weight;
             self.set_weights.insert(id.clone(), set);
         }
@@ -186,7 +195,20 @@ impl LocalServicesState {
         };
         self.replace_entry(&id, Some(entry));
         self.table.note_started(&id);
-        Ok(ReplacedInstance { entry: before, checks_without_instance: waiting, set_weight })
+        let maintenance = self.maintenance.of_instance(&id).cloned();
+        Ok(ReplacedInstance { entry: before, checks_without_instance: waiting, set_weight, maintenance })
+    }
+
+    /// Lets an instance that was just registered follow its earlier copies.
+    pub(super) fn succeed(&mut self, id: &Key, succession: Succession) {
+        let Some(entry) = self.table.get_mut(id) else { return };
+        entry.stated.registered_at = succession.registered_at;
+        let Some(inherited) = succession.inherited else { return };
+        let stated_weight = self.set_weights.get(id).map_or(entry.stated.weight, |own| own.instead_of);
+        let set_weight = inherited.weight.filter(|set| set.instead_of == stated_weight);
+        entry.stated.weight = set_weight.map_or(stated_weight, |set| set.weight);
+        self.restore_weight(id, set_weight);
+        self.set_maintenance(Some(id), inherited.maintenance);
     }
 
     /// Restores the state that a registration replaced.
@@ -196,6 +218,7 @@ impl LocalServicesState {
             self.waiting.insert(id.clone(), waiting);
         }
         self.restore_weight(id, before.set_weight);
+        self.set_maintenance(Some(id), before.maintenance);
     }
 
     fn next_serial(&mut self) -> u64 {
@@ -387,7 +410,7 @@ impl LocalServicesState {
     /// remembered before.
     pub(super) fn set_weight(&mut self, id: &Key, weight: u32) -> Option<WeightOverride> {
         let before = self.set_weights.get(id).copied();
-        if let Some(entry) = self.table.instances().get(id).filter(|entry| entry.origin == Origin::Program) {
+        if let Some(entry) = self.table.instances().get(id) {
             let instead_of = before.map_or(entry.stated.weight, |before| before.instead_of);
             self.restore_weight(id, (weight != instead_of).then_some(WeightOverride { weight, instead_of }));
         }

@@ -10,10 +10,10 @@ use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
     ResponseOp, TxnRequest, TxnResponse,
 };
-use super::{EtcdApi, needs_consensus, not_joined};
+use super::{EtcdApi, lease, needs_consensus, not_joined};
 use crate::http::auth::TokenScope;
-use tidings_core::records::Instance;
-use tidings_core::view::ServiceInstance;
+use crate::services::LocalServiceError;
+use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum number of operations in a transaction, as in etcd.
 const TXN_OPERATIONS_MAX: usize = 128;
@@ -62,20 +62,23 @@ fn sort(found: &mut [&KeyValue], request: &RangeRequest) {
 
 pub(super) async fn put(api: &EtcdApi, request: &PutRequest) -> Result<PutResponse, Status> {
     let (instance, previous) = check_put(api, request)?;
-    api.leases.register(instance).await?;
+    if !would_undo_drain(api, &instance) {
+        api.sessions.register(instance).await.map_err(|error| lease::failed(api, error))?;
+    }
     Ok(PutResponse { header: api.keyspace.read().header(), prev_kv: previous.filter(|_| request.prev_kv) })
+}
+
+/// go-zero puts its key again when it sees the deletion that a drain causes.
+fn would_undo_drain(api: &EtcdApi, instance: &Instance) -> bool {
+    let lease = |instance: &Instance| EtcdEntry::of(instance).map(|entry| entry.lease);
+    api.http.services.instance(&instance.id).is_some_and(|local| {
+        local.instance.status == InstanceStatus::Draining && lease(&local.instance) == lease(instance)
+    })
 }
 
 /// Returns the instance that a put registers, and the key that it replaces.
 fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<KeyValue>), Status> {
-    let previous = match api.keyspace.read().range(&KeyRange::new(&request.key, &[])).next() {
-        // A client that has moved here shows by its lease that the key is its own.
-        Some(stored) if stored.kv.lease == request.lease => Some(stored.kv.clone()),
-        // A key that only self-preservation keeps has no running program.
-        Some(stored) if stored.source.as_ref().is_some_and(ServiceInstance::is_kept) => Some(stored.kv.clone()),
-        Some(stored) => Some(check_owner(api, stored)?.clone()),
-        None => None,
-    };
+    let previous = api.keyspace.read().range(&KeyRange::new(&request.key, &[])).next().map(|stored| stored.kv.clone());
     let existing = || previous.as_ref().ok_or_else(|| Status::invalid_argument("etcdserver: key not found"));
     let lease = if request.ignore_lease { existing()?.lease } else { request.lease };
     let value = if request.ignore_value { &existing()?.value } else { &request.value };
@@ -83,10 +86,13 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
     let (Ok(key), Ok(value)) = (str::from_utf8(&request.key), str::from_utf8(value)) else {
         return Err(refused("key and value must be UTF-8"));
     };
-    let ttl_s = if lease == 0 { 0 } else { api.leases.ttl_s(lease)? };
+    let ttl_s = if lease == 0 { 0 } else { lease::ttl_s(api, lease)? };
     let instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
     if lease == 0 {
         return Err(refused("it needs a lease, so that the instance ends with its program"));
+    }
+    if api.http.services.instance(&instance.id).is_some_and(|local| EtcdEntry::of(&local.instance).is_none()) {
+        return Err(lease::failed(api, LocalServiceError::IdInUse { id: key.to_owned() }.into()));
     }
     Ok((instance, previous))
 }
@@ -97,7 +103,10 @@ pub(super) async fn delete_range(api: &EtcdApi, request: &DeleteRangeRequest) ->
     let range = KeyRange::new(&request.key, &request.range_end);
     for local in api.http.services.instances() {
         if EtcdEntry::of(&local.instance).is_some_and(|entry| range.contains(entry.key.as_bytes())) {
-            api.leases.deregister(&local.instance.id).await?;
+            match api.http.services.deregister(&local.instance.id).await {
+                Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => {}
+                Err(error) => return Err(lease::failed(api, error.into())),
+            }
         }
     }
     let deleted = prev_kvs.len() as i64;

@@ -21,12 +21,12 @@ use axum::routing::post;
 use tonic::Status;
 
 use self::keyspace::SharedKeyspace;
-use self::lease::EtcdLeases;
 use self::messages::{AuthenticateRequest, AuthenticateResponse, EtcdMember, MemberListResponse, StatusResponse};
 use super::state::HttpState;
 use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
 use crate::http::grpc::{self, reply, request};
+use crate::services::session::Sessions;
 
 /// The version of etcd whose API this agent follows. Some clients refuse servers with an old one.
 const ETCD_VERSION: &str = "3.5.0";
@@ -36,19 +36,19 @@ const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let keyspace = SharedKeyspace::start(http);
-    let leases = EtcdLeases::restore(Arc::clone(http), Arc::clone(&keyspace));
+    let sessions = lease::start_sessions(http);
     Router::new()
         .route("/etcdserverpb.{*method}", post(call))
         .route("/v3lockpb.{*method}", post(call))
         .route("/v3electionpb.{*method}", post(call))
-        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, leases }))
+        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, sessions }))
 }
 
 /// What all calls share.
 struct EtcdApi {
     http: Arc<HttpState>,
     keyspace: Arc<SharedKeyspace>,
-    leases: EtcdLeases,
+    sessions: Arc<Sessions>,
 }
 
 async fn call(State(api): State<Arc<EtcdApi>>, call: Request) -> Response {
@@ -77,16 +77,16 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         "Watch/Watch" => {
             grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream))
         }
-        "Lease/LeaseGrant" => reply(&api.leases.grant(&request(&http.counters, body).await?)?),
-        "Lease/LeaseRevoke" => reply(&api.leases.revoke(request(&http.counters, body).await?).await?),
-        "Lease/LeaseTimeToLive" => reply(&api.leases.time_to_live(&request(&http.counters, body).await?)),
+        "Lease/LeaseGrant" => reply(&lease::grant(&api, &request(&http.counters, body).await?)?),
+        "Lease/LeaseRevoke" => reply(&lease::revoke(&api, request(&http.counters, body).await?).await?),
+        "Lease/LeaseTimeToLive" => reply(&lease::time_to_live(&api, &request(&http.counters, body).await?)),
         "Lease/LeaseKeepAlive" => {
             let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
-            grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| async move {
-                api.leases.keep_alive(stream, origin).await
+            grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| {
+                lease::keep_alive(api, stream, origin)
             })
         }
-        "Lease/LeaseLeases" => request(&http.counters, body).await.map(|()| reply(&api.leases.list()))?,
+        "Lease/LeaseLeases" => request(&http.counters, body).await.map(|()| reply(&lease::list(&api)))?,
         "Maintenance/Status" => request(&http.counters, body).await.map(|()| reply(&api.status()))?,
         // `etcdctl endpoint health` asks for alarms. There are none.
         "Maintenance/Alarm" => request(&http.counters, body).await.map(|()| reply(&()))?,

@@ -10,6 +10,7 @@ use axum::http::StatusCode;
 use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration, set_metadata};
 use super::{EurekaApi, EurekaPath};
 use crate::api::state::HttpState;
+use crate::catalog::listing::has_lost_its_lease;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
@@ -27,7 +28,7 @@ pub(super) async fn register(
     [instance.namespace, instance.group] = ["namespace", "group"].map(|name| parameters.text(name).map(Arc::from));
     let is_another = |old: &Instance| {
         let is_of_other_scope = (&old.namespace, &old.group) != (&instance.namespace, &instance.group);
-        EurekaDetails::of(old).is_none() || (is_of_other_scope && !old.meta.contains_key(Instance::LEASE_EXPIRED))
+        EurekaDetails::of(old).is_none() || (is_of_other_scope && !has_lost_its_lease(old))
     };
     if http.services.instance(&instance.id).is_some_and(|local| is_another(&local.instance)) {
         return Err(LocalServiceError::IdInUse { id: instance.id.to_string() }.into());
@@ -44,12 +45,8 @@ pub(super) async fn register(
 
 /// The override that an operator has set for this instance, here or at the agent from which its client comes.
 fn earlier_override(http: &HttpState, instance: &Instance) -> Option<EurekaStatus> {
-    let service = http.reader.service(&instance.service)?;
-    let earlier = service.all().iter().map(|one| &one.instance).filter(|earlier| {
-        (&earlier.id, &earlier.namespace) == (&instance.id, &instance.namespace)
-            && !earlier.meta.contains_key(Instance::LEASE_EXPIRED)
-    });
-    let details = EurekaDetails::of(earlier.max_by_key(|earlier| earlier.registered_at)?)?;
+    let earlier = http.services.latest_copy(instance).filter(|copy| !has_lost_its_lease(&copy.instance))?;
+    let details = EurekaDetails::of(&earlier.instance)?;
     (details.overridden != EurekaStatus::Unknown).then_some(details.overridden)
 }
 

@@ -1,0 +1,294 @@
+//! Sessions: the lease of a client, with which all its instances end. This module knows no protocol.
+//!
+//! A session has no record of its own. Each of its instances names it, so any agent can resume it from the view, also
+//! after a restart.
+//!
+//! - [`lease`] is the lease of one instance. That is all that a protocol without session ids needs.
+//! - [`copies`] moves an instance between agents, and [`ended`] keeps a withdrawn one from coming back.
+//! - [`index`] finds the instances of a session in the view.
+
+pub(super) mod copies;
+pub(super) mod ended;
+mod index;
+pub(super) mod lease;
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use self::copies::GOSSIP_WAIT;
+use self::index::{SessionIndex, SessionInstance};
+use super::{Lease, LocalServiceError, LocalServices};
+use crate::catalog::changes::{Changes, Topic};
+use tidings_core::records::{Instance, Key};
+
+/// Maximum number of sessions of one protocol at one agent.
+pub(crate) const SESSIONS_MAX: usize = 16_384;
+
+/// The id of a session. Its protocol chooses it, for the whole cluster.
+pub(crate) type SessionId = i64;
+
+/// What an instance says about its session.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct SessionTerms {
+    pub(crate) id: SessionId,
+    pub(crate) ttl: Duration,
+}
+
+/// Reads the terms that a protocol has stored in an instance; `None` for the instances of other protocols.
+pub(crate) type TermsReader = fn(&Instance) -> Option<SessionTerms>;
+
+/// A renewal of a session.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Renewal {
+    pub(crate) terms: SessionTerms,
+    at: Instant,
+}
+
+/// Why a session cannot do what it is asked for.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SessionError {
+    #[error("the session has ended, or is not known here")]
+    Unknown,
+    #[error("a session with this id exists already")]
+    Exists,
+    #[error("the limit of {SESSIONS_MAX} sessions is reached")]
+    TooMany,
+    #[error(transparent)]
+    Instance(#[from] LocalServiceError),
+}
+
+/// The sessions of one protocol at this agent.
+pub(crate) struct Sessions {
+    services: LocalServices,
+    terms_of: TermsReader,
+    deregister_after: Duration,
+    table: Mutex<SessionTable>,
+}
+
+impl Sessions {
+    /// Begins with the sessions of the instances that were saved in the data directory. An instance is withdrawn
+    /// `deregister_after` after its session has run out. Must be called within a tokio runtime.
+    pub(crate) fn start(
+        services: LocalServices,
+        changes: &Arc<Changes>,
+        terms_of: TermsReader,
+        deregister_after: Duration,
+    ) -> Arc<Self> {
+        let saved = services.instances().into_iter().filter_map(|local| terms_of(&local.instance));
+        let table = SessionTable {
+            here: saved.map(|terms| (terms.id, LocalSession::new(terms.ttl))).collect(),
+            index: SessionIndex::new(Arc::clone(changes), services.registry(), terms_of),
+        };
+        let panics = services.registry().panics().clone();
+        let sessions = Arc::new(Self { services, terms_of, deregister_after, table: Mutex::new(table) });
+        let following = Arc::downgrade(&sessions);
+        let wakes = changes.subscribe([Topic::Any].into());
+        tokio::spawn(panics.fatal("follows the sessions of clients", async move {
+            while wakes.changed().await.is_ok()
+                && let Some(sessions) = following.upgrade()
+            {
+                drop(sessions.table());
+            }
+        }));
+        sessions
+    }
+
+    /// Opens a session without instances. Other agents learn of it with its first instance.
+    pub(crate) fn open(&self, terms: SessionTerms) -> Result<(), SessionError> {
+        if self.remaining(terms.id).is_some() {
+            return Err(SessionError::Exists);
+        }
+        *self.table().entry(terms)? = LocalSession::new(terms.ttl);
+        Ok(())
+    }
+
+    /// The TTL of a session that can be used, here or at another agent. One that has run out can be used until its
+    /// instances are withdrawn.
+    pub(crate) fn ttl(&self, id: SessionId) -> Option<Duration> {
+        let table = self.table();
+        match table.here.get(&id) {
+            Some(session) if session.is_closed => None,
+            Some(session) if session.remaining().is_some() => Some(session.ttl),
+            _ => self.current(&table, id).next().map(|one| one.terms.ttl),
+        }
+    }
+
+    /// Whether this agent has had the session, and it cannot be used any more.
+    pub(crate) fn has_ended(&self, id: SessionId) -> bool {
+        self.ttl(id).is_none() && self.table().here.contains_key(&id)
+    }
+
+    /// How long a session lasts without a renewal. For one that is renewed at another agent, that is its whole TTL.
+    pub(crate) fn remaining(&self, id: SessionId) -> Option<Duration> {
+        let table = self.table();
+        match table.here.get(&id) {
+            Some(session) => session.remaining(),
+            None => self.current(&table, id).find(|one| one.is_renewed()).map(|one| one.terms.ttl),
+        }
+    }
+
+    /// The sessions that run at this agent.
+    pub(crate) fn running(&self) -> Vec<SessionId> {
+        self.table().here.iter().filter_map(|(id, session)| session.remaining().map(|_| *id)).collect()
+    }
+
+    /// The ids of a session's instances, at all agents.
+    pub(crate) fn instance_ids(&self, id: SessionId) -> Vec<Key> {
+        self.current(&self.table(), id).map(|one| one.copy.instance.id.clone()).collect()
+    }
+
+    /// Registers an instance in the session that it names. A session of another agent is opened here too.
+    pub(crate) async fn register(&self, instance: Instance) -> Result<(), SessionError> {
+        let terms = (self.terms_of)(&instance).ok_or(SessionError::Unknown)?;
+        self.table().entry(terms)?;
+        self.services.register_leased(instance, self.lease(terms)).await?;
+        self.note_instances(terms).await
+    }
+
+    /// Starts the time of a session anew, and takes over the instances that it has at other agents.
+    pub(crate) async fn renew(&self, id: SessionId) -> Result<Renewal, SessionError> {
+        if self.ttl(id).is_none() && !self.has_ended(id) {
+            // Its first instance may have been registered at another agent just now.
+            tokio::time::sleep(GOSSIP_WAIT).await;
+        }
+        let terms = SessionTerms { id, ttl: self.ttl(id).ok_or(SessionError::Unknown)? };
+        self.table().entry(terms)?;
+        // These come first, because a lease that has run out here ranks below an older copy.
+        for key in self.ids_here(id) {
+            // This fails only if the instance was withdrawn just now.
+            let _ = self.services.renew_lease(&key).await;
+        }
+        let elsewhere: Vec<_> = self.current(&self.table(), id).filter(|one| !one.is_here).cloned().collect();
+        for one in elsewhere {
+            self.services.take_over(&one.copy, self.lease(one.terms)).await?;
+        }
+        self.note_instances(terms).await?;
+        let at = Instant::now();
+        self.table().entry(terms)?.renewed_at = Some(at);
+        Ok(Renewal { terms, at })
+    }
+
+    /// Lets a session run out now, because the connection of this renewal has broken. A session that was renewed
+    /// since does not depend on that connection.
+    pub(crate) async fn end_with_connection(&self, renewal: Renewal) {
+        let id = renewal.terms.id;
+        match self.table().here.get_mut(&id) {
+            Some(session) if session.renewed_at <= Some(renewal.at) => session.renewed_at = None,
+            _ => return,
+        }
+        for key in self.ids_here(id) {
+            // This fails only if the instance was withdrawn just now.
+            let _ = self.services.expire_lease(&key).await;
+        }
+    }
+
+    /// Ends a session for good, and withdraws its instances.
+    pub(crate) async fn close(&self, id: SessionId) -> Result<(), SessionError> {
+        let terms = SessionTerms { id, ttl: self.ttl(id).ok_or(SessionError::Unknown)? };
+        self.table().entry(terms)?.is_closed = true;
+        self.withdraw_here(id).await
+    }
+
+    /// The name of another agent that has instances of this session, if this one has none.
+    pub(crate) fn other_owner(&self, id: SessionId) -> Option<Arc<str>> {
+        let is_here = !self.ids_here(id).is_empty();
+        let table = self.table();
+        table.index.of(id).find(|one| !is_here && one.is_renewed()).map(|one| Arc::clone(&one.copy.member.name))
+    }
+
+    /// Follows a registration: in the meantime, the session may have been closed, or taken to have moved away.
+    async fn note_instances(&self, terms: SessionTerms) -> Result<(), SessionError> {
+        if !self.table().entry(terms)?.is_closed {
+            return Ok(());
+        }
+        self.withdraw_here(terms.id).await?;
+        Err(SessionError::Unknown)
+    }
+
+    async fn withdraw_here(&self, id: SessionId) -> Result<(), SessionError> {
+        for key in self.ids_here(id) {
+            match self.services.deregister(&key).await {
+                Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
+
+    fn ids_here(&self, id: SessionId) -> Vec<Key> {
+        self.table().index.of(id).filter(|one| one.is_here).map(|one| one.copy.instance.id.clone()).collect()
+    }
+
+    /// The instances of a session, without copies that a later registration has replaced or a client has withdrawn.
+    fn current<'t>(&'t self, table: &'t SessionTable, id: SessionId) -> impl Iterator<Item = &'t SessionInstance> {
+        table.index.of(id).filter(|one| !one.is_replaced && !self.services.has_ended(&one.copy))
+    }
+
+    const fn lease(&self, terms: SessionTerms) -> Lease {
+        Lease { ttl: terms.ttl, deregister_after: self.deregister_after }
+    }
+
+    /// The table, with all changes of the view so far.
+    fn table(&self) -> MutexGuard<'_, SessionTable> {
+        let mut table = self.table.lock().unwrap_or_else(PoisonError::into_inner);
+        for id in table.index.update() {
+            if self.has_moved_away(&table, id) {
+                table.here.remove(&id);
+            }
+        }
+        table
+    }
+
+    /// Whether all instances of a session are at other agents. Only those would learn of its end, so this agent must
+    /// not go on renewing it on its own.
+    fn has_moved_away(&self, table: &SessionTable, id: SessionId) -> bool {
+        table.here.get(&id).is_some_and(|session| !session.is_closed)
+            && !table.has_instances_here(id)
+            && self.current(table, id).any(SessionInstance::is_renewed)
+    }
+}
+
+struct SessionTable {
+    here: BTreeMap<SessionId, LocalSession>,
+    index: SessionIndex,
+}
+
+impl SessionTable {
+    /// The session, which is opened if it is new here. Sessions that have ended are removed only to make room.
+    fn entry(&mut self, terms: SessionTerms) -> Result<&mut LocalSession, SessionError> {
+        if self.here.len() >= SESSIONS_MAX && !self.here.contains_key(&terms.id) {
+            let mut here = std::mem::take(&mut self.here);
+            here.retain(|id, session| session.remaining().is_some() || self.has_instances_here(*id));
+            self.here = here;
+            if self.here.len() >= SESSIONS_MAX {
+                return Err(SessionError::TooMany);
+            }
+        }
+        Ok(self.here.entry(terms.id).or_insert_with(|| LocalSession::new(terms.ttl)))
+    }
+
+    fn has_instances_here(&self, id: SessionId) -> bool {
+        self.index.of(id).any(|one| one.is_here)
+    }
+}
+
+/// What only this agent knows of a session.
+struct LocalSession {
+    ttl: Duration,
+    /// `None` if the session has ended with its connection.
+    renewed_at: Option<Instant>,
+    is_closed: bool,
+}
+
+impl LocalSession {
+    fn new(ttl: Duration) -> Self {
+        Self { ttl, renewed_at: Some(Instant::now()), is_closed: false }
+    }
+
+    fn remaining(&self) -> Option<Duration> {
+        self.ttl.checked_sub(self.renewed_at?.elapsed()).filter(|_| !self.is_closed)
+    }
+}
