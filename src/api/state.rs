@@ -21,6 +21,8 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::listener::Transport;
 use crate::http::query::BlockingQuery;
 use crate::services::LocalServices;
+use crate::services::owner::Asker;
+use tidings::net::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};
@@ -81,6 +83,24 @@ impl HttpState {
             apis: config.apis,
             started_at: Instant::now(),
         }
+    }
+
+    /// The client of a request that changes something. If this agent requires a token for that, it has checked one.
+    pub(crate) fn asker(&self) -> Asker {
+        Asker { has_token: self.config.token_rule() >= TokenRule::ForChanges }
+    }
+
+    /// Lets the tokens also guard the requests of other members, and adds the counters of the servers to the answers.
+    pub(crate) fn show_to_other_members(self: &Arc<Self>) {
+        let desk = self.registry.operator_desk();
+        if let Some(tokens) = self.config.tokens() {
+            desk.require_tokens(tokens.rule());
+        }
+        let weak = Arc::downgrade(self);
+        desk.add_stats(move || {
+            let Some(http) = weak.upgrade() else { return Vec::new() };
+            http.stats().each().chain(http.dns.iter().flat_map(|dns| dns.read().each())).collect()
+        });
     }
 
     /// Why this agent's view may be incomplete or outdated; `None` if there is no reason.

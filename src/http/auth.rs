@@ -10,6 +10,7 @@ use ring::hmac;
 use ring::rand::SystemRandom;
 
 pub use tidings::net::key_file::mode_if_exposed;
+use tidings::net::operator::TokenRule;
 
 /// Maximum size of a token file, in bytes.
 pub const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -182,6 +183,15 @@ impl Tokens {
             tokens.known.push((hmac::sign(&tokens.key, token.as_bytes()), scope));
         }
         if tokens.known.is_empty() { Err(TokensError::None) } else { Ok(tokens) }
+    }
+
+    /// Which requests need a token.
+    pub(crate) const fn rule(&self) -> TokenRule {
+        match self.anonymous {
+            None => TokenRule::Always,
+            Some(TokenScope::Read) => TokenRule::ForChanges,
+            Some(TokenScope::Write) => TokenRule::Never,
+        }
     }
 
     /// What a request with this token may do; `None` if nothing. An empty token counts as none, because some clients

@@ -10,6 +10,7 @@ use std::time::Duration;
 use super::auth::{Tokens, TokensError};
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
+use tidings::net::operator::{ShownSetting, TokenRule};
 use tidings::net::tls::PemError;
 
 /// Log target of the HTTP server.
@@ -173,6 +174,12 @@ impl ConfigEntry {
     }
 }
 
+impl From<ConfigEntry> for ShownSetting {
+    fn from(ConfigEntry { key, value, origin }: ConfigEntry) -> Self {
+        Self { key, value, origin }
+    }
+}
+
 /// Settings of the HTTP server that can change while it runs.
 #[derive(Debug)]
 pub(crate) struct ReloadableConfig {
@@ -204,6 +211,10 @@ impl ReloadableConfig {
 
     pub(crate) fn tokens(&self) -> Option<Arc<Tokens>> {
         self.now().tokens.clone()
+    }
+
+    pub(crate) fn token_rule(&self) -> TokenRule {
+        self.now().tokens.as_deref().map_or(TokenRule::Never, Tokens::rule)
     }
 
     pub(crate) fn settings(&self) -> Arc<[ConfigEntry]> {

@@ -18,6 +18,7 @@ use crate::api::state::HttpState;
 pub use crate::connections::CONNECTIONS_MAX;
 use crate::connections::ClientOrigin;
 use crate::services::LocalServices;
+use tidings::net::operator::OperatorDesk;
 
 /// When the server closes, requests in progress have this time to finish.
 pub const CLOSE_MAX: Duration = Duration::from_secs(2);
@@ -35,6 +36,7 @@ pub struct HttpServer {
     closed: watch::Receiver<()>,
     counters: Arc<HttpCounters>,
     rules: Arc<ReloadableConfig>,
+    desk: Arc<OperatorDesk>,
     /// The threads of the server. They end when this is dropped.
     _threads: ServerRuntime,
 }
@@ -77,6 +79,8 @@ impl HttpServer {
         let closing = watch::Sender::new(false);
         let (closed_by_all, closed) = watch::channel(());
         let http = Arc::new(HttpState::new(offers, plan, addr, closing.subscribe()));
+        let desk = Arc::clone(http.registry.operator_desk());
+        http.show_to_other_members();
         let panics = http.registry.panics().clone();
         let counters = Arc::clone(&http.counters);
         let rules = Arc::clone(&http.config);
@@ -89,7 +93,7 @@ impl HttpServer {
         };
         handle.spawn(panics.fatal("accepts HTTP connections", door.accept(listener, closed_by_all)));
         drop(inside);
-        Ok(Self { addr, certificate, closing, closed, counters, rules, _threads: threads })
+        Ok(Self { addr, certificate, closing, closed, counters, rules, desk, _threads: threads })
     }
 
     /// The address on which the server listens.
@@ -104,6 +108,7 @@ impl HttpServer {
 
     /// Replaces the accepted tokens for all later requests. Responses and streams in progress continue.
     pub fn set_tokens(&self, tokens: Tokens) {
+        self.desk.require_tokens(tokens.rule());
         self.rules.set_tokens(tokens);
     }
 

@@ -35,6 +35,7 @@ mod inner;
 mod instance_table;
 mod local_instance;
 mod maintenance;
+pub(crate) mod owner;
 mod registered_instance;
 mod saved;
 mod saved_levels;
@@ -95,7 +96,9 @@ impl LocalServices {
     /// The file of saved services cannot be read, or has a newer format. Damaged entries and refused instances are
     /// logged; the others are registered.
     pub async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Self, LocalServiceError> {
-        Ok(Self { shared: LocalServicesInner::start(registry, data_dir).await? })
+        let services = Self { shared: LocalServicesInner::start(registry, data_dir).await? };
+        services.serve_other_members();
+        Ok(services)
     }
 
     /// Discards the saved levels of the program's checks that it has not defined again since the start. Until then,
@@ -194,8 +197,8 @@ impl LocalServices {
         self.update(id, is_starting).await.map(drop)
     }
 
-    /// Changes the weight of an instance. With a data directory, the weight survives a restart. For an instance from
-    /// the configuration it applies until the configuration states another weight than now.
+    /// Changes the weight of an instance. With a data directory, the weight survives a restart. It also survives
+    /// later registrations of the id, until one of them states another weight than the present one did.
     ///
     /// # Errors
     /// As for [`update`](Self::update).

@@ -107,14 +107,13 @@ pub(super) struct SavedCheck {
     pub(super) since_ms: u64,
 }
 
-/// A weight set at run time on an instance from the configuration. It is saved, because the configuration states its
-/// own weight again at every start.
+/// A weight set at run time. It is saved, because the configuration states its own weight again at every start, and a
+/// client at every registration.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(super) struct WeightOverride {
     #[serde(default)]
     pub(super) weight: u32,
-    /// The weight in the configuration when `weight` was set. Once the configuration states another weight, the
-    /// configured weight applies.
+    /// The registered weight when `weight` was set. Once a registration states another weight, that one applies.
     pub(super) instead_of: u32,
 }
 

@@ -406,7 +406,7 @@ impl LocalServicesState {
         self.table.note_started(&id);
     }
 
-    /// Remembers a weight set at run time, if the configuration states another one. Returns the weight that was
+    /// Remembers a weight set at run time, if the registration states another one. Returns the weight that was
     /// remembered before.
     pub(super) fn set_weight(&mut self, id: &Key, weight: u32) -> Option<WeightOverride> {
         let before = self.set_weights.get(id).copied();

@@ -16,13 +16,15 @@ use tokio::time::Instant;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::json::{self, InstanceJson, MemberJson, millis};
+use super::other_members::{settings_of, stats_of};
 use super::query::V2Query;
 use super::tags::TagFilter;
-use super::{V2Api, member as find, metrics};
+use super::{V2Api, member as find};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, listed, with_replaced};
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, check_service, json as answer, with_type};
+use crate::http::query::QueryString;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;
 use tidings_core::records::Key;
@@ -73,7 +75,7 @@ pub(super) async fn agent(State(http): State<Arc<HttpState>>) -> Result<Response
     Ok(ok(&told))
 }
 
-pub(super) async fn config(State(http): State<Arc<HttpState>>) -> Response {
+pub(super) async fn config(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
     #[derive(Serialize)]
     struct One<'a> {
         key: &'a str,
@@ -81,20 +83,21 @@ pub(super) async fn config(State(http): State<Arc<HttpState>>) -> Response {
         #[serde(skip_serializing_if = "Option::is_none")]
         origin: Option<&'a str>,
     }
-    let settings = http.config.settings();
-    let settings = settings.iter().map(|setting| One {
+    let all = settings_of(&http, &query).await?;
+    let settings = all.settings.iter().map(|setting| One {
         key: &setting.key,
         value: setting.value.as_deref(),
         origin: setting.origin.as_deref(),
     });
-    ok(&json!({ "schema_version": SCHEMA_VERSION, "settings": settings.collect::<Vec<_>>() }))
+    let settings: Vec<_> = settings.collect();
+    Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "settings": settings, "protocol": all.protocol })))
 }
 
-pub(super) async fn stats(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
-    let (http, stats): (serde_json::Map<_, _>, serde_json::Map<_, _>) = metrics(&http)
+pub(super) async fn stats(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
+    let (http, stats): (serde_json::Map<_, _>, serde_json::Map<_, _>) = stats_of(&http, &query)
         .await?
         .into_iter()
-        .map(|(name, value)| (name.to_owned(), Value::from(value)))
+        .map(|(name, value)| (name, Value::from(value)))
         .partition(|(name, _)| name.starts_with("http_"));
     Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "stats": stats, "http": http })))
 }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::json::millis;
+use super::other_members::change_instance;
 use super::read::local_instance;
 use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
 use crate::api::state::HttpState;
@@ -20,6 +21,7 @@ use crate::checks::{
 use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
 use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
+use crate::services::owner::InstanceChange;
 use crate::services::{ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings::net::rotate::KeysError;
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
@@ -266,7 +268,11 @@ pub(super) async fn register_instance_with_id(
 pub(super) async fn withdraw(
     State(http): State<Arc<HttpState>>,
     Path(id): Path<String>,
+    query: QueryString,
 ) -> Result<Response, ErrorResponse> {
+    if let Some(member) = query.value("member") {
+        return change_instance(&http, member, &id, InstanceChange::Deregister).await;
+    }
     http.services.deregister(&Key::from(id.as_str())).await?;
     Ok(done(format!("instance {id:?} is withdrawn")))
 }
@@ -274,6 +280,7 @@ pub(super) async fn withdraw(
 pub(super) async fn weight(
     State(http): State<Arc<HttpState>>,
     Path(id): Path<String>,
+    query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     #[derive(Deserialize)]
@@ -282,6 +289,9 @@ pub(super) async fn weight(
         weight: u32,
     }
     let Wish { weight } = read(said)?;
+    if let Some(member) = query.value("member") {
+        return change_instance(&http, member, &id, InstanceChange::Weight(weight)).await;
+    }
     let key = Key::from(id.as_str());
     http.services.set_weight(&key, weight).await?;
     local_instance(&http, &key)
@@ -306,17 +316,26 @@ fn maintenance(said: Value) -> Result<Maintenance, ErrorResponse> {
 pub(super) async fn maintain(
     State(http): State<Arc<HttpState>>,
     Path(id): Path<String>,
+    query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
+    let maintenance = Some(maintenance(said)?);
+    if let Some(member) = query.value("member") {
+        return change_instance(&http, member, &id, InstanceChange::Maintenance(maintenance)).await;
+    }
     let key = Key::from(id.as_str());
-    http.services.set_maintenance(&key, Some(maintenance(said)?)).await?;
+    http.services.set_maintenance(&key, maintenance).await?;
     local_instance(&http, &key)
 }
 
 pub(super) async fn end_maintenance(
     State(http): State<Arc<HttpState>>,
     Path(id): Path<String>,
+    query: QueryString,
 ) -> Result<Response, ErrorResponse> {
+    if let Some(member) = query.value("member") {
+        return change_instance(&http, member, &id, InstanceChange::Maintenance(None)).await;
+    }
     let key = Key::from(id.as_str());
     http.services.set_maintenance(&key, None).await?;
     local_instance(&http, &key)
@@ -349,9 +368,13 @@ fn drain_timeout(http: &HttpState, said: Value) -> Result<Duration, ErrorRespons
 pub(super) async fn drain_instance(
     State(http): State<Arc<HttpState>>,
     Path(id): Path<String>,
+    query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let timeout = drain_timeout(&http, said)?;
+    if let Some(member) = query.value("member") {
+        return change_instance(&http, member, &id, InstanceChange::Drain(timeout)).await;
+    }
     let drained = http.services.drain(&Key::from(id.as_str()), timeout).await?;
     let (confirmed, members) = (drained.confirmed, drained.members);
     Ok(done(format!("instance {id:?} is withdrawn; {confirmed} of {members} members knew before that it was draining")))

@@ -19,6 +19,7 @@ use super::super::output::Output;
 use super::Common;
 use super::http::{ASK_DOCTOR, AgentClient, percent_encoded};
 use super::read::EVERY_SERVICE;
+use super::settings::{ProtocolValues, protocol_of_all};
 use super::show::{Sheet, rows, state, text};
 use crate::cli::output::{jsonl, table};
 
@@ -194,6 +195,9 @@ async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFailure> {
             Err(failure) => report.say(Grade::Skipped, check, failure.to_string().replace(ASK_DOCTOR, ""), ""),
         }
     }
+    if let Ok(members) = api.get("/v2/members").await {
+        about_settings(&mut report, &protocol_of_all(api, &members).await);
+    }
     Ok(report)
 }
 
@@ -307,6 +311,41 @@ fn about_versions(report: &mut DoctorReport, members: &Value) {
         report.say(Grade::Warn, "versions", format!("mixed: {}", named(&all)), "fine during an upgrade; end it");
     } else {
         report.ok("versions", format!("all run {}", named(&all)));
+    }
+}
+
+/// Names the members whose protocol settings differ from the most common ones.
+fn about_settings(report: &mut DoctorReport, told: &BTreeMap<String, Option<ProtocolValues>>) {
+    let mut groups = BTreeMap::<&ProtocolValues, Vec<String>>::new();
+    let mut unknown = Vec::new();
+    for (name, values) in told {
+        values.as_ref().map_or(&mut unknown, |values| groups.entry(values).or_default()).push(name.clone());
+    }
+    if let Some(first) = unknown.first() {
+        let next = format!("tidings settings --member {first} says why");
+        report.say(Grade::Skipped, "settings", format!("not known of {}", named(&unknown)), next);
+    }
+    let Some((usual, most)) = groups.iter().max_by_key(|(_, names)| names.len()) else { return };
+    let mut is_uniform = true;
+    for (values, names) in &groups {
+        // A setting that only one version has is no difference.
+        let differences = values.iter().filter_map(|(key, value)| {
+            usual.get(key).filter(|usual| *usual != value).map(|usual| format!("{key} is {value}, not {usual}"))
+        });
+        let differences = differences.collect::<Vec<_>>().join("; ");
+        if !differences.is_empty() {
+            is_uniform = false;
+            let found = format!("{}: {differences} as at {}", named(names), named(most));
+            report.say(
+                Grade::Warn,
+                "settings",
+                found,
+                "give all members the same --profile, --detect-within and --tuning",
+            );
+        }
+    }
+    if is_uniform {
+        report.ok("settings", format!("{} members have the same protocol settings", told.len() - unknown.len()));
     }
 }
 

@@ -426,6 +426,11 @@ impl AgentEvents {
     }
 }
 
+/// The query that directs a request to a member; empty for the agent itself.
+pub(super) fn member_query(member: Option<&str>) -> String {
+    member.map(|member| format!("?member={}", percent_encoded(member))).unwrap_or_default()
+}
+
 /// Encodes a text as one part of a path or a query, so that none of its characters has a special meaning.
 pub(super) fn percent_encoded(text: &str) -> String {
     let mut encoded = String::with_capacity(text.len());

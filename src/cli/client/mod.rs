@@ -8,6 +8,7 @@ mod keys;
 mod read;
 mod registration_body;
 mod scenario;
+mod settings;
 mod show;
 mod tags;
 #[cfg(unix)]
@@ -52,6 +53,7 @@ pub(super) enum ClientCommand {
     Template(template::TemplateArgs),
     Rtt(read::RttArgs),
     Stats(read::StatsArgs),
+    Settings(settings::SettingsArgs),
     Scenario(scenario::ScenarioArgs),
     Diff(diff::DiffArgs),
     Debug(doctor::DebugArgs),
@@ -73,6 +75,7 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         ClientCommand::Events(args) => read::events(args, output).await,
         ClientCommand::Rtt(args) => read::rtt(args, output).await,
         ClientCommand::Stats(args) => read::stats(args, output).await,
+        ClientCommand::Settings(args) => settings::run(args, output).await,
         ClientCommand::Scenario(args) => scenario::run(args, output).await,
         ClientCommand::Register(args) => write::register(*args, output).await,
         ClientCommand::Deregister(args) => write::deregister(args, output).await,

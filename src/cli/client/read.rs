@@ -118,7 +118,7 @@ pub(in crate::cli) struct RttArgs {
     common: Common,
 }
 
-/// Show the counters of the agent since its start.
+/// Show the counters of the agent, or of another member, since its start.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct StatsArgs {
     #[command(flatten)]
@@ -126,6 +126,10 @@ pub(in crate::cli) struct StatsArgs {
 
     /// Show only counters whose name contains this text
     name: Option<String>,
+
+    /// The name or id of the member [default: the agent]
+    #[arg(long, value_name = "MEMBER")]
+    member: Option<String>,
 
     /// Also show counters that are 0
     #[arg(long)]
@@ -463,7 +467,7 @@ pub(super) async fn rtt(args: RttArgs, output: &Output) -> Result<(), CliFailure
 
 pub(super) async fn stats(args: StatsArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get("/v2/stats").await?;
+    let whole = api.get(&format!("/v2/stats{}", super::http::member_query(args.member.as_deref()))).await?;
     let figures = ["/stats", "/http"].into_iter().filter_map(|part| whole.pointer(part)?.as_object());
     let is_wanted = |name: &str, value: &Value| {
         (args.all || *value != 0) && args.name.as_ref().is_none_or(|part| name.contains(part.as_str()))

@@ -12,7 +12,7 @@ use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
 use super::super::parse_span;
 use super::Common;
-use super::http::{AgentClient, percent_encoded};
+use super::http::{AgentClient, member_query, percent_encoded};
 use super::read::member_result;
 use super::registration_body::{millis, registration};
 use super::show::{rows, text};
@@ -24,6 +24,9 @@ const FORGET_ALL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Extra time to wait for requests that involve other members, such as to leave or to forget a member.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Extra time to wait while the agent asks the owner of an instance.
+const OWNER_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// How long an agent drains an instance if the command sets no limit.
 const DRAIN_DEFAULT: Duration = Duration::from_secs(600);
@@ -75,13 +78,24 @@ impl RegisterArgs {
     }
 }
 
-/// Deregister an instance from this agent.
+/// The option that names the owner of an instance.
+#[derive(Debug, clap::Args)]
+struct OwnerArg {
+    /// The name or id of the member that has the instance [default: the agent, or else the only member with this id]
+    #[arg(long, value_name = "MEMBER", requires = "instance")]
+    member: Option<String>,
+}
+
+/// Deregister an instance of any member.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct DeregisterArgs {
     #[command(flatten)]
     common: Common,
 
-    /// The id of the instance; tidings registrations lists them
+    #[command(flatten)]
+    owner: OwnerArg,
+
+    /// The id of the instance; tidings get SERVICE lists them
     instance: String,
 }
 
@@ -90,6 +104,9 @@ pub(in crate::cli) struct DeregisterArgs {
 pub(in crate::cli) struct MaintArgs {
     #[command(flatten)]
     common: Common,
+
+    #[command(flatten)]
+    owner: OwnerArg,
 
     /// Whether to take the instances out of service or back in
     #[arg(value_enum)]
@@ -115,13 +132,16 @@ enum MaintenanceSwitch {
     Off,
 }
 
-/// Set the weight of an instance that is registered at this agent.
+/// Set the weight of an instance of any member.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct WeightArgs {
     #[command(flatten)]
     common: Common,
 
-    /// The id of the instance; tidings registrations lists them
+    #[command(flatten)]
+    owner: OwnerArg,
+
+    /// The id of the instance; tidings get SERVICE lists them
     instance: String,
 
     /// The share of the traffic, 0 to 65535; with 0 the instance gets no traffic
@@ -129,7 +149,7 @@ pub(in crate::cli) struct WeightArgs {
     weight: u32,
 }
 
-/// Drain the agent, or one of its instances.
+/// Drain the agent, or an instance of any member.
 ///
 /// A drained agent leaves the cluster and ends. It first waits until all reachable members have confirmed that they
 /// send no new work, then until the current work is done.
@@ -137,6 +157,9 @@ pub(in crate::cli) struct WeightArgs {
 pub(in crate::cli) struct DrainArgs {
     #[command(flatten)]
     common: Common,
+
+    #[command(flatten)]
+    owner: OwnerArg,
 
     /// The id of an instance to drain; the agent continues to run
     instance: Option<String>,
@@ -214,27 +237,73 @@ async fn show_result(mut answer: Value, line: &str, screen: &super::Screen<'_>) 
     screen.done(&compat::json::add_to_answer(answer)).await
 }
 
-/// Returns the result of a request about an instance. If the instance is unknown, the error suggests a similar id.
-async fn instance_result(api: &AgentClient, id: &str, asked: Result<Value, CliFailure>) -> Result<Value, CliFailure> {
-    match asked {
-        Err(failure) if failure.exit == Exit::NotFound => {
-            let known = api.get("/v2/registrations").await.unwrap_or_default();
-            let ids: Vec<String> = rows(&known, "/registrations").iter().map(|row| text(row, "/record/id")).collect();
-            let next = match spec::nearest(id, ids.iter().map(String::as_str)) {
-                Some(meant) => format!("did you mean {meant}?"),
-                None => "tidings registrations lists those that are; withdraw one where it was registered".to_owned(),
-            };
-            Err(CliFailure::new(Exit::NotFound, format!("no instance {id:?} is registered at this agent; {next}")))
-        }
-        other => other,
+/// A request that changes one instance.
+struct InstanceRequest<'a> {
+    method: Method,
+    id: &'a str,
+    /// What follows the id in the path.
+    route: &'static str,
+    body: Option<&'a Value>,
+    patience: Duration,
+}
+
+impl<'a> InstanceRequest<'a> {
+    fn new(method: Method, id: &'a str, route: &'static str, body: Option<&'a Value>) -> Self {
+        Self { method, id, route, body, patience: Duration::ZERO }
     }
+
+    /// Without `--member`, the agent's own instance is meant, or else the only one with this id. The first request has
+    /// no parameter, because older agents refuse it.
+    async fn send(&self, api: &AgentClient, owner: &OwnerArg) -> Result<Value, CliFailure> {
+        match self.send_to(api, owner.member.as_deref()).await {
+            Err(failure) if failure.exit == Exit::NotFound && owner.member.is_none() => {}
+            answer => return answer,
+        }
+        let id = self.id;
+        let (found, list) = match self.send_to(api, Some("*")).await {
+            Err(failure) if failure.exit == Exit::NotFound => {
+                (format!("no member has an instance {id:?}"), "get SERVICE")
+            }
+            Err(failure) if failure.to_string().contains(r#"has no parameter "member""#) => (
+                format!("no instance {id:?} is registered at this agent, which is too old to ask others"),
+                "registrations",
+            ),
+            answer => return answer,
+        };
+        let next = match similar_id(api, id).await {
+            Some(meant) => format!("did you mean {meant}?"),
+            None => format!("tidings {list} lists the ids"),
+        };
+        Err(CliFailure::new(Exit::NotFound, format!("{found}; {next}")))
+    }
+
+    async fn send_to(&self, api: &AgentClient, member: Option<&str>) -> Result<Value, CliFailure> {
+        let path = format!("/v2/registrations/{}{}{}", percent_encoded(self.id), self.route, member_query(member));
+        let patience = self.patience + member.map_or(Duration::ZERO, |_| OWNER_TIMEOUT);
+        api.send(self.method.clone(), &path, self.body, patience).await
+    }
+}
+
+/// The known id that an unknown one probably means. Those of the agent come first.
+async fn similar_id(api: &AgentClient, id: &str) -> Option<String> {
+    for (path, list) in [("/v2/registrations", "/registrations"), ("/v2/instances?namespace=*", "/instances")] {
+        let known = api.get(path).await.unwrap_or_default();
+        let ids: Vec<String> = rows(&known, list).iter().map(|row| text(row, "/record/id")).collect();
+        if let Some(meant) = spec::nearest(id, ids.iter().map(String::as_str).filter(|known| *known != id)) {
+            return Some(meant.to_string());
+        }
+    }
+    None
+}
+
+/// Like [`show_result`], but an answer that says itself what was done is shown as it is.
+async fn show_change(answer: Value, line: &str, screen: &super::Screen<'_>) -> Result<(), CliFailure> {
+    if answer.get("member").is_some() { screen.done(&answer).await } else { show_result(answer, line, screen).await }
 }
 
 pub(super) async fn deregister(args: DeregisterArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let path = format!("/v2/registrations/{}", percent_encoded(&args.instance));
-    let asked = api.send(Method::DELETE, &path, None, Duration::ZERO).await;
-    screen.done(&instance_result(&api, &args.instance, asked).await?).await
+    screen.done(&InstanceRequest::new(Method::DELETE, &args.instance, "", None).send(&api, &args.owner).await?).await
 }
 
 pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFailure> {
@@ -242,34 +311,31 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         return Err(CliFailure::new(Exit::Usage, "maint off takes neither --reason nor --for"));
     }
     let (api, screen) = args.common.open(output)?;
-    let path = match &args.instance {
-        Some(id) => format!("/v2/registrations/{}/maintenance", percent_encoded(id)),
-        None => "/v2/maintenance".to_owned(),
+    let mut wish = Map::new();
+    wish.extend(args.reason.map(|reason| ("reason".to_owned(), Value::from(reason))));
+    wish.extend(args.r#for.map(|span| ("for_ms".to_owned(), millis(span))));
+    let wish = Value::Object(wish);
+    let (method, body) = match args.switch {
+        MaintenanceSwitch::On => (Method::PUT, Some(&wish)),
+        MaintenanceSwitch::Off => (Method::DELETE, None),
     };
-    let asked = match args.switch {
-        MaintenanceSwitch::On => {
-            let mut wish = Map::new();
-            wish.extend(args.reason.map(|reason| ("reason".to_owned(), Value::from(reason))));
-            wish.extend(args.r#for.map(|span| ("for_ms".to_owned(), millis(span))));
-            api.send(Method::PUT, &path, Some(&Value::Object(wish)), Duration::ZERO).await
-        }
-        MaintenanceSwitch::Off => api.send(Method::DELETE, &path, None, Duration::ZERO).await,
+    let Some(id) = &args.instance else {
+        return screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await;
     };
-    let Some(id) = &args.instance else { return screen.done(&asked?).await };
-    let offer = instance_result(&api, id, asked).await?;
+    let offer = InstanceRequest::new(method, id, "/maintenance", body).send(&api, &args.owner).await?;
     let line = match args.switch {
         MaintenanceSwitch::On => format!("{id} is out of service"),
         MaintenanceSwitch::Off => format!("{id} is {}", text(&offer, "/registration/record/status/state")),
     };
-    show_result(offer, &line, &screen).await
+    show_change(offer, &line, &screen).await
 }
 
 pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let path = format!("/v2/registrations/{}/weight", percent_encoded(&args.instance));
-    let asked = api.send(Method::PUT, &path, Some(&json!({ "weight": args.weight })), Duration::ZERO).await;
-    let offer = instance_result(&api, &args.instance, asked).await?;
-    show_result(offer, &format!("{} has weight {}", args.instance, args.weight), &screen).await
+    let wish = json!({ "weight": args.weight });
+    let offer =
+        InstanceRequest::new(Method::PUT, &args.instance, "/weight", Some(&wish)).send(&api, &args.owner).await?;
+    show_change(offer, &format!("{} has weight {}", args.instance, args.weight), &screen).await
 }
 
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {
@@ -279,9 +345,8 @@ pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFai
     let wish = Value::Object(wish);
     let patience = args.drain_timeout.unwrap_or(DRAIN_DEFAULT) + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
-        let path = format!("/v2/registrations/{}/drain", percent_encoded(id));
-        let asked = api.send(Method::POST, &path, Some(&wish), patience).await;
-        return screen.done(&instance_result(&api, id, asked).await?).await;
+        let request = InstanceRequest { patience, ..InstanceRequest::new(Method::POST, id, "/drain", Some(&wish)) };
+        return screen.done(&request.send(&api, &args.owner).await?).await;
     }
     let drained = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
     let (confirmed, took) = (text(&drained, "/confirmed"), text(&drained, "/took_ms"));

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidings::net::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_agent::dns::DnsServer;
 use tidings_agent::fallback::Fallback;
@@ -37,6 +38,10 @@ impl Agent {
         let fixed = args.isolation.fixed_list()?;
         // The node prints the instances of every namespace and group.
         let registry = builder.start_diagnosed().await?.scoped(LookupScope::all());
+        if args.http.has_tokens() {
+            // The saved instances are published before the HTTP server, which knows the exact rule, is open.
+            registry.operator_desk().require_tokens(TokenRule::Always);
+        }
         match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
             Ok(offers) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, offers, promise }),
             Err(error) => {
@@ -48,6 +53,7 @@ impl Agent {
 
     /// Starts the HTTP and DNS servers. If one of them fails, the member leaves the cluster.
     pub(crate) async fn open(&self, plans: ServerPlans) -> Result<AgentServers, CliFailure> {
+        self.registry.operator_desk().show_settings(plans.shown.into_iter().map(Into::into));
         let open = || {
             let dns = plans.dns.map(|mut plan| {
                 plan.fallback = self.fallback.clone();

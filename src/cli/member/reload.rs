@@ -107,10 +107,11 @@ impl NodeSettings {
         self.change_certificate(door, &mut reloaded);
         set_log_level(cli.log_level.as_ref());
         args.drain_timeout = new.drain_timeout;
+        let in_effect: Vec<_> = shown.into_iter().filter(|one| CHANGEABLE.contains(&one.key.as_str())).collect();
+        offers.registry().operator_desk().show_settings(in_effect.iter().cloned().map(Into::into));
         if let Some(door) = door {
             door.set_drain_timeout(new.drain_timeout);
-            let is_in_effect = |setting: &tidings_agent::http::ConfigEntry| CHANGEABLE.contains(&setting.key.as_str());
-            door.set_settings(shown.into_iter().filter(is_in_effect).collect());
+            door.set_settings(in_effect);
         }
         args.service = new.service;
         self.change_offers(args, offers, &mut reloaded).await;

@@ -79,6 +79,10 @@ impl HttpArgs {
         &self.datacenter
     }
 
+    pub(crate) const fn has_tokens(&self) -> bool {
+        self.http_tokens.is_some()
+    }
+
     /// Returns the configuration of the HTTP server. `None` if the node does not serve HTTP.
     pub(crate) fn plan(
         &self,

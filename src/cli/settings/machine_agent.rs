@@ -12,7 +12,7 @@ use crate::cli::settings::config_file::ConfigFile;
 use crate::cli::settings::config_location::find;
 
 /// The settings that all members of a machine share. The others, such as the name and the ports, are the agent's own.
-const SHARED: [&str; 17] = [
+const SHARED: [&str; 18] = [
     "cluster",
     "join",
     "advertise",
@@ -22,6 +22,7 @@ const SHARED: [&str; 17] = [
     "tuning",
     "canary_every",
     "neighbour_connections",
+    "remote_changes",
     "key_file",
     "allow_readable_key_file",
     "insecure",

@@ -216,6 +216,13 @@ pub(crate) struct NodeArgs {
     #[arg(value_parser = clap::value_parser!(u64).range(1_024..), help_heading = PROTOCOL)]
     record_max_bytes: u64,
 
+    /// Whether operators may change this member's instances from other members
+    ///
+    /// With false, weight, maint, drain and deregister work only at the member's own HTTP address.
+    #[arg(long, env = "TIDINGS_REMOTE_CHANGES", value_name = "BOOL", default_value_t = true)]
+    #[arg(action = clap::ArgAction::Set, help_heading = "Security")]
+    remote_changes: bool,
+
     /// How the view is printed
     #[arg(long, env = "TIDINGS_OUTPUT", value_enum, default_value_t = NodeOutputFormat::Table)]
     #[arg(help_heading = None::<&str>)]
@@ -257,6 +264,7 @@ impl NodeArgs {
             .join(self.join.iter().flat_map(|targets| targets.0.iter().cloned()))
             .tags(tags::merged(&self.tags)?)
             .canary_every(self.canary_every)
+            .remote_changes(self.remote_changes)
             .neighbour_connections(self.neighbour_connections && !self.serves_at_gossip_port())
             .join_policy(match self.join_policy {
                 JoinPolicyOption::Require => JoinPolicy::Require(self.join_timeout.unwrap_or(JOIN_WAIT)),
@@ -277,8 +285,8 @@ impl NodeArgs {
 
     /// Returns the plans for the HTTP and DNS servers that the arguments ask for.
     pub(crate) fn plans(&self, shown: Vec<ConfigEntry>) -> Result<ServerPlans, CliFailure> {
-        let http = self.http.plan(&self.cluster, self.keys.is_insecure(), self.drain_timeout, shown)?;
-        Ok(ServerPlans { http, dns: self.dns.plan(self.http.datacenter())? })
+        let http = self.http.plan(&self.cluster, self.keys.is_insecure(), self.drain_timeout, shown.clone())?;
+        Ok(ServerPlans { http, dns: self.dns.plan(self.http.datacenter())?, shown })
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.
@@ -367,6 +375,8 @@ fn checked(what: &'static str, name: &str) -> Result<String, InstanceError> {
 pub(crate) struct ServerPlans {
     pub(crate) http: Option<HttpServerConfig>,
     pub(crate) dns: Option<DnsServerConfig>,
+    /// The settings that other members may ask for, without secrets.
+    pub(crate) shown: Vec<ConfigEntry>,
 }
 
 /// Returns the id of an instance at the member with this name: its own id, or the default one.

@@ -270,6 +270,19 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
         "Runs of the health checks that the program supplies.",
     ),
     gauge("tidings_program_checks_failing", "Health checks of the program whose last run failed."),
+    // What operators ask of one member at another.
+    counters(
+        "tidings_operator_requests_sent",
+        "result",
+        &[("operator_requests_answered", "answered"), ("operator_requests_unanswered", "unanswered")],
+        "Requests of operators that were passed on to another member.",
+    ),
+    counters(
+        "tidings_operator_requests_received",
+        "result",
+        &[("operator_requests_served", "served"), ("operator_requests_refused", "refused")],
+        "Requests of operators that came from another member.",
+    ),
     // Queues.
     gauges(
         "tidings_queue_length",

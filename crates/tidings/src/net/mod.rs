@@ -23,6 +23,7 @@ mod link_faults;
 pub mod machine;
 pub mod name_counters;
 mod neighbours;
+pub mod operator;
 pub mod panics;
 mod places;
 pub(crate) mod random;

@@ -67,6 +67,14 @@ pub struct DriverStats {
     pub checks_failed: u64,
     /// The program's own health checks whose last run failed.
     pub checks_failing: u64,
+    /// Requests of operators that this member passed on, and that were answered.
+    pub operator_requests_answered: u64,
+    /// Requests of operators that this member passed on, and that got no answer.
+    pub operator_requests_unanswered: u64,
+    /// Requests of operators that came from other members, and were served.
+    pub operator_requests_served: u64,
+    /// Requests of operators that came from other members, and were refused.
+    pub operator_requests_refused: u64,
 }
 
 impl DriverStats {
@@ -328,6 +336,10 @@ impl Stats {
             ("program_checks_passed", driver.checks_passed),
             ("program_checks_failed", driver.checks_failed),
             ("program_checks_failing", driver.checks_failing),
+            ("operator_requests_answered", driver.operator_requests_answered),
+            ("operator_requests_unanswered", driver.operator_requests_unanswered),
+            ("operator_requests_served", driver.operator_requests_served),
+            ("operator_requests_refused", driver.operator_requests_refused),
             ("view_members", view.members as u64),
             ("view_services", view.services as u64),
             ("view_instances", view.instances as u64),

@@ -86,6 +86,7 @@ impl Builder {
             record: None,
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
+            remote_changes: true,
             watched: None,
             tags: Default::default(),
         };
@@ -174,6 +175,13 @@ impl Builder {
     /// TCP is blocked, they notice it at their next probe.
     pub fn neighbour_connections(mut self, are_kept: bool) -> Self {
         self.plan.neighbour_connections = are_kept;
+        self
+    }
+
+    /// Whether operators may change this member's instances from other members; default `true`. They can set the weight
+    /// or a maintenance, and drain or withdraw an instance. Each change is logged with the member that asked for it.
+    pub fn remote_changes(mut self, are_allowed: bool) -> Self {
+        self.plan.remote_changes = are_allowed;
         self
     }
 

@@ -44,7 +44,7 @@ impl Builder {
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
-    /// `RECORD_MAX_BYTES` and `TAGS`.
+    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES` and `TAGS`.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
@@ -99,6 +99,9 @@ impl Variables<'_> {
         }
         if let Some(are_kept) = self.parsed("TIDINGS_NEIGHBOUR_CONNECTIONS", "true or false")? {
             builder = builder.neighbour_connections(are_kept);
+        }
+        if let Some(are_allowed) = self.parsed("TIDINGS_REMOTE_CHANGES", "true or false")? {
+            builder = builder.remote_changes(are_allowed);
         }
         if let Some(path) = self.path("TIDINGS_RECORD") {
             let bytes_max = self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number")?.unwrap_or(RECORDING_BYTES_MAX);

@@ -44,7 +44,7 @@ pub struct Registry {
 }
 
 impl Registry {
-    pub(super) fn new(driver: DriverHandle) -> Self {
+    pub(crate) fn new(driver: DriverHandle) -> Self {
         Self { reader: driver.shared().reader.clone(), driver, clients: Arc::default() }
     }
 

@@ -92,7 +92,7 @@ impl Registration {
 
     /// The instance as the program has stated it. A [check](Self::set_check) or the
     /// [watchdog](super::Builder::watchdog) may publish another status, and a wildcard is published as the address of
-    /// the member.
+    /// the member. An [operator](super::Builder::remote_changes) may have changed or withdrawn the instance.
     pub fn instance(&self) -> Arc<Instance> {
         self.instance.load_full()
     }

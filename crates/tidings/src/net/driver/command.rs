@@ -5,17 +5,19 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tokio::sync::oneshot;
 
 use super::check_runner::{CheckRunner, CheckVerdict};
 use super::measurer::MeasureRequest;
 use super::watchdog::RuntimeProgress;
 use crate::net::explanation::{Explanation, MissingStory};
+use crate::net::operator::{ChangedInstance, OperatorChange, OwnerRefusal};
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
 use crate::net::stats::Stats;
 use crate::registry::{ChangeTagsError, TagEdit};
 use tidings_core::detector::Rtt;
-use tidings_core::effect::{DeliveryResult, InputError};
+use tidings_core::effect::{DeliveryResult, InputError, StreamFailure};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
@@ -69,6 +71,11 @@ pub(crate) enum DriverCommand {
     Explain(NodeId, oneshot::Sender<Option<Explanation>>),
     /// Fetch a story from another member.
     Story(Arc<Member>, StorySubject, oneshot::Sender<Result<Story, MissingStory>>),
+    /// Send an operator's request to the member at this address.
+    AskMember(SocketAddr, Bytes, oneshot::Sender<Result<Bytes, StreamFailure>>),
+    /// Make an operator's change of an instance; with `only_of`, only if that registration made it. A drain is only
+    /// begun.
+    Override { key: Key, change: OperatorChange, only_of: Option<u64>, done: oneshot::Sender<OverrideResult> },
     /// Report the round-trip times to the members that were probed.
     Rtts(oneshot::Sender<BTreeMap<NodeId, Rtt>>),
     /// Measure round trips and loss.
@@ -93,6 +100,9 @@ pub(crate) enum DriverCommand {
     #[cfg(test)]
     Panic,
 }
+
+/// The instance after an operator's change, and the serial of the registration that made it.
+pub(crate) type OverrideResult = Result<(ChangedInstance, u64), OwnerRefusal>;
 
 /// Why a command did not change a registration.
 #[derive(Clone, PartialEq, Eq, Debug)]

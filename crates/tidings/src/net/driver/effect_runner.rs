@@ -19,6 +19,7 @@ use crate::net::NODE_LOG;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::icmp::DatagramError;
 use crate::net::keys::Keyring;
+use crate::net::operator;
 use crate::net::random::salt;
 use crate::net::recorder::Recorder;
 use crate::net::rotate::{KeyChange, KeysError, KeysStatus, Rotation};
@@ -484,6 +485,20 @@ impl EffectRunner {
         tokio::spawn(self.shared.panics.clone().contained("fetches a story", async move {
             // Sending fails only if the caller no longer waits.
             let _ = done.send(shared.stories.fetch(&streams, &from, &subject).await);
+        }));
+    }
+
+    pub(super) fn ask_member(
+        &self,
+        to: SocketAddr,
+        request: Bytes,
+        done: oneshot::Sender<Result<Bytes, StreamFailure>>,
+    ) {
+        let desk = Arc::clone(&self.shared.desk);
+        let streams = Arc::clone(&self.streams);
+        tokio::spawn(self.shared.panics.clone().contained("sends an operator's request", async move {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(operator::exchange(&desk, &streams, to, request).await);
         }));
     }
 

@@ -95,6 +95,10 @@ pub(crate) struct WeakDriverHandle {
 }
 
 impl WeakDriverHandle {
+    pub(super) fn new(commands: mpsc::WeakUnboundedSender<DriverCommand>, shared: Arc<SharedDriverState>) -> Self {
+        Self { commands, shared }
+    }
+
     /// Returns a full handle, or `None` if all full handles have been dropped.
     pub(crate) fn upgrade(&self) -> Option<DriverHandle> {
         Some(DriverHandle { commands: self.commands.upgrade()?, shared: Arc::clone(&self.shared) })
@@ -123,7 +127,7 @@ fn run_thread(
         runtime.block_on(async {
             let (canary_every, watched) = (config.canary_every, config.watched.clone());
             let panics = Panics::new(to_ourselves.clone());
-            let mut driver = Driver::open(config, commands, panics.clone()).await?;
+            let mut driver = Driver::open(config, commands, to_ourselves.clone(), panics.clone()).await?;
             if let Some(program) = watched {
                 let watch = watchdog::watch(program, to_ourselves.clone());
                 tokio::spawn(panics.clone().fatal("watches the program's runtime", watch));

@@ -9,14 +9,16 @@ use tokio::sync::oneshot;
 
 use super::check_runner::{CheckRunner, CheckVerdict};
 use super::check_status::CheckStatus;
-use super::command::RegistrationRefusal;
+use super::command::{OverrideResult, RegistrationRefusal};
 use super::effect_runner::EffectRunner;
+use super::overrides::{InstanceOverride, InstanceOverrides};
 use super::shared_state::SharedDriverState;
 use super::watchdog::RuntimeProgress;
 use crate::net::NODE_LOG;
+use crate::net::operator::{ChangedInstance, OperatorChange, OwnerRefusal, OwnerRefusalKind};
 use crate::net::stats::DriverStats;
 use tidings_core::effect::{Input, InputError};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 
 /// A withdrawal or a publication that the node refuses because of its rate limit is tried again after this time.
@@ -28,6 +30,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 pub(super) struct InstanceOwners {
     shared: Arc<SharedDriverState>,
     instances: BTreeMap<Key, OwnInstance>,
+    overrides: InstanceOverrides,
     /// The runtime that the watchdog watches, and what it has found out.
     watched: Option<Handle>,
     runtime: RuntimeProgress,
@@ -50,6 +53,18 @@ struct OwnInstance {
     /// The instance as the node got it last.
     published: Arc<Instance>,
     check: Option<CheckStatus>,
+    /// The serial of the registration that made the instance. It stays when the guard is gone.
+    made_by: u64,
+    removal: OperatorRemoval,
+}
+
+/// How far an operator has taken an instance out. Only a new registration takes this back: the updates of the program
+/// succeed, but a withdrawn instance is not published.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum OperatorRemoval {
+    None,
+    Draining,
+    Withdrawn,
 }
 
 /// A withdrawal, and the caller that waits for its result.
@@ -76,6 +91,7 @@ impl InstanceOwners {
         Self {
             shared,
             instances: BTreeMap::new(),
+            overrides: InstanceOverrides::default(),
             watched,
             runtime: RuntimeProgress::Running,
             view_seen: 0,
@@ -87,11 +103,15 @@ impl InstanceOwners {
 
     /// Turns the instance that the program gave into the instance that is published. Whenever something that this reads
     /// changes, call [`publish_all`](Self::publish_all).
-    fn to_publish(&self, given: &Arc<Instance>, check: Option<&CheckStatus>) -> Arc<Instance> {
+    fn to_publish(&self, given: &Arc<Instance>, own: Option<&OwnInstance>) -> Arc<Instance> {
         let mut instance = Instance::clone(given).published_at(self.shared.peer().addr.ip());
-        if let Some(check) = check {
+        if let Some(check) = own.and_then(|own| own.check.as_ref()) {
             instance.status = check.status(&instance.status);
         }
+        if own.is_some_and(|own| own.removal == OperatorRemoval::Draining) {
+            instance.status = InstanceStatus::Draining;
+        }
+        self.overrides.of(&given.id).apply(&mut instance);
         self.runtime.mark(&mut instance, &self.shared);
         // Usually nothing differs, and the memory is shared.
         if instance == **given { Arc::clone(given) } else { Arc::new(instance) }
@@ -107,9 +127,9 @@ impl InstanceOwners {
     }
 
     fn publish_again(&mut self, key: &Key, effects: &mut EffectRunner) {
-        let next = self.instances.get(key).map(|own| self.to_publish(&own.given, own.check.as_ref()));
+        let next = self.instances.get(key).map(|own| self.to_publish(&own.given, Some(own)));
         let Some((own, next)) = self.instances.get_mut(key).zip(next) else { return };
-        if next == own.published {
+        if next == own.published || own.removal == OperatorRemoval::Withdrawn {
             return;
         }
         match effects.handle_input(Input::Register(Arc::clone(&next))) {
@@ -139,7 +159,9 @@ impl InstanceOwners {
         for overtaken in self.take_delayed(&key) {
             overtaken.done(Ok(()));
         }
-        self.instances.insert(key, OwnInstance { serial, given: instance, published, check: None });
+        let removal = OperatorRemoval::None;
+        let own = OwnInstance { serial, given: instance, published, check: None, made_by: serial, removal };
+        self.instances.insert(key, own);
         Ok(())
     }
 
@@ -149,14 +171,74 @@ impl InstanceOwners {
         instance: Arc<Instance>,
         effects: &mut EffectRunner,
     ) -> Result<(), RegistrationRefusal> {
-        let check = self.instances.get(&instance.id).and_then(|own| own.check.as_ref());
-        let published = self.to_publish(&instance, check);
+        let published = self.to_publish(&instance, self.instances.get(&instance.id));
         let Some(own) = self.owned_by(serial, &instance.id) else {
             return Err(RegistrationRefusal::Input(InputError::UnknownInstance(instance.id.clone())));
         };
-        effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
+        if own.removal != OperatorRemoval::Withdrawn {
+            effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
+        }
         (own.given, own.published) = (instance, published);
         Ok(())
+    }
+
+    /// See [`DriverCommand::Override`](super::DriverCommand::Override). After an error nothing has changed.
+    pub(super) fn apply_override(
+        &mut self,
+        key: &Key,
+        change: OperatorChange,
+        only_of: Option<u64>,
+        effects: &mut EffectRunner,
+    ) -> OverrideResult {
+        let is_meant = |own: &&mut OwnInstance| {
+            own.removal != OperatorRemoval::Withdrawn && only_of.is_none_or(|serial| serial == own.made_by)
+        };
+        let own = self.instances.get_mut(key).filter(is_meant).ok_or_else(|| OwnerRefusal::no_such_instance(key))?;
+        let made_by = own.made_by;
+        let before = (Arc::clone(&own.given), own.removal, self.overrides.of(key));
+        let mut set = self.overrides.of(key);
+        match change {
+            // The program's own weight ends the override.
+            OperatorChange::Weight(weight) => set.weight = Some(weight).filter(|weight| *weight != own.given.weight),
+            OperatorChange::Maintenance { reason, for_ms } => {
+                let until = for_ms.map(|millis| self.shared.clock.now() + Duration::from_millis(millis));
+                set.maintenance = Some((reason, until));
+            }
+            OperatorChange::EndMaintenance => set.maintenance = None,
+            OperatorChange::Drain { .. } => own.removal = OperatorRemoval::Draining,
+            OperatorChange::Edit { status, meta } => {
+                let given = Arc::make_mut(&mut own.given);
+                given.status = status;
+                given.meta.extend(meta);
+            }
+            OperatorChange::Deregister => {
+                effects.handle_input(Input::Withdraw(key.clone())).map_err(refusal_of_node)?;
+                own.removal = OperatorRemoval::Withdrawn;
+                self.overrides.set(key, InstanceOverride::default());
+                return Ok((ChangedInstance::withdrawn(Instance::clone(&own.published), None), made_by));
+            }
+        }
+        self.overrides.set(key, set);
+        self.overrides.limit_unused(|key| self.instances.contains_key(key));
+        let published = self.publish_override(key, effects);
+        if let (Err(_), Some(own)) = (&published, self.instances.get_mut(key)) {
+            let (given, removal, set) = before;
+            own.given = given;
+            own.removal = removal;
+            self.overrides.set(key, set);
+        }
+        Ok((ChangedInstance::published(published?), made_by))
+    }
+
+    fn publish_override(&mut self, key: &Key, effects: &mut EffectRunner) -> Result<Instance, OwnerRefusal> {
+        let next = self.instances.get(key).map(|own| self.to_publish(&own.given, Some(own)));
+        let (own, next) = self.instances.get_mut(key).zip(next).ok_or_else(|| OwnerRefusal::no_such_instance(key))?;
+        next.check().map_err(|error| OwnerRefusal::new(OwnerRefusalKind::Invalid, error))?;
+        if next != own.published {
+            effects.handle_input(Input::Register(Arc::clone(&next))).map_err(refusal_of_node)?;
+        }
+        own.published = next;
+        Ok(Instance::clone(&own.published))
     }
 
     fn owned_by(&mut self, serial: u64, key: &Key) -> Option<&mut OwnInstance> {
@@ -217,8 +299,10 @@ impl InstanceOwners {
             withdrawal.done(Ok(()));
             return;
         }
-        self.instances.remove(&withdrawal.key);
-        self.try_withdraw(withdrawal, now, effects);
+        match self.instances.remove(&withdrawal.key).map(|own| own.removal) {
+            Some(OperatorRemoval::Withdrawn) => withdrawal.done(Ok(())),
+            _ => self.try_withdraw(withdrawal, now, effects),
+        }
     }
 
     fn try_withdraw(&mut self, withdrawal: Withdrawal, now: Time, effects: &mut EffectRunner) {
@@ -231,12 +315,17 @@ impl InstanceOwners {
         }
     }
 
-    pub(super) fn retries_at(&self) -> Option<Time> {
+    /// When [`catch_up`](Self::catch_up) has work to do.
+    pub(super) fn next_due(&self) -> Option<Time> {
+        self.retries_at().into_iter().chain(self.overrides.next_end()).min()
+    }
+
+    fn retries_at(&self) -> Option<Time> {
         (self.is_behind || !self.delayed.is_empty()).then_some(self.retry_at)
     }
 
-    /// Does what the rate limit has delayed. During a stall it also follows the view, because the status of a stalled
-    /// instance depends on the other instances of its service.
+    /// Does what the rate limit has delayed, and ends maintenance whose time is over. During a stall it also follows
+    /// the view, because the status of a stalled instance depends on the other instances of its service.
     pub(super) fn catch_up(&mut self, now: Time, effects: &mut EffectRunner) {
         let is_due = self.retries_at().is_some_and(|at| at <= now);
         if is_due {
@@ -245,7 +334,8 @@ impl InstanceOwners {
             }
         }
         let follows_view = self.runtime == RuntimeProgress::StallAnnounced;
-        if (is_due && self.is_behind) || (follows_view && self.view_seen != self.shared.reader.published()) {
+        let is_outdated = self.overrides.end_due(now) || (is_due && self.is_behind);
+        if is_outdated || (follows_view && self.view_seen != self.shared.reader.published()) {
             self.publish_all(effects);
         }
     }
@@ -255,4 +345,13 @@ impl InstanceOwners {
         self.delayed = left;
         taken
     }
+}
+
+fn refusal_of_node(error: InputError) -> OwnerRefusal {
+    let kind = match error {
+        InputError::RecordTooLarge { .. } => OwnerRefusalKind::Invalid,
+        InputError::Draining | InputError::HasLeft => OwnerRefusalKind::Conflict,
+        _ => OwnerRefusalKind::Unavailable,
+    };
+    OwnerRefusal::new(kind, error)
 }

@@ -12,6 +12,7 @@ mod handle;
 mod instance_owners;
 mod key_exchange;
 mod measurer;
+mod overrides;
 mod pulse;
 mod saved_members;
 mod shared_state;
@@ -55,6 +56,7 @@ use super::hub::Hub;
 use super::join_diagnosis::diagnose_while_joining;
 use super::name_counters::ServiceCounters;
 use super::neighbours::{NeighbourConnections, NeighbourCounts};
+use super::operator::{OperatorDesk, OperatorServer, is_operator_request};
 use super::panics::Panics;
 use super::random::random;
 use super::recorder::{RecordError, RecordPlan, Recorder};
@@ -114,6 +116,8 @@ pub(crate) struct DriverConfig {
     pub(crate) record: Option<RecordPlan>,
     /// Whether to hold idle TCP connections to a few members.
     pub(crate) neighbour_connections: bool,
+    /// Whether other members may ask for changes of this member's instances.
+    pub(crate) remote_changes: bool,
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
     /// which member that is.
     pub(crate) canary_every: Duration,
@@ -187,6 +191,7 @@ struct Driver {
     doubts: mpsc::Receiver<NodeId>,
     commands: mpsc::UnboundedReceiver<DriverCommand>,
     owners: InstanceOwners,
+    operators: OperatorServer,
     measurer: Measurer,
     stalls: StallLog,
     data_dir: Option<DataDirWriter>,
@@ -200,6 +205,7 @@ impl Driver {
     async fn open(
         mut plan: DriverConfig,
         commands: mpsc::UnboundedReceiver<DriverCommand>,
+        to_ourselves: mpsc::WeakUnboundedSender<DriverCommand>,
         panics: Panics,
     ) -> Result<Self, DriverStartError> {
         let clock = MemberClock::start();
@@ -257,6 +263,7 @@ impl Driver {
             pulse: LoopPulse::new(clock),
             hub: Hub::new(),
             stories: Stories::new(),
+            desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes)),
             gate: Gate::new(),
             has_drain_timed_out: AtomicBool::new(false),
             survey_answered: Notify::new(),
@@ -323,6 +330,7 @@ impl Driver {
         Ok(Self {
             effects,
             owners: InstanceOwners::new(Arc::clone(&shared), plan.watched),
+            operators: OperatorServer::new(WeakDriverHandle::new(to_ourselves, Arc::clone(&shared))),
             measurer: Measurer::default(),
             stalls: StallLog::new(clock.now()),
             shared,
@@ -370,6 +378,7 @@ impl Driver {
             let turn = self.wait(due).await;
             self.shared.pulse.expect_at(Some(self.shared.clock.now()));
             self.stalls.note_wake_up(self.shared.clock.now(), due);
+            self.operators.note_wake_up(self.shared.clock.now(), due);
             self.effects.stats.turns += 1;
             let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers());
             if let Some(reason) = stop.or_else(|| self.effects.take_stop()) {
@@ -409,11 +418,7 @@ impl Driver {
 
     fn next_due(&self) -> Option<Time> {
         let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
-        [self.effects.next_wake(), self.leaves_at, self.owners.retries_at()]
-            .into_iter()
-            .chain(measuring)
-            .flatten()
-            .min()
+        [self.effects.next_wake(), self.leaves_at, self.owners.next_due()].into_iter().chain(measuring).flatten().min()
     }
 
     fn drain(&mut self) -> Option<StopReason> {
@@ -442,6 +447,9 @@ impl Driver {
         match turn {
             DriverEvent::Readable(Err(error)) => return Some(StopReason::Socket(error.to_string().into())),
             DriverEvent::Readable(Ok(())) | DriverEvent::Due => {}
+            DriverEvent::RequestReceived(inbound) if is_operator_request(&inbound.request) => {
+                self.operators.receive(inbound);
+            }
             DriverEvent::RequestReceived(inbound) => self.effects.receive_request(inbound),
             DriverEvent::ResponseReceived(answer) => self.effects.receive_response(answer),
             DriverEvent::Seeds(seeds) => {
@@ -555,6 +563,7 @@ impl Driver {
                     data_dir.count(&mut stats.driver);
                 }
                 self.owners.count(&mut stats.driver);
+                self.shared.desk.count(&mut stats.driver);
                 stats.driver.task_panics = self.shared.panics.count();
                 let _ = done.send(stats);
             }
@@ -562,6 +571,10 @@ impl Driver {
                 let _ = done.send(self.effects.explain(id));
             }
             DriverCommand::Story(from, subject, done) => self.effects.fetch_story(from, subject, done),
+            DriverCommand::AskMember(to, request, done) => self.effects.ask_member(to, request, done),
+            DriverCommand::Override { key, change, only_of, done } => {
+                let _ = done.send(self.owners.apply_override(&key, change, only_of, &mut self.effects));
+            }
             DriverCommand::Rtts(done) => {
                 let _ = done.send(self.effects.rtts());
             }

@@ -15,6 +15,7 @@ use crate::net::hub::Hub;
 use crate::net::keys::Keyring;
 use crate::net::name_counters::ServiceCounters;
 use crate::net::neighbours::NeighbourCounts;
+use crate::net::operator::OperatorDesk;
 use crate::net::panics::Panics;
 use crate::net::saved_view::SavedView;
 use tidings_core::effect::Warning;
@@ -32,6 +33,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) pulse: LoopPulse,
     pub(crate) hub: Hub,
     pub(crate) stories: Stories,
+    pub(crate) desk: Arc<OperatorDesk>,
     /// The view that an earlier start saved in the data directory.
     pub(crate) saved: Option<SavedView>,
     /// Whether an earlier start saved other members in the data directory.

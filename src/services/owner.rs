@@ -1,0 +1,196 @@
+//! Changes an instance at the member that owns it: at this agent, at another agent, or in a program that embeds the
+//! library. It also makes the changes that other agents ask of this one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+
+use super::{LocalServiceError, LocalServices, Maintenance};
+use crate::http::error_response::ErrorResponse;
+use tidings::net::driver::unix_ms;
+use tidings::net::operator::{ChangedInstance, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind};
+use tidings_core::membership::NodeId;
+use tidings_core::records::{Instance, InstanceStatus, Key};
+
+/// The status of the response for each kind of refusal. Any other failure has the status 500.
+const STATUS_OF_REFUSALS: [(OwnerRefusalKind, StatusCode); 5] = [
+    (OwnerRefusalKind::NoSuchInstance, StatusCode::NOT_FOUND),
+    (OwnerRefusalKind::Forbidden, StatusCode::FORBIDDEN),
+    (OwnerRefusalKind::Invalid, StatusCode::BAD_REQUEST),
+    (OwnerRefusalKind::Conflict, StatusCode::CONFLICT),
+    (OwnerRefusalKind::Unavailable, StatusCode::SERVICE_UNAVAILABLE),
+];
+
+/// What is to happen to an instance.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum InstanceChange {
+    Weight(u32),
+    /// `None` ends the maintenance.
+    Maintenance(Option<Maintenance>),
+    /// Drain the instance within this time, and withdraw it.
+    Drain(Duration),
+    Deregister,
+    /// Set the registered status and these metadata entries.
+    Edit {
+        status: InstanceStatus,
+        meta: Vec<(Arc<str>, Arc<str>)>,
+    },
+}
+
+/// The client that asks for a change.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Asker {
+    /// Whether this agent has checked a token. An owner that requires tokens refuses the change otherwise.
+    pub(crate) has_token: bool,
+}
+
+/// Why an instance was not changed.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ChangeError {
+    /// This agent is the owner.
+    #[error(transparent)]
+    Local(#[from] LocalServiceError),
+    /// Another member is the owner.
+    #[error(transparent)]
+    Remote(#[from] OwnerError),
+}
+
+impl ChangeError {
+    /// Whether the owner has answered that it has no instance with this id.
+    #[allow(dead_code, reason = "for the APIs of other registries, which are features")]
+    pub(crate) fn is_no_such_instance(&self) -> bool {
+        match self {
+            Self::Local(error) => matches!(error, LocalServiceError::UnknownInstance { .. }),
+            Self::Remote(OwnerError::Refused { refusal, .. }) => refusal.kind == OwnerRefusalKind::NoSuchInstance,
+            Self::Remote(_) => false,
+        }
+    }
+}
+
+impl LocalServices {
+    /// Has the member `owner`, which may be this agent, change its instance `id`. Afterwards the view of this agent
+    /// shows the change, unless gossip has taken longer than a second. A change that failed is not tried again.
+    pub(crate) async fn change_at(
+        &self,
+        owner: NodeId,
+        id: &Key,
+        change: InstanceChange,
+        asker: Asker,
+    ) -> Result<ChangedInstance, ChangeError> {
+        if owner == self.registry().id() {
+            return Ok(self.change_here(id, change).await?);
+        }
+        Ok(self.registry().change_at(owner, id, change.into(), asker.has_token).await?)
+    }
+
+    /// From now on, changes that other members ask for are made like those of this agent's own clients.
+    pub(super) fn serve_other_members(&self) {
+        let desk = self.registry().operator_desk();
+        // The member must not keep the services alive, because they keep the member alive.
+        let weak = Arc::downgrade(&self.shared);
+        desk.add_stats(move || weak.upgrade().map_or_else(Vec::new, |all| all.state().stats().each().collect()));
+        let weak = Arc::downgrade(&self.shared);
+        desk.serve_changes(move |id, change| {
+            let services = weak.upgrade().map(|shared| Self { shared });
+            Box::pin(async move {
+                let services = services.ok_or_else(|| refusal(LocalServiceError::unknown(&id)))?;
+                services.change_here(&id, change.try_into()?).await.map_err(refusal)
+            })
+        });
+    }
+
+    async fn change_here(&self, id: &Key, change: InstanceChange) -> Result<ChangedInstance, LocalServiceError> {
+        let record = || match self.instance(id) {
+            Some(local) => Ok(Instance::clone(&local.instance)),
+            None => Err(LocalServiceError::unknown(id)),
+        };
+        match change {
+            InstanceChange::Weight(weight) => self.set_weight(id, weight).await?,
+            InstanceChange::Maintenance(maintenance) => self.set_maintenance(id, maintenance).await?,
+            InstanceChange::Edit { status, meta } => {
+                let edit = |instance: &mut Instance| {
+                    instance.status = status;
+                    instance.meta.extend(meta);
+                };
+                self.update(id, edit).await?;
+            }
+            InstanceChange::Drain(timeout) => {
+                return Ok(ChangedInstance::withdrawn(record()?, Some(self.drain(id, timeout).await?)));
+            }
+            InstanceChange::Deregister => {
+                return Ok(ChangedInstance::withdrawn(Instance::clone(&self.deregister(id).await?.instance), None));
+            }
+        }
+        record().map(ChangedInstance::published)
+    }
+}
+
+impl From<InstanceChange> for OperatorChange {
+    fn from(change: InstanceChange) -> Self {
+        match change {
+            InstanceChange::Weight(weight) => Self::Weight(weight),
+            InstanceChange::Maintenance(Some(Maintenance { reason, until_ms })) => {
+                Self::Maintenance { reason, for_ms: until_ms.map(|until| until.saturating_sub(unix_ms())) }
+            }
+            InstanceChange::Maintenance(None) => Self::EndMaintenance,
+            InstanceChange::Drain(timeout) => {
+                Self::Drain { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX) }
+            }
+            InstanceChange::Deregister => Self::Deregister,
+            InstanceChange::Edit { status, meta } => Self::Edit { status, meta },
+        }
+    }
+}
+
+impl TryFrom<OperatorChange> for InstanceChange {
+    type Error = OwnerRefusal;
+
+    fn try_from(change: OperatorChange) -> Result<Self, OwnerRefusal> {
+        Ok(match change {
+            OperatorChange::Weight(weight) => Self::Weight(weight),
+            OperatorChange::Maintenance { reason, for_ms } => {
+                let until_ms = for_ms.map(|millis| unix_ms().saturating_add(millis));
+                Self::Maintenance(Some(Maintenance { reason, until_ms }))
+            }
+            OperatorChange::EndMaintenance => Self::Maintenance(None),
+            OperatorChange::Drain { timeout_ms } => Self::Drain(Duration::from_millis(timeout_ms)),
+            OperatorChange::Deregister => Self::Deregister,
+            OperatorChange::Edit { status, meta } => Self::Edit { status, meta },
+            _ => return Err(OwnerRefusal::new(OwnerRefusalKind::Invalid, "this agent does not know the change")),
+        })
+    }
+}
+
+/// The answer to another member. Its client gets the status that a client of this agent would get.
+fn refusal(error: LocalServiceError) -> OwnerRefusal {
+    let response = ErrorResponse::from(error);
+    let known = STATUS_OF_REFUSALS.iter().find(|(_, status)| *status == response.status);
+    OwnerRefusal::new(known.map_or(OwnerRefusalKind::Failed, |(kind, _)| *kind), response.text)
+}
+
+impl From<OwnerError> for ErrorResponse {
+    fn from(error: OwnerError) -> Self {
+        let status = match &error {
+            OwnerError::Unknown(_) => StatusCode::NOT_FOUND,
+            OwnerError::TooOld(_) => StatusCode::CONFLICT,
+            OwnerError::Refused { refusal, .. } => {
+                let known = STATUS_OF_REFUSALS.iter().find(|(kind, _)| *kind == refusal.kind);
+                known.map_or(StatusCode::INTERNAL_SERVER_ERROR, |(_, status)| *status)
+            }
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        let response = Self::new(status, error.to_string());
+        // Another token would not help, as it does after `forbidden`.
+        if status == StatusCode::FORBIDDEN { response.with_code("owner_refused") } else { response }
+    }
+}
+
+impl From<ChangeError> for ErrorResponse {
+    fn from(error: ChangeError) -> Self {
+        match error {
+            ChangeError::Local(error) => error.into(),
+            ChangeError::Remote(error) => error.into(),
+        }
+    }
+}
