@@ -69,7 +69,7 @@ pub(crate) fn copies<'s>(service: &'s Service, instance: &Instance) -> Vec<&'s S
 
 /// Whether the owner of an instance answers, and its lease has not run out.
 pub(crate) fn is_renewed(one: &ServiceInstance) -> bool {
-    owner_answers(one) && !has_lost_its_lease(&one.instance)
+    one.is_present && one.member.state == MemberState::Reachable && !has_lost_its_lease(&one.instance)
 }
 
 /// Whether the lease of an instance has run out.
@@ -112,7 +112,7 @@ impl<'a> ClusterWideId<'a> {
 /// Of several copies, the one with the highest rank counts. The fields are compared in this order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct CopyRank {
-    /// A copy whose owner or client has gone says nothing against one that is still renewed.
+    /// A copy whose owner or client is silent says nothing against one that is still renewed.
     is_renewed: bool,
     registered_at: u64,
     owner: NodeId,

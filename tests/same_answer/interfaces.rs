@@ -159,7 +159,7 @@ impl Interfaces {
         addresses.map(|address| address.unwrap().port_value.try_into().unwrap()).collect()
     }
 
-    fn get(&self, path: &str) -> Value {
+    pub(super) fn get(&self, path: &str) -> Value {
         let (status, body) = request(&self.agent.http.addr().to_string(), "GET", path, "", &Value::Null).unwrap();
         assert_eq!(status, 200, "{path}: {body}");
         assert_public(&body);

@@ -149,4 +149,6 @@ async fn every_interface_gives_the_same_instances_in_every_situation() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    let failures = interfaces.get("/v1/health/state/critical").to_string();
+    assert!(failures.contains("all-leases-run-out/1"), "alerts still see what is kept: {failures}");
 }

@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulAddress, ConsulCheck, ConsulNode, ConsulService, ConsulWeights, ServiceEntry};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::listing::{ListedInstance, listed, with_replaced};
 use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -114,15 +114,25 @@ impl ConsulShapes {
 
     /// All instances of a service, with their nodes and checks.
     pub(super) fn entries<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
-        let mut entries: Vec<_> = listed(service).map(|offered| self.entry(offered)).collect();
-        if service.kept() == Some(KeepReason::Saved) {
-            // These are to be called, and nothing is known against their members.
-            let checks = entries.iter_mut().flat_map(|entry| &mut entry.checks);
-            for check in checks.filter(|check| check.check_id == MEMBER_CHECK) {
-                (check.status, check.output) = ("passing", Cow::Borrowed("Stale: the agent reaches no other member"));
+        listed(service).map(|offered| self.entry(offered)).collect()
+    }
+
+    /// Like [`entries_of`](Self::entries_of), for clients that choose an instance to call. They skip one with a
+    /// critical check, so the checks of a kept instance pass. Other lists show its failures, for alerts.
+    pub(super) fn entries_for_callers<'a>(&'a self, service: Option<&'a Arc<Service>>) -> Vec<ServiceEntry<'a>> {
+        let why = match service.and_then(|service| service.kept()) {
+            Some(KeepReason::Saved) => "Stale: the agent reaches no other member",
+            _ => "Kept as last known good: no healthy instance is left",
+        };
+        let for_callers = |listed: ListedInstance<'a>| {
+            let mut entry = self.entry(listed);
+            for check in entry.checks.iter_mut().filter(|check| listed.is_last_resort() && check.status == "critical") {
+                check.status = "passing";
+                check.output = Cow::Borrowed(why);
             }
-        }
-        entries
+            entry
+        };
+        service.into_iter().flat_map(listed).map(for_callers).collect()
     }
 
     /// All instances of a service, with their nodes and checks. Empty if there is no service.
@@ -155,7 +165,7 @@ impl ConsulShapes {
             ..ConsulCheck::of_node(&node, "", "", "critical")
         };
         self.instance_checks(&base, offered, local.as_deref(), &mut checks);
-        follow_catalog(listed, base, &mut checks);
+        checks.extend(status_check(listed, base, &checks));
         ServiceEntry { node, service, checks }
     }
 
@@ -282,7 +292,7 @@ impl ConsulShapes {
     /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
     pub(super) fn own_entries<'a>(&'a self, services: &'a [Arc<Service>]) -> impl Iterator<Item = ServiceEntry<'a>> {
         let own = self.own_id();
-        let all = services.iter().flat_map(listed);
+        let all = services.iter().flat_map(with_replaced);
         all.filter(move |offered| offered.member.peer.id == own && !offered.instance.meta.contains_key(EXTERNAL_NODE))
             .map(|offered| self.entry(offered))
     }
@@ -310,26 +320,22 @@ impl ConsulShapes {
     }
 }
 
-/// Clients call an instance unless one of its checks is critical. This makes the checks say what the catalog says.
-fn follow_catalog<'a>(listed: ListedInstance<'a>, base: ConsulCheck<'a>, checks: &mut Vec<ConsulCheck<'a>>) {
-    let mut critical = checks.iter_mut().filter(|check| check.status == "critical");
-    if listed.is_last_resort() {
-        for check in critical {
-            check.status = "passing";
-            check.output = Cow::Borrowed("Kept as last known good: no healthy instance is left");
-        }
-    } else if !listed.gets_calls && critical.next().is_none() {
-        let why = match listed.member.state {
-            MemberState::Reachable => Cow::Borrowed(listed.one.instance.status.as_str()),
-            state => Cow::Owned(format!("its member is {state}")),
-        };
-        checks.push(ConsulCheck {
-            check_id: Cow::Owned(format!("{SERVICE_STATUS}{}", base.service_id)),
-            name: Cow::Borrowed("Service Status"),
-            output: why,
-            ..base
-        });
+/// A critical check for an instance that gets no calls although none of its `checks` says so.
+fn status_check<'a>(
+    listed: ListedInstance<'a>,
+    base: ConsulCheck<'a>,
+    checks: &[ConsulCheck<'a>],
+) -> Option<ConsulCheck<'a>> {
+    if listed.gets_calls || checks.iter().any(|check| check.status == "critical") {
+        return None;
     }
+    let why = match listed.member.state {
+        _ if listed.is_healthy() => Cow::Borrowed("it is registered at another agent now"),
+        MemberState::Reachable => Cow::Borrowed(listed.one.instance.status.as_str()),
+        state => Cow::Owned(format!("its member is {state}")),
+    };
+    let check_id = Cow::Owned(format!("{SERVICE_STATUS}{}", base.service_id));
+    Some(ConsulCheck { check_id, name: Cow::Borrowed("Service Status"), output: why, ..base })
 }
 
 /// The UUID that `/v1` reports for a member. It contains the 64 bits of the member's id, and the bits that mark a UUID

@@ -12,6 +12,7 @@ use xxhash_rust::xxh3::Xxh3;
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
+use crate::catalog::listing::listed;
 use tidings_core::view::{Service, ViewReader};
 
 /// A hash of the response about a subject. Leaves out the output of checks, so that a change of the output wakes no
@@ -23,6 +24,7 @@ pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: Sc
         WatchedSubject::Service(name) => {
             if let Some(service) = reader.service(name) {
                 hasher.add_entries(&service);
+                hasher.add(&listed(&service).map(|listed| listed.is_last_resort()).collect::<Vec<_>>());
             }
         }
         WatchedSubject::Services => {

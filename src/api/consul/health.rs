@@ -47,12 +47,12 @@ pub(super) async fn service(
     };
     if is_stale {
         let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
-        let entries: Vec<_> = api.shapes.entries_of(service.as_ref()).into_iter().filter(is_wanted).collect();
+        let entries: Vec<_> = api.shapes.entries_for_callers(service.as_ref()).into_iter().filter(is_wanted).collect();
         return query.stale_answer(&api, index, &entries);
     }
     let body = || {
         let service = api.http.within(&query.scope).service(&name);
-        let entries = api.shapes.entries_of(service.as_ref());
+        let entries = api.shapes.entries_for_callers(service.as_ref());
         query.json(&entries.into_iter().filter(is_wanted).collect::<Vec<_>>())
     };
     let (index, body) = if is_plain { api.indexes.cache_response(subject, kind, body) } else { (index, body()) };

@@ -53,16 +53,14 @@ async fn serve<R: XdsRequest>(http: Arc<HttpState>, mut stream: GrpcStream) -> R
     let mut wakes = http.changes.subscribe(session.topics());
     loop {
         let handled = tokio::select! {
-                   request = stream.receive::<R>() => match request? {
-                       Some(request) => {
-        let handled = session.handle(request);
-        wakes.set_topics(session.topics());
-        handled
-        }
-                       None => return Ok(()),
-                   },
-                   changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
-               };
+            request = stream.receive::<R>() => {
+                let Some(request) = request? else { return Ok(()) };
+                let handled = session.handle(request);
+                wakes.set_topics(session.topics());
+                handled
+            }
+            changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
+        };
         match handled {
             Ok(()) => {}
             Err(XdsProblem::TooManyNames) => {
