@@ -1,5 +1,5 @@
 #!/bin/sh
-# Tests the page at /ui in a headless Chromium, with a cluster of three agents, and with a test server that has a
+# Tests the page at /ui in a headless Chromium, with clusters of real agents, and with a test server that has a
 # thousand members. Usage: tests/servers/page.sh [DIR]; DIR keeps the installed programs and gets the screenshots, by
 # default a temporary directory. TIDINGS is the command under test, by default target/debug/tidings. Chromium is
 # installed with apt, playwright-core and axe-core with npm. If that fails the test is skipped, or fails with

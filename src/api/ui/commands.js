@@ -3,9 +3,9 @@
 import { el, reference, setText } from './elements.js';
 
 /** A word for a shell. Names can come from any member, and must not become a command or an option. */
-const quoted = (word) => (/^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+export const quoted = (word) => (/^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
 
-/** Commands to copy, each as its purpose, the command, and its operands. The page itself changes nothing. */
+/** Commands to copy, each as its purpose, the command, and its operands. They go to `member`, or else to this agent. */
 export function commands(member, all) {
   // Without an address, a command would act on the agent of the reader's machine. Only that of this agent is known.
   const isHere = !member || member.isSelf;

@@ -1,6 +1,7 @@
 // The details of one item: a member with its history, a service, an instance, or an event.
 
-import { commands } from './commands.js';
+import { actionButtons } from './action-dialog.js';
+import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
 import { explanationOfInstance, explanationOfMember } from './explanations.js';
 import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
@@ -177,6 +178,7 @@ function detailOfInstance(now) {
             : ' gets no calls',
       ),
     ),
+    actionButtons(instance),
   ];
   if (instance.state !== 'passing') parts.push(...story(explanationOfInstance(instance)), el('h3', '', 'Details'));
   parts.push(
@@ -197,13 +199,14 @@ function detailOfInstance(now) {
   const meta = metaOf(instance);
   if (meta.length > 0)
     parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
+  const owner = `--member ${quoted(instance.memberId)}`;
   parts.push(
-    ...commands(instance.member, [
+    ...commands(null, [
       instance.status === 'maintenance'
-        ? ['Put it back into service', 'maint off', idOf(instance)]
-        : ['Take it out of service', 'maint on', idOf(instance)],
-      ['Change its weight', 'weight', idOf(instance), `${instance.weight}`],
-      ['Withdraw it without losing a call', 'drain', idOf(instance)],
+        ? ['Put it back into service', `maint off ${owner}`, idOf(instance)]
+        : ['Take it out of service', `maint on ${owner}`, idOf(instance)],
+      ['Change its weight', `weight ${owner}`, idOf(instance), `${instance.weight}`],
+      ['Withdraw it without losing a call', `drain ${owner}`, idOf(instance)],
     ]),
   );
   return { title: label(instance), parts };

@@ -1,5 +1,5 @@
-//! `/ui`: a web page that displays the cluster. Its files are part of the program. The page reads all its data from
-//! `/v2`, as any other client does.
+//! `/ui`: a web page that displays the cluster and changes instances. Its files are part of the program. The page uses
+//! `/v2` as any other client does, and has no rights of its own.
 
 use std::sync::{Arc, LazyLock};
 
@@ -36,6 +36,8 @@ const FILES: &[PageFile] = &[
     PageFile { path: "/ui/", kind: "text/html; charset=utf-8", text: include_str!("index.html") },
     PageFile { path: "/ui/style.css", kind: "text/css; charset=utf-8", text: include_str!("style.css") },
     PageFile { path: "/ui/icon.svg", kind: "image/svg+xml", text: include_str!("icon.svg") },
+    module!("action-dialog.js"),
+    module!("actions.js"),
     module!("announcements.js"),
     module!("commands.js"),
     module!("connection.js"),

@@ -1,5 +1,6 @@
 // Starts the page, which displays the cluster. It uses `/v2` like any other client.
 
+import { listenToActions } from './action-dialog.js';
 import { say } from './announcements.js';
 import { keepReading, stayConnected } from './connection.js';
 import { drawDetail } from './details.js';
@@ -33,6 +34,7 @@ function begin() {
   byId('filter').value = look.filter;
   byId('filter').addEventListener('input', (typed) => filterBy(typed.target.value));
   listenToMap();
+  listenToActions();
   byId('hour-events').addEventListener('click', () => showOnly('events', ''));
   byId('minutes').addEventListener(
     'click',
@@ -44,11 +46,12 @@ function begin() {
     if (line) rows.active = line.key;
   });
   document.addEventListener('keydown', (pressed) => {
+    if (document.querySelector('dialog[open]')) return;
     const inText = pressed.target.matches?.('input');
-    if (pressed.key === '/' && !inText && !pressed.ctrlKey && !pressed.metaKey && !byId('ask').open) {
+    if (pressed.key === '/' && !inText && !pressed.ctrlKey && !pressed.metaKey) {
       pressed.preventDefault();
       byId('filter').focus();
-    } else if (pressed.key === 'Escape' && !byId('ask').open) {
+    } else if (pressed.key === 'Escape') {
       if (inText && look.filter) filterBy('');
       else if (chosen.kind) unchoose();
     }

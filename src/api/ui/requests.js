@@ -33,10 +33,13 @@ export function keepToken(text) {
   }
 }
 
-export async function ask(path, { signal, accept = 'application/json' } = {}) {
+/** Sends a request, with `body` as JSON. Throws `Refused` if the agent answers with an error. */
+export async function ask(path, { signal, accept = 'application/json', method = 'GET', body, bearer = token() } = {}) {
   const headers = { accept };
-  if (token()) headers.authorization = `Bearer ${token()}`;
-  const response = await fetch(`${API}${path}`, { headers, signal, cache: 'no-store', credentials: 'same-origin' });
+  if (bearer) headers.authorization = `Bearer ${bearer}`;
+  if (body) headers['content-type'] = 'application/json';
+  const request = { method, headers, body: JSON.stringify(body), signal };
+  const response = await fetch(`${API}${path}`, { ...request, cache: 'no-store', credentials: 'same-origin' });
   heard();
   if (response.ok) return response;
   const told = await response.json().catch(() => null);

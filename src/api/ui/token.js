@@ -4,6 +4,11 @@ import { draw } from './draw.js';
 import { byId, setText } from './elements.js';
 import { keepToken, link, token } from './requests.js';
 
+export const NOT_A_TOKEN = 'A token has only letters, digits and other visible ASCII characters.';
+
+/** An HTTP header cannot carry other characters, and no token file has them. */
+export const isToken = (text) => /^[\x21-\x7e]+$/.test(text);
+
 /** Asks the user for a token. Resolves when one was entered. */
 export function wantToken(reason) {
   const dialog = byId('ask');
@@ -19,9 +24,8 @@ export function wantToken(reason) {
     byId('ask-form').onsubmit = (submitted) => {
       submitted.preventDefault();
       const text = input.value.trim();
-      // An HTTP header cannot carry other characters, and no token file has them.
-      if (!/^[\x21-\x7e]+$/.test(text)) {
-        setText(byId('ask-wrong'), 'A token has only letters, digits and other visible ASCII characters.');
+      if (!isToken(text)) {
+        setText(byId('ask-wrong'), NOT_A_TOKEN);
         return;
       }
       keepToken(text);

@@ -3,6 +3,7 @@
 import { chromium } from 'playwright-core';
 import fs from 'node:fs';
 import path from 'node:path';
+import { actions, rights } from './actions.mjs';
 import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, headline, json, kill, live, open, running, until } from './harness.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
 
@@ -52,7 +53,8 @@ async function aCluster(browser) {
   await page.locator('#tab-instances').click();
   await page.locator('.pick', { hasText: HOSTILE }).first().click();
   check((await page.locator('#detail .chips').textContent()) === HOSTILE, 'a hostile tag stands there as text');
-  check((await page.locator('#detail code').first().textContent()).startsWith(`tidings maint on --api "\${AGENT:?}" '${HOSTILE}@`), 'a hostile name is quoted in commands');
+  const { member_id: owner } = (await json(`${nodes[1].url}/v2/agent`)).member;
+  check((await page.locator('#detail code').first().textContent()).startsWith(`tidings maint on --member ${owner} --api ${nodes[0].url} '${HOSTILE}@`), 'a hostile name is quoted in commands');
   await page.locator('#tab-events').click();
   await page.locator('.pick', { hasText: 'node-2 is unreachable' }).waitFor();
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
@@ -320,7 +322,7 @@ async function pictures(browser, standIn, url) {
   }
 }
 
-const TESTS = { cluster: aCluster, restart: aRestart, split: aSplit, alarm: afterTheAlarm, token: aToken, thousand: aThousand };
+const TESTS = { cluster: aCluster, restart: aRestart, split: aSplit, alarm: afterTheAlarm, token: aToken, actions, rights, thousand: aThousand };
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
 const only = process.env.ONLY ?? Object.keys(TESTS);
 try {

@@ -29,26 +29,17 @@ export async function until(what, within, sentence) {
   }
 }
 
-export function agent(n, more = [], name = `node-${n}`) {
-  const args = [
-    'node',
-    '--name',
-    name,
-    '--cluster',
-    'page',
-    '--zone',
-    `z${n % 2}`,
-    '--bind',
-    `127.0.0.1:${FIRST + 100 + n}`,
-    '--http',
-    `127.0.0.1:${FIRST + n}`,
-    '--output',
-    'jsonl',
-    ...more,
-  ];
+/** Starts a member with `tidings COMMAND`. Its number decides its zone and its port. */
+export function member(command, n, more) {
+  const place = ['--cluster', 'page', '--zone', `z${n % 2}`, '--bind', `127.0.0.1:${FIRST + 100 + n}`];
   const log = fs.openSync(path.join(WORK, `node-${n}.log`), 'a');
-  const child = spawn(TIDINGS, args, { stdio: ['ignore', log, log] });
+  const child = spawn(TIDINGS, [command, ...place, ...more], { stdio: ['ignore', log, log] });
   running.push(child);
+  return child;
+}
+
+export function agent(n, more = [], name = `node-${n}`) {
+  const child = member('node', n, ['--name', name, '--http', `127.0.0.1:${FIRST + n}`, '--output', 'jsonl', ...more]);
   return { child, url: `http://127.0.0.1:${FIRST + n}` };
 }
 
