@@ -149,7 +149,8 @@ export const rows = {
     const visible = Math.ceil(window.innerHeight / this.height);
     let begin = Math.floor(-top / this.height) - ROWS_AHEAD;
     begin = Math.max(0, Math.min(begin, n - visible));
-    const end = Math.min(n, Math.max(begin, Math.floor(-top / this.height)) + visible + ROWS_AHEAD);
+    const lastOnScreen = Math.ceil((window.innerHeight - top) / this.height);
+    const end = Math.min(n, Math.max(begin, lastOnScreen) + ROWS_AHEAD);
     while (this.pool.length < end - begin) {
       const line = this.row();
       this.pool.push(line);
