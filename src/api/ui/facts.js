@@ -100,9 +100,12 @@ export function headline(now) {
         ? named('up')
         : `All ${number(total)} services ${are(total)} up`);
   const reachable = now.states.reachable;
-  const members = `${reachable === all && all > 1 ? 'All' : `${number(reachable)} of`} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
+  const share = reachable === all && all > 1 ? 'All' : `${number(reachable)} of`;
+  const members = `${share} ${count(all, 'member', 'members')} ${are(reachable)} reachable`;
+  const away = now.members.filter((member) => member.word === 'restarting').map((member) => member.name);
+  const restarting = away.length > 0 ? `; ${list(away)} ${are(away.length)} restarting` : '';
   const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
-  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}.`;
+  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}${restarting}.`;
 }
 
 export const serviceWord = (service) =>

@@ -83,6 +83,7 @@ async function aRestart(browser) {
   restarts.child.kill('SIGUSR2');
   await row('restarting').locator('.pick').click();
   check((await page.locator('#detail .state').first().textContent()) === 'restarting', 'a member in a planned restart is shown as restarting');
+  check((await headline(page)).endsWith('; node-7 is restarting.'), 'the headline names it');
   await page.screenshot({ path: path.join(SHOTS, 'restarting.png') });
   await ended;
   start();
