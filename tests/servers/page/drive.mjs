@@ -174,7 +174,7 @@ async function aThousand(browser) {
   const url = await standIn.listen();
   const times = [];
   for (let round = 0; round < 5; round += 1) {
-    const page = await open(browser, url);
+    const page = await open(browser, url, { timed: true });
     // `waitForFunction` would first load Playwright's own script, on the thread that is being timed.
     await page.evaluate(() => new Promise((done, fail) => {
       setTimeout(() => fail(new Error('the page was not drawn within 10 s')), 10000);

@@ -57,8 +57,28 @@ export async function json(url) {
   }
 }
 
+/** Waits until the browser has used next to no processor time for half a second. */
+async function atRest(browser) {
+  const session = await browser.newBrowserCDPSession();
+  const seconds = async () => {
+    const { processInfo } = await session.send('SystemInfo.getProcessInfo');
+    return processInfo.reduce((sum, one) => sum + one.cpuTime, 0);
+  };
+  const isAtRest = async () => {
+    const before = await seconds();
+    await new Promise((done) => setTimeout(done, 500));
+    return Math.abs((await seconds()) - before) < 0.03;
+  };
+  await until(isAtRest, 30000, 'the browser comes to rest');
+  await session.detach();
+}
+
 /** Opens the page in its own browser context. `page.wrong` collects errors, policy violations and dialogs. */
-export async function open(browser, url, { dark = false, size = DESKTOP, bypass = false, hash = '#members' } = {}) {
+export async function open(
+  browser,
+  url,
+  { dark = false, size = DESKTOP, bypass = false, hash = '#members', timed = false } = {},
+) {
   const context = await browser.newContext({
     viewport: size,
     colorScheme: dark ? 'dark' : 'light',
@@ -81,6 +101,8 @@ export async function open(browser, url, { dark = false, size = DESKTOP, bypass 
     page.wrong.push(`a dialog: ${dialog.message()}`);
     dialog.dismiss();
   });
+  // For each new window, Chromium draws its own controls in another process. That takes longer than the page does.
+  if (timed) await atRest(browser);
   await page.goto(`${url}/ui/${hash}`);
   return page;
 }
