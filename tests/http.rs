@@ -78,6 +78,10 @@ fn plan() -> HttpServerConfig {
 
 async fn open(registry: Registry, plan: HttpServerConfig) -> Agent {
     let offers = LocalServices::start(registry.clone(), None).await.expect("there is no data directory to read");
+    serve(registry, offers, plan)
+}
+
+fn serve(registry: Registry, offers: LocalServices, plan: HttpServerConfig) -> Agent {
     let http = HttpServer::open(offers.clone(), plan).expect("it opens");
     let caller = Caller { client: Client::builder(TokioExecutor::new()).build_http(), url: http.url() };
     Agent { registry, offers, http, caller }
@@ -738,6 +742,55 @@ async fn external_services_are_registered_through_the_catalog() {
     b.until("/v1/catalog/services", |names| names.as_object().unwrap().is_empty()).await;
 }
 
+fn entry(id: &str, port: u16) -> Value {
+    json!({"service": "web", "id": id, "address": {"port": port}})
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_array_of_registrations_is_saved_once_and_answered_in_its_order() {
+    let dir = tempfile::tempdir().unwrap();
+    let registry = member("a", &[]).await;
+    let offers = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.unwrap();
+    let a = serve(registry, offers, plan());
+    let saves = a.offers.stats().saves;
+    let entries: Value = (0..100).rev().map(|number| entry(&format!("w{number}"), 80)).collect();
+    let answer = a.send("POST", "/v2/registrations", &[], entries.to_string()).await;
+    assert_eq!(answer.status, 200, "{}", answer.text());
+    assert_eq!(answer.json()["registrations"][0]["record"]["id"], "w99");
+    assert_eq!(a.offers.stats().saves, saves + 1);
+    a.until("/v2/instances", |all| all["instances"].as_array().unwrap().len() == 100).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_array_with_a_wrong_entry_registers_nothing_and_names_the_entry() {
+    let a = agent("a", &[]).await;
+    let with = |id: &str, key: &str, value: Value| {
+        let mut entry = entry(id, 80);
+        entry[key] = value;
+        entry
+    };
+    let checked = |id: &str| with(id, "checks", json!([{"id": "c", "kind": "ttl", "ttl_ms": 600_000}]));
+    assert_eq!(a.send("POST", "/v2/registrations", &[], entry("old", 1).to_string()).await.status, 200);
+    for (wrong, status, reason) in [
+        (with("x", "wieght", json!(1)), 400, "wieght"),
+        (with("x", "weight", json!(70_000)), 400, "70000"),
+        (with("x", "meta", json!({"k": "x".repeat(70_000)})), 400, "65536"),
+        (json!(7), 400, "integer"),
+        (entry("new", 81), 400, "an earlier entry has the id new"),
+        (checked("x"), 409, "belongs to another instance"),
+    ] {
+        let entries = json!([entry("old", 2), checked("new"), wrong]);
+        let answer = a.send("POST", "/v2/registrations", &[], entries.to_string()).await;
+        let text = answer.text();
+        assert!(answer.status == status && text.contains("entry 2: ") && text.contains(reason), "{text}");
+        let left: Vec<_> = a.offers.instances().iter().map(|local| local.instance.address.port).collect();
+        assert_eq!((left, a.offers.checks().len()), (vec![1], 0), "{text}");
+    }
+    let too_many = Value::from(vec![entry("x", 80); 1_025]);
+    let answer = a.send("POST", "/v2/registrations", &[], too_many.to_string()).await;
+    assert!(answer.status == 400 && answer.text().contains("the limit is 1024"), "{}", answer.text());
+}
+
 /// Checks responses against the OpenAPI document: each must be described there, and must not have any other fields.
 struct Contract {
     document: Value,
@@ -815,6 +868,7 @@ async fn every_v2_response_matches_the_openapi_document() {
         ("PUT", "/v2/registrations/{instance}", "/v2/registrations/web-1", Some(&registration), 200),
         ("PUT", "/v2/registrations/{instance}", "/v2/registrations/web-2", Some(&registration), 400),
         ("POST", "/v2/registrations", "/v2/registrations", Some(&weight), 400),
+        ("POST", "/v2/registrations", "/v2/registrations", Some(&json!([registration])), 200),
         ("GET", "/v2/registrations", "/v2/registrations", None, 200),
         ("GET", "/v2/registrations/{instance}", "/v2/registrations/web-1", None, 200),
         ("GET", "/v2/registrations/{instance}", "/v2/registrations/none", None, 404),

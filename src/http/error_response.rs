@@ -151,6 +151,7 @@ impl From<LocalServiceError> for ErrorResponse {
             LocalServiceError::NotReportable { .. }
             | LocalServiceError::KindNotAllowed { .. }
             | LocalServiceError::MetadataTooLarge { .. }
+            | LocalServiceError::IdRepeated { .. }
             | LocalServiceError::Reserved { .. } => StatusCode::BAD_REQUEST,
             LocalServiceError::Refused(InputError::RecordTooLarge { .. }) => StatusCode::BAD_REQUEST,
             LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. } => StatusCode::NOT_FOUND,

@@ -103,6 +103,32 @@ pub enum LocalServiceError {
     /// The runtime of the agent ended during the operation.
     #[error("the agent is shutting down")]
     Stopped,
+    /// Two instances that are registered together have the same id.
+    #[error("an earlier entry has the id {id} too; give each entry its own id")]
+    IdRepeated {
+        /// The id.
+        id: Key,
+    },
+}
+
+/// Why several instances were not registered together.
+#[derive(Debug)]
+pub(crate) struct BatchError {
+    /// The position of the instance that was refused. `None` if the error is about all of them.
+    pub(crate) index: Option<usize>,
+    pub(crate) error: LocalServiceError,
+}
+
+impl BatchError {
+    pub(super) fn at(index: usize, error: LocalServiceError) -> Self {
+        Self { index: Some(index), error }
+    }
+}
+
+impl From<LocalServiceError> for BatchError {
+    fn from(error: LocalServiceError) -> Self {
+        Self { index: None, error }
+    }
 }
 
 impl LocalServiceError {

@@ -1,7 +1,7 @@
 //! Makes the member publish what is registered at this agent, saves it, and does the work that is due: expired checks,
 //! retries and saving.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicU64;
@@ -13,12 +13,13 @@ use tokio::sync::{Notify, watch};
 use tokio::time::timeout_at;
 
 use super::check_tasks::CheckTasks;
-use super::error::LocalServiceError;
+use super::error::{BatchError, LocalServiceError};
 use super::local_instance::{LocalCheck, LocalInstance, failed_checks};
 use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::saved_levels::{self, SavedLevel};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
+use super::session::copies::Succession;
 use super::session::ended::EndedRegistrations;
 use super::session::lease;
 use super::state::LocalServicesState;
@@ -28,9 +29,11 @@ use tidings::net::data_dir::DataDirError;
 use tidings::net::driver::{MemberClock, unix_ms};
 use tidings::net::stats::STALL;
 use tidings::registry::{DrainedInstance, Registration, Registry, Story};
+use tidings_core::effect::InputError;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view;
+use tidings_core::wire::{WireError, encode_instance};
 
 /// Delay before a change that could not be published is tried again.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
@@ -281,11 +284,60 @@ impl LocalServicesInner {
         refused
     }
 
-    pub(super) async fn register(
+    /// Registers all of these instances or none, and saves once.
+    pub(super) async fn register_all(
         &self,
-        mut offer: ServiceDefinition,
+        offers: Vec<ServiceDefinition>,
         existing: ExistingInstance,
-    ) -> Result<Arc<LocalInstance>, LocalServiceError> {
+    ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
+        let offers = self.completed(offers)?;
+        let ids: Vec<Key> = offers.iter().map(|offer| offer.instance.id.clone()).collect();
+        let now = self.clock.now();
+        let mut guards = self.registrations.lock().await;
+        let offers = self.with_successions(offers)?;
+        let replaced = self.change(|state| state.register_all(offers, existing, now, unix_ms()))?;
+        for (index, id) in ids.iter().enumerate() {
+            if let Err(error) = self.publish(&mut guards, id).await {
+                self.change(|state| state.undo_all(replaced));
+                // The last one too, in case the member took the change and only its answer failed.
+                let _ = self.publish_locked(&mut guards, &ids[..=index]).await;
+                return Err(BatchError::at(index, error));
+            }
+        }
+        drop(guards);
+        self.save().await?;
+        Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
+    }
+
+    /// Ranks each instance that has a lease among its earlier copies.
+    fn with_successions(
+        &self,
+        offers: Vec<ServiceDefinition>,
+    ) -> Result<Vec<(ServiceDefinition, Option<Succession>)>, BatchError> {
+        let rank = |(index, offer): (usize, ServiceDefinition)| {
+            let has_lease = offer.checks.iter().any(|check| check.is_lease);
+            let succession = has_lease.then(|| self.succession(&offer.instance, unix_ms())).transpose();
+            Ok((offer, succession.map_err(|error| BatchError::at(index, error))?))
+        };
+        offers.into_iter().enumerate().map(rank).collect()
+    }
+
+    /// Completes and checks each definition. No two may have the same id.
+    fn completed(&self, offers: Vec<ServiceDefinition>) -> Result<Vec<ServiceDefinition>, BatchError> {
+        let mut ids = BTreeSet::new();
+        let mut all = Vec::new();
+        for (index, offer) in offers.into_iter().enumerate() {
+            let offer = self.complete(offer).map_err(|error| BatchError::at(index, error))?;
+            if !ids.insert(offer.instance.id.clone()) {
+                return Err(BatchError::at(index, LocalServiceError::IdRepeated { id: offer.instance.id }));
+            }
+            all.push(offer);
+        }
+        Ok(all)
+    }
+
+    /// Gives the instance its default id and the metadata of its external node, and checks it.
+    fn complete(&self, mut offer: ServiceDefinition) -> Result<ServiceDefinition, LocalServiceError> {
         external_node::check_no_reserved_keys(&offer.instance)?;
         if let Some(external) = &offer.external {
             offer.instance = external.write_metadata(offer.instance);
@@ -295,27 +347,11 @@ impl LocalServicesInner {
             instance.id = Instance::default_id(&instance.service, self.registry.name(), instance.address.port);
         }
         instance.check()?;
-        let id = instance.id.clone();
-        let now = self.clock.now();
-        let mut guards = self.registrations.lock().await;
-        let has_lease = offer.checks.iter().any(|check| check.is_lease);
-        let succession = has_lease.then(|| self.succession(&offer.instance, unix_ms())).transpose()?;
-        let before = self.change(|state| {
-            let before = state.register(offer, existing, now, unix_ms())?;
-            if let Some(succession) = succession {
-                state.succeed(&id, succession);
-            }
-            Ok::<_, LocalServiceError>(before)
-        })?;
-        if let Err(error) = self.publish(&mut guards, &id).await {
-            self.change(|state| state.undo(&id, before));
-            // Publishes the previous state, in case the member took the change and only its answer failed.
-            let _ = self.publish(&mut guards, &id).await;
-            return Err(error);
+        // The member checks this too, but only after it has published the earlier instances of a batch.
+        if let Err(WireError::TooLarge { bytes, limit, .. }) = encode_instance(instance) {
+            return Err(LocalServiceError::Refused(InputError::RecordTooLarge { bytes, limit }));
         }
-        drop(guards);
-        self.save().await?;
-        self.require_instance(&id)
+        Ok(offer)
     }
 
     pub(super) async fn deregister(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {

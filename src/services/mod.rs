@@ -58,6 +58,7 @@ use tidings::net::name_counters::NamedCounts;
 use tidings::registry::{DrainedInstance, Registry};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
+use self::error::BatchError;
 pub use self::error::LocalServiceError;
 pub use self::external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};
 use self::inner::LocalServicesInner;
@@ -124,16 +125,27 @@ impl LocalServices {
         offer: ServiceDefinition,
         existing: ExistingInstance,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        let service = Arc::clone(&offer.instance.service);
-        if offer.origin == Origin::Client && self.shared.saver.is_none() {
+        let registered = self.register_all(vec![offer], existing).await;
+        registered.map(|mut one| one.remove(0)).map_err(|refused| refused.error)
+    }
+
+    /// Like [`register`](Self::register) for each of these instances, but registers all or none, and saves once.
+    pub(crate) async fn register_all(
+        &self,
+        offers: Vec<ServiceDefinition>,
+        existing: ExistingInstance,
+    ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
+        let services: Vec<_> = offers.iter().map(|offer| Arc::clone(&offer.instance.service)).collect();
+        if offers.iter().any(|offer| offer.origin == Origin::Client) && self.shared.saver.is_none() {
             self.shared.loss_warning.call_once(|| {
                 tracing::warn!(target: SERVICES_LOG, "services that are registered over HTTP or by command are lost at a \
                     restart: this agent has no data directory; give it one with --data-dir");
             });
         }
-        let result = self.run_to_completion(|shared| async move { shared.register(offer, existing).await }).await;
-        let is_offered = matches!(result, Ok(_) | Err(LocalServiceError::NotSaved(_)));
-        self.registry().service_counters().note_registration(&service, is_offered);
+        let result = self.run_to_completion(|shared| async move { Ok(shared.register_all(offers, existing).await) });
+        let result = result.await.unwrap_or_else(|stopped| Err(stopped.into()));
+        let is_offered = matches!(result, Ok(_) | Err(BatchError { error: LocalServiceError::NotSaved(_), .. }));
+        services.iter().for_each(|service| self.registry().service_counters().note_registration(service, is_offered));
         result
     }
 

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use super::check_state::{CheckState, ResultEffect};
-use super::error::LocalServiceError;
+use super::error::{BatchError, LocalServiceError};
 use super::instance_table::InstanceTable;
 use super::local_instance::{LocalCheck, LocalInstance};
 use super::maintenance::{Maintenance, MaintenanceTable};
@@ -209,6 +209,38 @@ impl LocalServicesState {
         entry.stated.weight = set_weight.map_or(stated_weight, |set| set.weight);
         self.restore_weight(id, set_weight);
         self.set_maintenance(Some(id), inherited.maintenance);
+    }
+
+    /// Registers all of these instances or none. Returns what they replaced, for [`undo_all`](Self::undo_all).
+    pub(super) fn register_all(
+        &mut self,
+        offers: Vec<(ServiceDefinition, Option<Succession>)>,
+        existing: ExistingInstance,
+        now: Time,
+        unix_ms: u64,
+    ) -> Result<Vec<(Key, ReplacedInstance)>, BatchError> {
+        let mut replaced = Vec::new();
+        for (index, (offer, succession)) in offers.into_iter().enumerate() {
+            let id = offer.instance.id.clone();
+            match self.register(offer, existing, now, unix_ms) {
+                Ok(before) => {
+                    if let Some(succession) = succession {
+                        self.succeed(&id, succession);
+                    }
+                    replaced.push((id, before));
+                }
+                Err(error) => {
+                    self.undo_all(replaced);
+                    return Err(BatchError::at(index, error));
+                }
+            }
+        }
+        Ok(replaced)
+    }
+
+    /// Undoes registrations, the last one first: it may have taken the id of a check that an earlier one gave up.
+    pub(super) fn undo_all(&mut self, replaced: Vec<(Key, ReplacedInstance)>) {
+        replaced.into_iter().rev().for_each(|(id, before)| self.undo(&id, before));
     }
 
     /// Restores the state that a registration replaced.

@@ -30,6 +30,9 @@ use tidings_core::records::{Instance, InstanceStatus, Key};
 /// Maximum number of checks in one registration.
 const CHECKS_MAX: usize = 64;
 
+/// Maximum number of registrations in one request.
+const REGISTRATIONS_MAX: usize = 1_024;
+
 /// Longest timeout of a drain that a client can ask for, in milliseconds.
 const DRAIN_MAX_MS: u64 = 600_000;
 
@@ -254,7 +257,31 @@ pub(super) async fn register_instance(
     State(http): State<Arc<HttpState>>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    register(&http, registration(said, None)?).await
+    match said {
+        Value::Array(entries) => register_all(&http, entries).await,
+        one => register(&http, registration(one, None)?).await,
+    }
+}
+
+async fn register_all(http: &HttpState, entries: Vec<Value>) -> Result<Response, ErrorResponse> {
+    if entries.len() > REGISTRATIONS_MAX {
+        let text = format!("{} entries, the limit is {REGISTRATIONS_MAX}; send several requests", entries.len());
+        return Err(ErrorResponse::bad_request(text));
+    }
+    let parse = |(index, entry)| registration(entry, None).map_err(|error| of_entry(index, error));
+    let offers = entries.into_iter().enumerate().map(parse).collect::<Result<_, _>>()?;
+    let locals = http.services.register_all(offers, ExistingInstance::Replace).await;
+    let locals = locals.map_err(|refused| match refused.index {
+        Some(index) => of_entry(index, refused.error.into()),
+        None => refused.error.into(),
+    })?;
+    let registrations: Vec<_> = locals.iter().map(|local| super::json::local_instance(local)).collect();
+    Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "registrations": registrations })))
+}
+
+fn of_entry(index: usize, mut error: ErrorResponse) -> ErrorResponse {
+    error.text = format!("entry {index}: {}; no entry was registered", error.text);
+    error
 }
 
 pub(super) async fn register_instance_with_id(
