@@ -23,3 +23,6 @@ pub mod http;
 #[doc(hidden)]
 pub mod log;
 pub mod services;
+
+#[doc(hidden)]
+pub use api::v2::types as v2;

@@ -210,6 +210,20 @@ fn members_are_a_table_for_people_and_json_or_yaml_for_programs() {
 }
 
 #[test]
+fn keys_of_a_newer_agent_are_passed_on_and_a_missing_key_is_named() {
+    let mut newer = members(&[member("a", "reachable")]);
+    newer["region"] = json!("north");
+    newer["members"][0]["rack"] = json!("b7");
+    let agent = Agent::new(&[("GET /v2/members", 200, newer.clone())]);
+    assert!(agent.shows(&["members"]).contains("reachable"));
+    let shown = |format| serde_json::from_str::<Value>(&agent.shows(&["members", "-o", format])).expect("JSON");
+    assert_eq!(shown("json"), newer);
+    assert_eq!(shown("jsonl"), newer["members"][0]);
+    let other = Agent::new(&[("GET /v2/members", 200, json!({ "stale": false }))]);
+    assert!(other.fails(1, &["members"]).contains("is not as expected: missing field `members`"));
+}
+
+#[test]
 fn stale_results_are_marked() {
     let agent = Agent::new(&[("GET /v2/services", 200, services())]);
     let table = agent.shows(&["services"]);
@@ -310,7 +324,10 @@ fn a_drain_that_was_cut_off_is_code_8_and_names_who_was_silent() {
 #[test]
 fn service_commands_send_the_documented_requests() {
     let done = json!({ "schema_version": 1, "done": "done so" });
-    let checks = json!([{ "id": "c", "kind": "tcp", "status": "critical", "output": "refused\nby h" }]);
+    let checks = json!([{
+        "id": "c", "name": "c", "kind": "tcp", "instance": "web@a:80", "service": "web", "status": "critical",
+        "output": "refused\nby h", "notes": "", "since_ms": 1,
+    }]);
     let record = &instance("web@a:80", 3, true)["record"];
     let registration = json!({
         "schema_version": 1,
@@ -456,11 +473,12 @@ fn a_watch_ends_by_the_signal_that_interrupts_it() {
 
 #[test]
 fn events_are_printed_one_by_one_until_the_agent_ends() {
-    let stream = "event: member_down\ndata: {\"ts\":\"t\",\"event\":\"member_down\",\"member\":{\"member\":\"b\"}}\n\n\
-                  : still here\n\nevent: lagged\ndata: {\"ts\":\"t\",\"event\":\"lagged\",\"lost\":7}\n\n";
+    let down = json!({ "ts": "t", "event": "member_down", "member": member("b", "down") });
+    let lagged = json!({ "ts": "t", "event": "lagged", "lost": 7 });
+    let stream = format!("event: member_down\ndata: {down}\n\n: still here\n\nevent: lagged\ndata: {lagged}\n\n");
     let agent = Agent::new(&[("GET /v2/events", 200, Value::from(stream))]);
     let (code, stdout, stderr) = agent.run(&["events", "--event", "member_down", "--service", "a b"]);
-    assert_eq!(stdout, "t member_down         b\nt lagged              lost=7\n");
+    assert_eq!(stdout, "t member_down         b 127.0.0.1:7900 down\nt lagged              lost=7\n");
     assert_eq!(code, Some(5), "{stderr}");
     assert_eq!(agent.asked()[0].line, "GET /v2/events?service=a%20b&event=member_down");
 }
@@ -481,15 +499,16 @@ fn explain_rtt_and_stats_print_readable_text() {
         "by": "000000000000000c", "by_member": "c", "confirmations": 3, "confirmed_by": ["a", "d", "e"], "rtt_us": 350,
         "history": history, "told_by": "c", "reason": "c got no answer",
     });
-    let web = json!({ "member_id": "b", "healthy": false, "record": { "id": "w/1", "service": "web" } });
+    let web = instance("w/1", 1, false);
+    let of_web = json!({ "instance": web, "told_by": "b", "missing": "b is gone", "history": [] });
     let rtts = json!({ "schema_version": 1, "from": "a", "members": [
         { "member": "b", "member_id": "b", "state": "reachable", "rtt_us": 350, "deviation_us": 20 },
         { "member": "c", "member_id": "c", "state": "reachable" },
     ] });
     let agent = Agent::new(&[
         ("GET /v2/members/b/explain", 200, explanation),
-        ("GET /v2/instances", 200, json!({ "instances": [web] })),
-        ("GET /v2/members/b/instances/w%2F1/explain", 200, json!({ "missing": "b is gone" })),
+        ("GET /v2/instances", 200, json!({ "stale": false, "instances": [web] })),
+        ("GET /v2/members/b/instances/w%2F1/explain", 200, of_web),
         ("GET /v2/members", 200, members(&[member("beta", "reachable")])),
         ("GET /v2/rtt", 200, rtts),
         (

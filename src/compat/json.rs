@@ -1,6 +1,6 @@
 //! The old keys in JSON objects.
 
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 /// Each old key, and the key of the same value today.
@@ -17,7 +17,7 @@ pub(super) const EXPLANATION: RenamedKeys =
 const DEBUG_FILE: RenamedKeys = &[("offers", "registrations"), ("stories", "histories")];
 
 /// The old keys of an instance, to be flattened into it. Lists of instances are too long to be parsed a second time.
-#[derive(Clone, Default, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[derive(Clone, Default, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct OldInstanceKeys {
     #[serde(skip_serializing_if = "Option::is_none")]
     out: Option<String>,

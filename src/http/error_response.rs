@@ -1,9 +1,12 @@
 //! Builds responses: errors, JSON and text. `/v1` sends errors as text, `/v2` as JSON.
 
+use std::borrow::Cow;
+
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use serde::Serialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use super::body::BodyError;
 use super::query::QueryError;
@@ -52,19 +55,30 @@ impl ErrorResponse {
 
     /// The error as a JSON response of `/v2`.
     pub(crate) fn as_json(&self) -> Response {
-        #[derive(Serialize)]
-        struct Inner<'a> {
-            code: &'static str,
-            message: &'a str,
-        }
-        #[derive(Serialize)]
-        struct Outer<'a> {
-            schema_version: u32,
-            error: Inner<'a>,
-        }
-        let error = Inner { code: self.kind.unwrap_or(code(self.status)), message: &self.text };
-        json(self.status, &Outer { schema_version: SCHEMA_VERSION, error })
+        let code = self.kind.unwrap_or(code(self.status)).into();
+        versioned(self.status, &ErrorJson { error: ErrorDetailsJson { code, message: self.text.clone() } })
     }
+}
+
+/// The body of every response with a status of 400 or above.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[doc(hidden)]
+pub struct ErrorJson {
+    pub error: ErrorDetailsJson,
+}
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+#[doc(hidden)]
+pub struct ErrorDetailsJson {
+    /// The error code, for programs.
+    #[schemars(extend("enum" = [
+        "bad_request", "unauthorized", "forbidden", "wrong_host", "wrong_origin", "not_found", "method_not_allowed",
+        "conflict", "timeout", "too_large", "unavailable", "internal", "owner_refused",
+    ]))]
+    pub code: Cow<'static, str>,
+    /// The description of the error, for people.
+    pub message: String,
 }
 
 /// Refuses a name that no service can have, because waiting for such a service is useless.
@@ -92,6 +106,22 @@ fn code(status: StatusCode) -> &'static str {
 pub(crate) fn json(status: StatusCode, value: &impl Serialize) -> Response {
     let text = serde_json::to_vec(value).expect("keys are text, and nothing in an answer can fail to serialize");
     with_type(status, "application/json", text)
+}
+
+/// A response of `/v2`.
+pub(crate) fn versioned(status: StatusCode, body: &impl Serialize) -> Response {
+    with_type(status, "application/json", versioned_text(body))
+}
+
+/// The body of a response of `/v2`: the keys of `body`, and `schema_version`.
+pub(crate) fn versioned_text(body: &impl Serialize) -> Vec<u8> {
+    #[derive(Serialize)]
+    struct Versioned<T> {
+        schema_version: u32,
+        #[serde(flatten)]
+        body: T,
+    }
+    serde_json::to_vec(&Versioned { schema_version: SCHEMA_VERSION, body }).expect("a body is an object with text keys")
 }
 
 pub(crate) fn with_type(status: StatusCode, kind: &'static str, text: impl Into<Body>) -> Response {

@@ -12,10 +12,10 @@ use tidings::registry::Target;
 use tidings_core::records::Endpoint;
 
 /// Maximum number of targets in one join request.
-const JOIN_TARGETS_MAX: usize = 16;
+pub(in crate::api) const JOIN_TARGETS_MAX: usize = 16;
 
 /// Maximum length of one target in a join request, in characters.
-const JOIN_TARGET_CHARS_MAX: usize = 512;
+pub(in crate::api) const JOIN_TARGET_CHARS_MAX: usize = 512;
 
 /// How long a join request waits for a member if the request does not set a time.
 pub(crate) const JOIN_WAIT: Duration = Duration::from_secs(5);

@@ -11,16 +11,16 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use futures_core::Stream;
-use serde_json::{Map, Value, json};
 use tokio::sync::mpsc;
 
-use super::json::{MemberJson, partition};
+use super::json::{partition, record};
+use super::types::{EVENT_NAMES, EventJson, MemberJson};
 use crate::api::state::HttpState;
-use crate::catalog::metadata::public_record;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
 use tidings_core::effect::Event;
+use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Instance;
 
 /// Maximum number of event streams that are open at the same time.
@@ -32,30 +32,6 @@ const QUEUED_EVENTS_MAX: usize = 64;
 
 /// Interval of comments, which keep proxies and clients from taking an idle connection for dead.
 const COMMENT_EVERY: Duration = Duration::from_secs(15);
-
-/// The names of all events.
-const NAMES: [&str; 20] = [
-    "ready",
-    "member_up",
-    "member_changed",
-    "member_down",
-    "member_left",
-    "member_forgotten",
-    "service_up",
-    "service_changed",
-    "service_down",
-    "partition_suspected",
-    "partition_over",
-    "isolated",
-    "rejoined",
-    "mass_drop",
-    "mass_drop_over",
-    "forgetting",
-    "drained",
-    "warning",
-    "fatal",
-    "lagged",
-];
 
 /// The events that a client asks for.
 struct EventFilter {
@@ -76,8 +52,9 @@ impl EventFilter {
 
 pub(super) async fn events(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
     let names: Vec<String> = query.values("event").map(str::to_owned).collect();
-    if let Some(wrong) = names.iter().find(|name| !NAMES.contains(&name.as_str())) {
-        return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {}", NAMES.join(", "))));
+    if let Some(wrong) = names.iter().find(|name| !EVENT_NAMES.contains(&name.as_str())) {
+        let known = EVENT_NAMES.join(", ");
+        return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {known}")));
     }
     let wish = EventFilter { service: query.value("service").map(str::to_owned), names };
     let open = EventStreamGuard::new(Arc::clone(&http))?;
@@ -126,11 +103,7 @@ async fn send_events(open: EventStreamGuard, mut events: EventStream, wish: Even
             _ = closing.wait_for(|is_closing| *is_closing) => return,
             event = events.next() => match event {
                 Some(Ok(event)) => event_text(http, &event, &wish),
-                Some(Err(lagged)) => {
-                    let mut fields = Map::new();
-                    fields.insert("lost".to_owned(), Value::from(lagged.0));
-                    Some(line("lagged", fields))
-                }
+                Some(Err(lagged)) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
                 None => return,
             },
             // The first comment is sent at once. It shows the client that its subscription is active.
@@ -146,103 +119,72 @@ async fn send_events(open: EventStreamGuard, mut events: EventStream, wish: Even
 
 /// The event as text for the stream; `None` if the client did not ask for it.
 fn event_text(http: &HttpState, event: &Event, wish: &EventFilter) -> Option<String> {
-    let mut fields = Map::new();
-    let mut put = |key: &str, value: Value| drop(fields.insert(key.to_owned(), value));
-    let mut services: Vec<&str> = Vec::new();
-    let of_instance = |owner: &tidings_core::membership::NodeId, instance: &Instance| {
-        let record = serde_json::to_value(public_record(instance)).expect("keys are text");
-        let id = instance.id.to_string();
-        [("service", json!(&*instance.service)), ("instance", json!(id)), ("record", record)]
-            .into_iter()
-            .chain([("member_id", json!(owner.to_string()))])
+    let shown = event_json(http, event);
+    let former_service = match event {
+        Event::ServiceChanged { before, .. } => Some(&*before.service),
+        _ => None,
     };
-    let of_member = |member| serde_json::to_value(MemberJson::of(http, member)).expect("keys are text");
-    let name = match event {
-        Event::Ready => "ready",
-        Event::MemberUp(member) => {
-            put("member", of_member(member));
-            "member_up"
-        }
-        Event::MemberChanged(member) => {
-            put("member", of_member(member));
-            "member_changed"
-        }
-        Event::MemberDown(member) => {
-            put("member", of_member(member));
-            "member_down"
-        }
-        Event::MemberLeft(member) => {
-            put("member", of_member(member));
-            "member_left"
-        }
-        Event::MemberForgotten(member) => {
-            put("member", of_member(member));
-            "member_forgotten"
-        }
-        Event::ServiceUp { owner, instance } => {
-            services.push(&instance.service);
-            of_instance(owner, instance).for_each(|(key, value)| put(key, value));
-            "service_up"
-        }
-        Event::ServiceChanged { owner, before, instance } => {
-            services.extend([&*before.service, &*instance.service]);
-            of_instance(owner, instance).for_each(|(key, value)| put(key, value));
-            "service_changed"
-        }
-        Event::ServiceDown { owner, instance, reason } => {
-            services.push(&instance.service);
-            of_instance(owner, instance).for_each(|(key, value)| put(key, value));
-            put("reason", json!(reason.as_str()));
-            "service_down"
-        }
-        Event::PartitionSuspected(split) => {
-            put("reason", json!(split.to_string()));
-            if let Value::Object(sides) = json!(partition(split)) {
-                sides.into_iter().for_each(|(key, value)| put(&key, value));
-            }
-            "partition_suspected"
-        }
-        Event::PartitionOver => "partition_over",
-        Event::CutOff(true) => "isolated",
-        Event::CutOff(false) => "rejoined",
-        Event::Forgetting { id, result } => {
-            put("member_id", json!(id.to_string()));
-            if let Err(why) = result {
-                put("reason", json!(why.to_string()));
-            }
-            "forgetting"
-        }
-        Event::MassDrop { service, lost, healthy: kept } => {
-            services.push(service);
-            put("service", json!(&**service));
-            put("lost", json!(lost));
-            put("kept", json!(kept));
-            "mass_drop"
-        }
-        Event::MassDropOver { service } => {
-            services.push(service);
-            put("service", json!(&**service));
-            "mass_drop_over"
-        }
-        Event::Drained { .. } => "drained",
-        Event::Warning(warning) => {
-            put("reason", json!(warning.to_string()));
-            "warning"
-        }
-        Event::Fatal(fatal) => {
-            put("reason", json!(fatal.to_string()));
-            "fatal"
-        }
-    };
-    wish.matches(name, &services).then(|| line(name, fields))
+    let services: Vec<&str> = shown.service.as_deref().into_iter().chain(former_service).collect();
+    wish.matches(&shown.event, &services).then(|| line(shown))
 }
 
-fn line(name: &'static str, fields: Map<String, Value>) -> String {
-    let mut all = Map::new();
-    all.insert("ts".to_owned(), Value::from(format!("{:.6}", jiff::Timestamp::now())));
-    all.insert("event".to_owned(), Value::from(name));
-    all.extend(fields);
-    format!("event: {name}\ndata: {}\n\n", Value::Object(all))
+fn event_json(http: &HttpState, event: &Event) -> EventJson {
+    let of_member = |name, member: &Member| EventJson { member: Some(MemberJson::of(http, member)), ..named(name) };
+    let of_service = |name, service: &Arc<str>| EventJson { service: Some(Arc::clone(service)), ..named(name) };
+    let of_instance = |name, owner: &NodeId, instance: &Arc<Instance>| EventJson {
+        instance: Some(instance.id.to_string()),
+        member_id: Some(owner.to_string()),
+        record: Some(record(instance)),
+        ..of_service(name, &instance.service)
+    };
+    let with_reason = |name, reason: String| EventJson { reason: Some(reason), ..named(name) };
+    match event {
+        Event::Ready => named("ready"),
+        Event::MemberUp(member) => of_member("member_up", member),
+        Event::MemberChanged(member) => of_member("member_changed", member),
+        Event::MemberDown(member) => of_member("member_down", member),
+        Event::MemberLeft(member) => of_member("member_left", member),
+        Event::MemberForgotten(member) => of_member("member_forgotten", member),
+        Event::ServiceUp { owner, instance } => of_instance("service_up", owner, instance),
+        Event::ServiceChanged { owner, instance, .. } => of_instance("service_changed", owner, instance),
+        Event::ServiceDown { owner, instance, reason } => {
+            EventJson { reason: Some(reason.as_str().to_owned()), ..of_instance("service_down", owner, instance) }
+        }
+        Event::PartitionSuspected(split) => {
+            let sides = partition(split);
+            EventJson {
+                lost: Some(sides.lost as u64),
+                kept: Some(sides.kept as u64),
+                lost_names: Some(sides.lost_names),
+                kept_names: Some(sides.kept_names),
+                zones: Some(sides.zones),
+                ..with_reason("partition_suspected", split.to_string())
+            }
+        }
+        Event::PartitionOver => named("partition_over"),
+        Event::CutOff(true) => named("isolated"),
+        Event::CutOff(false) => named("rejoined"),
+        Event::Forgetting { id, result } => {
+            let reason = result.as_ref().err().map(ToString::to_string);
+            EventJson { member_id: Some(id.to_string()), reason, ..named("forgetting") }
+        }
+        Event::MassDrop { service, lost, healthy } => {
+            EventJson { lost: Some(*lost as u64), kept: Some(*healthy as u64), ..of_service("mass_drop", service) }
+        }
+        Event::MassDropOver { service } => of_service("mass_drop_over", service),
+        Event::Drained { .. } => named("drained"),
+        Event::Warning(warning) => with_reason("warning", warning.to_string()),
+        Event::Fatal(fatal) => with_reason("fatal", fatal.to_string()),
+    }
+}
+
+fn named(name: &'static str) -> EventJson {
+    EventJson { event: name.into(), ..EventJson::default() }
+}
+
+fn line(mut event: EventJson) -> String {
+    event.ts = format!("{:.6}", jiff::Timestamp::now());
+    format!("event: {}\ndata: {}\n\n", event.event, serde_json::to_string(&event).expect("keys are text"))
 }
 
 /// The queued events as a response body.

@@ -3,14 +3,13 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
 use axum::response::Response;
-use serde_json::{Value, json};
 
-use super::json::{InstanceJson, MemberJson};
+use super::json::ok;
+use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, MemberJson};
 use crate::api::state::HttpState;
 use crate::catalog::listing::with_replaced;
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::error_response::ErrorResponse;
 use tidings::registry::Explanation;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, InstanceStatus};
@@ -20,21 +19,22 @@ pub(super) async fn member(
     Path(asked): Path<String>,
 ) -> Result<Response, ErrorResponse> {
     let explanation = explain(&http, &*super::member(&http, &asked)?).await?;
-    Ok(without_nulls(json!({
-        "schema_version": SCHEMA_VERSION,
-        "member": MemberJson::of(&http, &explanation.member),
-        "reason": explanation.reason,
-        "finding": explanation.standing.finding.as_str(),
-        "incarnation": explanation.standing.incarnation,
-        "by": explanation.standing.by.to_string(),
-        "by_member": explanation.published_by,
-        "confirmations": explanation.standing.confirmations,
-        "confirmed_by": Some(explanation.story.confirmed_by).filter(|names| !names.is_empty()),
-        "rtt_us": explanation.rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
-        "told_by": explanation.told_by,
-        "missing": explanation.missing.map(|missing| missing.to_string()),
-        "history": explanation.story.steps,
-    })))
+    Ok(ok(&ExplanationJson {
+        member: MemberJson::of(&http, &explanation.member),
+        finding: explanation.standing.finding.as_str().to_owned(),
+        incarnation: explanation.standing.incarnation,
+        by: explanation.standing.by.to_string(),
+        by_member: explanation.published_by,
+        confirmations: explanation.standing.confirmations,
+        confirmed_by: explanation.story.confirmed_by,
+        rtt_us: explanation.rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
+        cause: CauseJson {
+            reason: explanation.reason,
+            told_by: explanation.told_by,
+            missing: explanation.missing.map(|missing| missing.to_string()),
+            history: explanation.story.steps,
+        },
+    }))
 }
 
 pub(super) async fn instance(
@@ -52,14 +52,13 @@ pub(super) async fn instance(
         story = checks.unwrap_or_default();
     }
     let reason = reason.map(|reason| format!("its member {} is {}: {reason}", member.name, member.state.as_str()));
-    Ok(without_nulls(json!({
-        "schema_version": SCHEMA_VERSION,
-        "instance": InstanceJson::of(&http, found),
-        "reason": reason.or_else(|| why_not_serving(&found.instance)),
-        "told_by": told_by,
-        "missing": missing.map(|missing| missing.to_string()),
-        "history": story.steps,
-    })))
+    let cause = CauseJson {
+        reason: reason.or_else(|| why_not_serving(&found.instance)),
+        told_by,
+        missing: missing.map(|missing| missing.to_string()),
+        history: story.steps,
+    };
+    Ok(ok(&InstanceExplanationJson { instance: InstanceJson::of(&http, found), cause }))
 }
 
 /// Why the status of an instance keeps calls away; `None` if it does not.
@@ -77,9 +76,4 @@ pub(super) fn why_not_serving(instance: &Instance) -> Option<String> {
 async fn explain(http: &HttpState, member: &Member) -> Result<Explanation, ErrorResponse> {
     let explanation = http.registry.explain(member.peer.id).await?;
     explanation.ok_or_else(|| ErrorResponse::not_found(format!("no member {:?} is known", member.name)))
-}
-
-fn without_nulls(mut fields: Value) -> Response {
-    fields.as_object_mut().into_iter().for_each(|fields| fields.retain(|_, value| !value.is_null()));
-    answer(StatusCode::OK, &fields)
 }

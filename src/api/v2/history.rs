@@ -4,14 +4,14 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use axum::extract::State;
-use axum::http::StatusCode;
 use axum::response::Response;
-use serde_json::json;
 
 use super::V2Api;
-use super::past_events::{PastEvent, PastEventWriter};
+use super::json::ok;
+use super::past_events::PastEventWriter;
+use super::types::{HistoryJson, PastEvent};
 use crate::api::state::HttpState;
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use tidings::net::driver::unix_ms;
 use tidings::registry::{EventStream, Registry};
@@ -94,12 +94,9 @@ pub(super) async fn history(State(api): State<V2Api>, query: QueryString) -> Res
     let is_wanted = |event: &&PastEvent| {
         event.number > after && query.text("service").is_none_or(|name| event.service.as_deref() == Some(name))
     };
-    let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).collect();
+    let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).cloned().collect();
     events.sort_by_key(|event| event.number);
-    let (now_ms, since_ms) = (unix_ms(), kept.complete_since_ms);
-    let all =
-        json!({ "schema_version": SCHEMA_VERSION, "now_ms": now_ms, "complete_since_ms": since_ms, "events": events });
-    Ok(answer(StatusCode::OK, &all))
+    Ok(ok(&HistoryJson { now_ms: unix_ms(), complete_since_ms: kept.complete_since_ms, events }))
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! `POST /v2/measure`: chooses members of each zone, has them probed, and sums up the round trips and the loss.
 
+use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,48 +9,28 @@ use std::time::Duration;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::json::millis;
+use super::json::ok;
+use super::types::{
+    MEASURE_MAX_MS, MEASURE_MIN_MS, MeasureRequestJson, MeasuredSettingJson, MeasuredZoneJson, MeasurementJson,
+    ProbedMemberJson, StallClassJson, StallsJson, millis,
+};
 use crate::api::state::HttpState;
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::error_response::ErrorResponse;
 use crate::http::request_json::RequestJson;
 use tidings::net::driver::StallSummary;
 use tidings_core::detector::STALL_MIN;
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::node::{MEASURE_FOR_MAX, MEASURED_MEMBERS_MAX, ProbeSeries, Tuning};
+use tidings_core::node::{MEASURED_MEMBERS_MAX, ProbeSeries, Tuning};
 use tidings_core::settings::{SETTINGS, SettingValue};
 use tidings_core::view::Status;
 
 /// Limit on the zones of a measurement: the agent's own and the largest others. It leaves four probed members for each.
 const MEASURED_ZONES_MAX: usize = 16;
 
-/// The shortest measurement, in milliseconds.
-const MEASURE_MIN_MS: u64 = 1_000;
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct MeasureBody {
-    duration_ms: u64,
-}
-
 /// A zone, and its present members.
 type ZoneMembers<'a> = (&'a str, Vec<&'a Member>);
-
-/// What the probes to one member show.
-#[derive(PartialEq, Eq, Default, Debug, Serialize)]
-struct ProbeFigures {
-    probes: usize,
-    lost: usize,
-    timely: usize,
-    late: usize,
-    late_max_us: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    rtt_us: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    deviation_us: Option<u64>,
-}
 
 pub(super) async fn measure(
     State(http): State<Arc<HttpState>>,
@@ -74,28 +55,26 @@ pub(super) async fn measure(
         .series
         .iter()
         .filter_map(|series| Some(probed_json(chosen.iter().find(|member| member.peer.id == series.peer.id)?, series)));
-    let zone_json = |(zone, members): &ZoneMembers<'_>| json!({ "zone": zone, "members": members.len() });
-    let body = json!({
-        "schema_version": SCHEMA_VERSION,
-        "cluster": &*http.cluster,
-        "from": &**http.registry.name(),
-        "duration_ms": if chosen.is_empty() { 0 } else { millis(lasts) },
-        "members": present.len(),
-        "unreachable": present.iter().filter(|member| member.state == MemberState::Unreachable).count(),
-        "zones": measured_zones.iter().map(zone_json).collect::<Vec<_>>(),
-        "zones_left_out": zones.len() - measured_zones.len(),
-        "probed": probed.collect::<Vec<_>>(),
-        "stalls": stalls_json(&measured.stalls),
-        "tuning": tuning_json(&measured.tuning),
-    });
-    Ok(answer(StatusCode::OK, &body))
+    let zone_json =
+        |(zone, members): &ZoneMembers<'_>| MeasuredZoneJson { zone: (*zone).to_owned(), members: members.len() };
+    Ok(ok(&MeasurementJson {
+        cluster: Arc::clone(&http.cluster),
+        from: Arc::clone(http.registry.name()),
+        duration_ms: if chosen.is_empty() { 0 } else { millis(lasts) },
+        members: present.len(),
+        unreachable: present.iter().filter(|member| member.state == MemberState::Unreachable).count(),
+        zones: measured_zones.iter().map(zone_json).collect(),
+        zones_left_out: zones.len() - measured_zones.len(),
+        probed: probed.collect(),
+        stalls: stalls_json(&measured.stalls),
+        tuning: tuning_json(&measured.tuning),
+    }))
 }
 
 fn duration(body: Value) -> Result<Duration, ErrorResponse> {
-    let MeasureBody { duration_ms } = super::write::read(body)?;
-    let max_ms = millis(MEASURE_FOR_MAX);
-    if !(MEASURE_MIN_MS..=max_ms).contains(&duration_ms) {
-        let text = format!("duration_ms must be {MEASURE_MIN_MS} to {max_ms}, not {duration_ms}");
+    let MeasureRequestJson { duration_ms } = super::write::read(body)?;
+    if !(MEASURE_MIN_MS..=MEASURE_MAX_MS).contains(&duration_ms) {
+        let text = format!("duration_ms must be {MEASURE_MIN_MS} to {MEASURE_MAX_MS}, not {duration_ms}");
         return Err(ErrorResponse::bad_request(text));
     }
     Ok(Duration::from_millis(duration_ms))
@@ -125,14 +104,13 @@ fn choose<'a>(zones: &[ZoneMembers<'a>], own: NodeId) -> Vec<&'a Member> {
     ranked.into_iter().take(MEASURED_MEMBERS_MAX).map(|(_, member)| member).collect()
 }
 
-fn probed_json(member: &Member, series: &ProbeSeries) -> Value {
-    let mut fields = json!(ProbeFigures::of(&series.rtts));
-    fields["member"] = json!(&*member.name);
-    fields["zone"] = json!(&*member.zone);
-    fields
+fn probed_json(member: &Member, series: &ProbeSeries) -> ProbedMemberJson {
+    let figures = ProbedMemberJson::of(&series.rtts);
+    ProbedMemberJson { member: member.name.to_string(), zone: member.zone.to_string(), ..figures }
 }
 
-impl ProbeFigures {
+impl ProbedMemberJson {
+    /// What the probes to one member show, without its name and zone.
     fn of(rtts: &[Option<Duration>]) -> Self {
         // The probes after the last answer do not count as lost, because the member may have stopped. That answer does
         // not count either: it was chosen for being one, and would make the loss seem lower.
@@ -152,27 +130,29 @@ impl ProbeFigures {
             late_max_us: late.last().map_or(0, |rtt| rtt - median),
             rtt_us: Some(mean),
             deviation_us: Some(timely.iter().map(|rtt| rtt.abs_diff(mean)).sum::<u64>() / timely.len() as u64),
+            ..Self::default()
         }
     }
 }
 
-fn stalls_json(stalls: &StallSummary) -> Value {
+fn stalls_json(stalls: &StallSummary) -> StallsJson {
     let classes = stalls.classes.iter();
-    let classes = classes.map(|class| json!({ "count": class.count, "longest_ms": millis(class.longest) }));
-    json!({
-        "observed_ms": millis(stalls.observed),
-        "min_ms": millis(STALL_MIN),
-        "sleep_ms": millis(stalls.sleep),
-        "classes": classes.collect::<Vec<_>>(),
-    })
+    StallsJson {
+        observed_ms: millis(stalls.observed),
+        min_ms: millis(STALL_MIN),
+        sleep_ms: millis(stalls.sleep),
+        classes: classes
+            .map(|class| StallClassJson { count: class.count, longest_ms: millis(class.longest) })
+            .collect(),
+    }
 }
 
-fn tuning_json(tuning: &Tuning) -> Value {
+fn tuning_json(tuning: &Tuning) -> BTreeMap<Cow<'static, str>, MeasuredSettingJson> {
     let value_json = |value| match value {
-        SettingValue::Span(_) => json!(value.to_string()),
-        SettingValue::Count(count) => json!(count),
+        SettingValue::Span(_) => MeasuredSettingJson::Span(value.to_string()),
+        SettingValue::Count(count) => MeasuredSettingJson::Count(count),
     };
-    SETTINGS.iter().map(|setting| (setting.name, value_json(setting.value(tuning)))).collect()
+    SETTINGS.iter().map(|setting| (setting.name.into(), value_json(setting.value(tuning)))).collect()
 }
 
 #[cfg(test)]
@@ -181,15 +161,15 @@ mod tests {
     use tidings_core::membership::{Generation, Peer};
 
     /// The figures of round trips in milliseconds, where 0 is a probe without an answer.
-    fn figures(rtts: &[u64]) -> ProbeFigures {
-        ProbeFigures::of(&rtts.iter().map(|&rtt| (rtt > 0).then(|| Duration::from_millis(rtt))).collect::<Vec<_>>())
+    fn figures(rtts: &[u64]) -> ProbedMemberJson {
+        ProbedMemberJson::of(&rtts.iter().map(|&rtt| (rtt > 0).then(|| Duration::from_millis(rtt))).collect::<Vec<_>>())
     }
 
     #[test]
     fn the_silence_of_a_member_that_has_stopped_is_no_loss() {
         let stopped = figures(&[2, 0, 4, 0, 3, 0, 0, 0, 0]);
         assert_eq!((stopped.probes, stopped.lost, stopped.rtt_us), (4, 2, Some(3_000)));
-        assert_eq!(figures(&[0, 0]), ProbeFigures::default());
+        assert_eq!(figures(&[0, 0]), ProbedMemberJson::default());
     }
 
     #[test]

@@ -11,6 +11,8 @@ mod past_events;
 mod query;
 mod read;
 mod tags;
+#[doc(hidden)]
+pub mod types;
 mod write;
 
 use std::collections::BTreeMap;

@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde_json::json;
 
+use super::json::{ok, record};
+use super::types::ChangedInstanceJson;
 use crate::api::operations::{member, metrics};
 use crate::api::state::HttpState;
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json};
+use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::services::owner::InstanceChange;
 use tidings::net::operator::{ChangedInstance, MemberSettings, TokenRule};
@@ -32,14 +33,12 @@ pub(super) async fn change_instance(
     let id = Key::from(id);
     let owner = if asked == ANY_MEMBER { only_owner(http, &id)? } else { member(http, asked)? };
     let changed = http.services.change_at(owner.peer.id, &id, change, http.asker()).await?;
-    let answer = json!({
-        "schema_version": SCHEMA_VERSION,
-        "done": format!("instance {:?} of {} {}", id.as_str(), owner.name, outcome(&changed)),
-        "member": &*owner.name,
-        "member_id": owner.peer.id.to_string(),
-        "record": changed.record,
-    });
-    Ok(json(StatusCode::OK, &answer))
+    Ok(ok(&ChangedInstanceJson {
+        done: format!("instance {:?} of {} {}", id.as_str(), owner.name, outcome(&changed)),
+        member: Arc::clone(&owner.name),
+        member_id: owner.peer.id.to_string(),
+        record: record(&Arc::new(changed.record)),
+    }))
 }
 
 /// The counters of the member that the query names, or else of this agent.

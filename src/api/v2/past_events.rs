@@ -6,32 +6,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::Serialize;
-
 use super::explain::why_not_serving;
+use super::types::PastEvent;
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::view::{Status, ViewReader};
 
-/// An event as `/v2/history` lists it.
-#[derive(Default, Debug, Serialize)]
-pub(super) struct PastEvent {
-    pub(super) number: u64,
-    pub(super) at_ms: u64,
-    event: &'static str,
-    text: String,
-    pub(super) service: Option<Arc<str>>,
-    namespace: Option<Arc<str>>,
-    group: Option<Arc<str>>,
-    instance: Option<Key>,
-    member_id: Option<String>,
-}
-
 impl PastEvent {
     pub(super) fn new(event: &'static str, text: impl Into<String>) -> Self {
-        Self { event, text: text.into(), ..Self::default() }
+        Self { event: event.into(), text: text.into(), ..Self::default() }
     }
 
     /// Whether the event is about a whole service or the network.

@@ -5,51 +5,36 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::Deserialize;
-use serde_json::json;
 
+use super::json::ok;
+use super::types::{TagsChangeJson, TagsJson, TagsReplacementJson};
 use super::write::read;
 use crate::api::state::HttpState;
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use tidings::registry::ChangeTagsError;
 use tidings_core::records::MemberTags;
 
 pub(super) async fn show(State(http): State<Arc<HttpState>>) -> Response {
-    with_tags(&http.registry.tags())
+    ok(&TagsJson { tags: http.registry.tags() })
 }
 
 pub(super) async fn replace(
     State(http): State<Arc<HttpState>>,
     RequestJson(body): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Body {
-        tags: MemberTags,
-    }
-    let Body { tags } = read(body)?;
+    let TagsReplacementJson { tags } = read(body)?;
     http.registry.set_tags(tags.clone()).await.map_err(refusal)?;
-    Ok(with_tags(&tags))
+    Ok(ok(&TagsJson { tags }))
 }
 
 pub(super) async fn change(
     State(http): State<Arc<HttpState>>,
     RequestJson(body): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Default, Deserialize)]
-    #[serde(default, deny_unknown_fields)]
-    struct Body {
-        set: MemberTags,
-        remove: Vec<String>,
-    }
-    let Body { set, remove } = read(body)?;
-    Ok(with_tags(&http.registry.change_tags(set, remove).await.map_err(refusal)?))
-}
-
-fn with_tags(tags: &MemberTags) -> Response {
-    answer(StatusCode::OK, &json!({ "schema_version": SCHEMA_VERSION, "tags": tags }))
+    let TagsChangeJson { set, remove } = read(body)?;
+    Ok(ok(&TagsJson { tags: http.registry.change_tags(set, remove).await.map_err(refusal)? }))
 }
 
 fn refusal(error: ChangeTagsError) -> ErrorResponse {

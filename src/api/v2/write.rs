@@ -7,47 +7,31 @@ use std::time::Duration;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::response::Response;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::Value;
 
-use super::json::millis;
+use super::json::ok;
 use super::other_members::change_instance;
 use super::read::local_instance;
+use super::types::{
+    CheckKindJson, CheckReportJson, CheckSpecJson, DRAIN_MAX_MS, DoneJson, DrainRequestJson, DrainedJson, JOIN_MAX_MS,
+    JoinRequestJson, JoinedJson, KeyJson, KeyRequestJson, KeysJson, MAINTENANCE_MAX_MS, MaintenanceRequestJson,
+    MemberKeysJson, REGISTRATIONS_MAX, RegistrationRequestJson, RegistrationsJson, UnconfirmedJson, WeightJson, millis,
+};
 use super::{JOIN_WAIT, addresses, drain_all, join_addresses};
 use crate::api::state::HttpState;
-use crate::checks::{
-    AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
-};
-use crate::http::error_response::{ErrorResponse, SCHEMA_VERSION, json as answer};
+use crate::checks::{AliasCheck, Check, CheckKind, CheckOutcome, GrpcCheck, HttpCheck, TlsVerification, UdpCheck};
+use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
-use crate::services::{ExistingInstance, Maintenance, Origin, ServiceDefinition};
+use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings::net::rotate::KeysError;
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
-use tidings_core::records::{Instance, InstanceStatus, Key};
-
-/// Maximum number of checks in one registration.
-const CHECKS_MAX: usize = 64;
-
-/// Maximum number of registrations in one request.
-const REGISTRATIONS_MAX: usize = 1_024;
-
-/// Longest timeout of a drain that a client can ask for, in milliseconds.
-const DRAIN_MAX_MS: u64 = 600_000;
-
-/// Longest time that a join request can wait, in milliseconds.
-const JOIN_MAX_MS: u64 = 60_000;
-
-/// Longest duration of a maintenance with an end: a year, in milliseconds.
-const MAINTENANCE_MAX_MS: u64 = 31_536_000_000;
-
-fn ok(value: &impl Serialize) -> Response {
-    answer(StatusCode::OK, value)
-}
+use tidings_core::records::{Endpoint, Host, Instance, InstanceError, Key};
 
 pub(super) fn done(text: impl Into<String>) -> Response {
-    ok(&json!({ "schema_version": SCHEMA_VERSION, "done": text.into() }))
+    ok(&DoneJson { done: text.into() })
 }
 
 /// Parses a request body as the type that the handler expects. Accepts `3.0` for a whole number, because JSON does not
@@ -99,81 +83,16 @@ fn check_range(what: &str, value: Option<u64>, min: u64, max: u64) -> Result<Opt
     }
 }
 
-/// The body of a registration: the fields of an instance, and its checks.
-#[derive(Deserialize)]
-struct RegistrationBody {
-    #[serde(default)]
-    checks: Vec<CheckBody>,
-    #[serde(flatten)]
-    instance: serde_json::Map<String, Value>,
-}
-
-/// The fields of an instance that a client can set.
-const INSTANCE_FIELDS: [&str; 13] = [
-    "service",
-    "id",
-    "address",
-    "version",
-    "ports",
-    "addresses",
-    "tags",
-    "meta",
-    "weight",
-    "group",
-    "namespace",
-    "zone",
-    "protocol",
-];
-
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "lowercase")]
-enum CheckKindName {
-    Ttl,
-    Http,
-    Tcp,
-    Udp,
-    Grpc,
-    Alias,
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct CheckBody {
-    kind: CheckKindName,
-    id: Option<String>,
-    name: Option<String>,
-    notes: Option<String>,
-    target: Option<String>,
-    ttl_ms: Option<u64>,
-    interval_ms: Option<u64>,
-    timeout_ms: Option<u64>,
-    method: Option<String>,
-    #[serde(default)]
-    headers: std::collections::BTreeMap<String, Vec<String>>,
-    #[serde(default)]
-    body: String,
-    #[serde(default)]
-    tls: bool,
-    #[serde(default)]
-    tls_skip_verify: bool,
-    tls_server_name: Option<String>,
-    status: Option<Level>,
-    successes_before_passing: Option<u32>,
-    failures_before_warning: Option<u32>,
-    failures_before_critical: Option<u32>,
-    deregister_critical_after_ms: Option<u64>,
-}
-
-impl CheckBody {
+impl CheckSpecJson {
     fn kind(&self) -> Result<CheckKind, ErrorResponse> {
         let target = || self.target.clone().ok_or_else(|| ErrorResponse::bad_request("the check needs a target"));
         let tls = || TlsVerification { skips_verify: self.tls_skip_verify, server_name: self.tls_server_name.clone() };
         Ok(match self.kind {
-            CheckKindName::Ttl => {
+            CheckKindJson::Ttl => {
                 let ttl = self.ttl_ms.ok_or_else(|| ErrorResponse::bad_request("a check of kind ttl needs ttl_ms"))?;
                 CheckKind::Ttl { ttl: Duration::from_millis(ttl) }
             }
-            CheckKindName::Http => {
+            CheckKindJson::Http => {
                 let mut http = HttpCheck::new(target()?);
                 http.method = self.method.clone().unwrap_or(http.method);
                 http.headers.clone_from(&self.headers);
@@ -181,25 +100,25 @@ impl CheckBody {
                 http.tls = tls();
                 CheckKind::Http(http)
             }
-            CheckKindName::Tcp => CheckKind::Tcp { addr: target()? },
-            CheckKindName::Udp => {
+            CheckKindJson::Tcp => CheckKind::Tcp { addr: target()? },
+            CheckKindJson::Udp => {
                 CheckKind::Udp(UdpCheck { addr: target()?, payload: self.body.clone(), must_answer: false })
             }
-            CheckKindName::Grpc => {
+            CheckKindJson::Grpc => {
                 let target = target()?;
                 let (addr, service) = target.split_once('/').unwrap_or((&target, ""));
                 let tls = self.tls.then(tls);
                 CheckKind::Grpc(GrpcCheck { addr: addr.to_owned(), service: service.to_owned(), tls })
             }
-            CheckKindName::Alias => CheckKind::Alias(AliasCheck { instance: Some(target()?), member: None }),
+            CheckKindJson::Alias => CheckKind::Alias(AliasCheck { instance: Some(target()?), member: None }),
         })
     }
 
     fn into_check(self) -> Result<Check, ErrorResponse> {
         let mut check = Check::new(self.kind()?);
-        check.id = Arc::from(self.id.unwrap_or_default());
-        check.name = Arc::from(self.name.unwrap_or_default());
-        check.notes = Arc::from(self.notes.unwrap_or_default());
+        check.id = Arc::from(self.id);
+        check.name = Arc::from(self.name);
+        check.notes = Arc::from(self.notes);
         if let Some(interval) = self.interval_ms {
             check.interval = Duration::from_millis(interval);
         }
@@ -218,34 +137,42 @@ impl CheckBody {
 }
 
 fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
-    let RegistrationBody { checks, mut instance } = read(said)?;
-    if let Some(wrong) = instance.keys().find(|key| !INSTANCE_FIELDS.contains(&key.as_str())) {
-        return Err(ErrorResponse::bad_request(format!("the body: unknown field {wrong:?}")));
-    }
+    let mut request: RegistrationRequestJson = read(said)?;
+    let checks = std::mem::take(&mut request.checks);
     if checks.len() > CHECKS_MAX {
         return Err(ErrorResponse::bad_request(format!("{} checks, the limit is {CHECKS_MAX}", checks.len())));
     }
-    if let Some(Value::Object(address)) = instance.get_mut("address") {
-        let host = address.entry("host").or_insert_with(|| json!(""));
-        if *host == "" {
-            *host = json!(tidings::Host::WILDCARD);
-        }
-    }
-    let mut instance: Instance = read(Value::Object(instance))?;
     if let Some(id) = id {
-        if !instance.id.is_member() && instance.id.as_str() != id {
-            return Err(ErrorResponse::bad_request(format!("the body has the id {:?}", instance.id.as_str())));
+        if !request.id.is_empty() && request.id != id {
+            return Err(ErrorResponse::bad_request(format!("the body has the id {:?}", request.id)));
         }
-        instance.id = Key::from(id);
+        id.clone_into(&mut request.id);
     }
-    instance.status = InstanceStatus::Passing;
-    instance.registered_at = 0;
-    instance.check().map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
+    let instance = instance(request).map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
     let mut offer = ServiceDefinition::new(instance, Origin::Client);
     for check in checks {
         offer.checks.push(check.into_check()?);
     }
     Ok(offer)
+}
+
+fn instance(request: RegistrationRequestJson) -> Result<Instance, InstanceError> {
+    let RegistrationRequestJson { id, address, weight, fields, checks: _ } = request;
+    let host = address.host.filter(|host| !matches!(host, Host::Name(name) if name.is_empty()));
+    let address = Endpoint { host: host.unwrap_or(Host::WILDCARD), port: address.port };
+    let mut instance = Instance::new(fields.service, address)?.with_id(&id);
+    instance.weight = weight.unwrap_or(Instance::WEIGHT_DEFAULT);
+    instance.version = fields.version;
+    instance.ports = fields.ports;
+    instance.addresses = fields.addresses;
+    instance.tags = fields.tags;
+    instance.meta = fields.meta;
+    instance.group = fields.group;
+    instance.namespace = fields.namespace;
+    instance.zone = fields.zone;
+    instance.protocol = fields.protocol;
+    instance.check()?;
+    Ok(instance)
 }
 
 async fn register(http: &HttpState, offer: ServiceDefinition) -> Result<Response, ErrorResponse> {
@@ -276,7 +203,7 @@ async fn register_all(http: &HttpState, entries: Vec<Value>) -> Result<Response,
         None => refused.error.into(),
     })?;
     let registrations: Vec<_> = locals.iter().map(|local| super::json::local_instance(local)).collect();
-    Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "registrations": registrations })))
+    Ok(ok(&RegistrationsJson { registrations, maintenance: None }))
 }
 
 fn of_entry(index: usize, mut error: ErrorResponse) -> ErrorResponse {
@@ -310,12 +237,7 @@ pub(super) async fn weight(
     query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Wish {
-        weight: u32,
-    }
-    let Wish { weight } = read(said)?;
+    let WeightJson { weight } = read(said)?;
     if let Some(member) = query.value("member") {
         return change_instance(&http, member, &id, InstanceChange::Weight(weight)).await;
     }
@@ -325,14 +247,7 @@ pub(super) async fn weight(
 }
 
 fn maintenance(said: Value) -> Result<Maintenance, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Wish {
-        #[serde(default)]
-        reason: String,
-        for_ms: Option<u64>,
-    }
-    let Wish { reason, for_ms } = read(said)?;
+    let MaintenanceRequestJson { reason, for_ms } = read(said)?;
     let maintenance = Maintenance::new(reason);
     Ok(match check_range("for_ms", for_ms, 1, MAINTENANCE_MAX_MS)? {
         Some(millis) => maintenance.ends_after(Duration::from_millis(millis)),
@@ -382,12 +297,7 @@ pub(super) async fn end_maintenance_all(State(http): State<Arc<HttpState>>) -> R
 }
 
 fn drain_timeout(http: &HttpState, said: Value) -> Result<Duration, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Wish {
-        timeout_ms: Option<u64>,
-    }
-    let Wish { timeout_ms } = read(said)?;
+    let DrainRequestJson { timeout_ms } = read(said)?;
     let asked = check_range("timeout_ms", timeout_ms, 0, DRAIN_MAX_MS)?;
     Ok(asked.map_or_else(|| http.config.drain_timeout(), Duration::from_millis))
 }
@@ -412,14 +322,7 @@ pub(super) async fn report_check(
     Path(id): Path<String>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Word {
-        status: Level,
-        #[serde(default)]
-        output: String,
-    }
-    let Word { status, output } = read(said)?;
+    let CheckReportJson { status, output } = read(said)?;
     http.services.report(&id, CheckOutcome::new(status, output)).await?;
     Ok(done(format!("check {id:?} is {status}")))
 }
@@ -432,24 +335,21 @@ pub(super) async fn drain(
     Ok(ok(&drained_json(&drain_all(&http, timeout).await?)))
 }
 
-fn drained_json(drained: &Drained) -> Value {
-    let unconfirmed = drained.unconfirmed.iter().map(|one| {
-        json!({
-            "member": &*one.name,
-            "member_id": one.id.to_string(),
-            "addr": one.addr.to_string(),
-            "reason": one.reason.as_str(),
-        })
+fn drained_json(drained: &Drained) -> DrainedJson {
+    let unconfirmed = drained.unconfirmed.iter().map(|one| UnconfirmedJson {
+        member: Arc::clone(&one.name),
+        member_id: one.id.to_string(),
+        addr: one.addr.to_string(),
+        reason: one.reason.as_str().into(),
     });
-    json!({
-        "schema_version": SCHEMA_VERSION,
-        "clean": drained.is_clean(),
-        "confirmed": drained.confirmed,
-        "unconfirmed": unconfirmed.collect::<Vec<_>>(),
-        "calls_left": drained.calls_left,
-        "tasks_left": drained.tasks_left,
-        "took_ms": millis(drained.took),
-    })
+    DrainedJson {
+        clean: drained.is_clean(),
+        confirmed: drained.confirmed,
+        unconfirmed: unconfirmed.collect(),
+        calls_left: drained.calls_left,
+        tasks_left: drained.tasks_left,
+        took_ms: millis(drained.took),
+    }
 }
 
 pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
@@ -461,18 +361,12 @@ pub(super) async fn join(
     State(http): State<Arc<HttpState>>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Wish {
-        targets: Vec<String>,
-        timeout_ms: Option<u64>,
-    }
-    let Wish { targets, timeout_ms } = read(said)?;
+    let JoinRequestJson { targets, timeout_ms } = read(said)?;
     let wait = check_range("timeout_ms", timeout_ms, 0, JOIN_MAX_MS)?.map_or(JOIN_WAIT, Duration::from_millis);
     let targets: Vec<Cow<'_, str>> = targets.into_iter().map(Cow::Owned).collect();
     let addresses = addresses(&http, &targets).await?;
     let joined = join_addresses(&http, addresses.clone(), wait).await?;
-    Ok(ok(&json!({ "schema_version": SCHEMA_VERSION, "addresses": addresses, "joined": joined })))
+    Ok(ok(&JoinedJson { addresses, joined }))
 }
 
 impl From<KeysError> for ErrorResponse {
@@ -497,24 +391,16 @@ impl From<KeyConfirmationError> for ErrorResponse {
 }
 
 fn keys_response(status: &KeysStatus) -> Response {
-    let key = |key: &KeyInfo| json!({ "id": key.id, "fingerprint": format!("{:016x}", key.fingerprint), "in_use": key.is_in_use });
-    let members = status.members.iter().map(|member| {
-        let mut told = json!({
-            "member": &*member.name,
-            "member_id": member.id.to_string(),
-            "addr": member.addr.to_string(),
-        });
-        match &member.keys {
-            Ok(keys) => told["keys"] = keys.iter().map(key).collect(),
-            Err(why) => told["error"] = Value::from(why.to_string()),
-        }
-        told
+    let key =
+        |key: &KeyInfo| KeyJson { id: key.id, fingerprint: format!("{:016x}", key.fingerprint), in_use: key.is_in_use };
+    let members = status.members.iter().map(|member| MemberKeysJson {
+        member: Arc::clone(&member.name),
+        member_id: member.id.to_string(),
+        addr: member.addr.to_string(),
+        keys: member.keys.as_ref().ok().map(|keys| keys.iter().map(key).collect()),
+        error: member.keys.as_ref().err().map(ToString::to_string),
     });
-    ok(&json!({
-        "schema_version": SCHEMA_VERSION,
-        "keys": status.ours.iter().map(key).collect::<Vec<_>>(),
-        "members": members.collect::<Vec<_>>(),
-    }))
+    ok(&KeysJson { keys: status.ours.iter().map(key).collect(), members: members.collect() })
 }
 
 pub(super) async fn keys(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
@@ -525,12 +411,7 @@ pub(super) async fn add_key(
     State(http): State<Arc<HttpState>>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
-    #[derive(Deserialize)]
-    #[serde(deny_unknown_fields)]
-    struct Wish {
-        key: String,
-    }
-    let Wish { key } = read(said)?;
+    let KeyRequestJson { key } = read(said)?;
     // The error describes the problem without repeating the secret key.
     let key: ClusterKey =
         key.trim().parse().map_err(|error| ErrorResponse::bad_request(format!("the key: {error}")))?;
@@ -579,6 +460,8 @@ pub(super) async fn remove_key(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     #[test]

@@ -29,12 +29,13 @@ pub(in crate::cli) struct DiffArgs {
     b: AgentAddress,
 }
 
-const DIFFERENCES: &[Column] = &[
-    column("WHAT", |row| plain(row, "/what")),
-    column("NAME", |row| bold(row, "/name")),
-    column("FIELD", |row| plain(row, "/field")),
-    column("A", |row| state(row, "/a")),
-    column("B", |row| state(row, "/b")),
+// Views are compared as JSON, so that keys of newer agents are compared too.
+const DIFFERENCES: &[Column<Value>] = &[
+    column("WHAT", |row| plain(text(row, "/what"))),
+    column("NAME", |row| bold(text(row, "/name"))),
+    column("FIELD", |row| plain(text(row, "/field"))),
+    column("A", |row| state(text(row, "/a"))),
+    column("B", |row| state(text(row, "/b"))),
 ];
 
 pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailure> {
@@ -52,7 +53,7 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
     let stale: Vec<&str> = stale.map(|(name, _)| name).collect();
     let notice = (!stale.is_empty()).then(|| format!("{} shows only its last known state", stale.join(" and ")));
     let nothing = "both views are equal";
-    screen.show(&Sheet { whole: &whole, rows: found.iter().collect(), columns: DIFFERENCES, nothing, notice }).await?;
+    screen.show(&Sheet { whole: &whole, lines: &found, rows: &found, columns: DIFFERENCES, nothing, notice }).await?;
     if found.is_empty() {
         return Ok(());
     }

@@ -4,14 +4,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::OpenOptions;
 use std::io::Write as _;
-use std::net::{IpAddr, SocketAddr};
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use hyper::Method;
 use jiff::Timestamp;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 use tidings_agent::compat;
+use tidings_agent::v2::{
+    AgentJson, AgreementJson, InstanceJson, KeysJson, MemberJson, MembersJson, RttsJson, ServiceSummaryJson,
+    ServicesJson, StatsJson, ViewJson,
+};
+use tidings_core::membership::MemberState;
 use tokio::time::Instant;
 
 use super::super::exit::{CliFailure, Exit};
@@ -20,7 +26,7 @@ use super::Common;
 use super::http::{ASK_DOCTOR, AgentClient, percent_encoded};
 use super::read::EVERY_SERVICE;
 use super::settings::{ProtocolValues, protocol_of_all};
-use super::show::{Sheet, rows, state, text};
+use super::show::{member_state, state, text};
 use crate::cli::output::{jsonl, table};
 
 /// An answer of the agent that takes longer than this is reported as slow.
@@ -90,7 +96,7 @@ impl Grade {
 struct DoctorReport {
     findings: Vec<Value>,
     /// The number of unreachable members. Other checks ignore these members, because they are reported already.
-    unreachable: u64,
+    unreachable: usize,
 }
 
 impl DoctorReport {
@@ -113,16 +119,15 @@ pub(super) async fn run(args: DoctorArgs, output: &Output) -> Result<(), CliFail
     let (api, screen) = args.common.open(output)?;
     let report = run_checks(&api).await?;
     let whole = json!({ "agent": api.address().to_string(), "findings": report.findings });
-    let rows = rows(&whole, "/findings");
     if screen.is_table() {
         // The findings are not printed as a table, because a table would cut the advice.
-        for row in rows {
+        for row in &report.findings {
             for line in finding_lines(row) {
                 screen.line(line).await;
             }
         }
     } else {
-        screen.show(&Sheet { whole: &whole, rows, columns: &[], nothing: "", notice: None }).await?;
+        screen.show_data(&whole, &report.findings).await?;
     }
     match report.count(Grade::Wrong) {
         0 => Ok(()),
@@ -135,7 +140,7 @@ pub(super) async fn run(args: DoctorArgs, output: &Output) -> Result<(), CliFail
 
 /// Formats a finding for people, with the advice on a second line.
 fn finding_lines(finding: &Value) -> Vec<String> {
-    let (result, style) = state(finding, "/result");
+    let (result, style) = state(text(finding, "/result"));
     let (check, found) = (text(finding, "/check"), table::printable(&text(finding, "/found")));
     let mut lines = vec![format!("{style}{result:<7}\x1b[0m  {check:<11}  {found}")];
     match text(finding, "/next") {
@@ -169,40 +174,38 @@ async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFailure> {
             "tidings join HOST:PORT, or look at its log for refusals",
         ),
     }
-    let parts: [(&str, &str, AddFindings); 8] = [
-        ("member", "/v2/agent", about_itself),
-        ("members", "/v2/members", |report, members| {
-            about_members(report, members);
-            about_versions(report, members);
-        }),
-        ("agreement", "/v2/agreement", about_agreement),
-        ("services", EVERY_SERVICE, about_services),
-        ("addresses", "/v2/view", about_addresses),
-        ("round trips", "/v2/rtt", about_rtt),
-        ("counters", "/v2/stats", |report, stats| {
-            about_stats(report, stats);
-            about_restart(report, stats);
-        }),
-        ("keys", "/v2/keys", about_keys),
-    ];
-    for (check, path, about) in parts {
-        match api.get(path).await {
-            Ok(told) => about(&mut report, &told),
-            // If the agent refuses a request, the token has no rights, and the command ends. A refused request for the
-            // keys does not end it, because this request needs more rights than the others.
-            Err(failure) if failure.exit == Exit::Refused && check != "keys" => return Err(failure),
-            // The error already says what would help: a token, a key, or a running member.
-            Err(failure) => report.say(Grade::Skipped, check, failure.to_string().replace(ASK_DOCTOR, ""), ""),
-        }
-    }
-    if let Ok(members) = api.get("/v2/members").await {
+    examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
+    examine(&mut report, api, "members", "/v2/members", &[about_members, about_versions]).await?;
+    examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
+    examine(&mut report, api, "services", EVERY_SERVICE, &[about_services]).await?;
+    examine(&mut report, api, "addresses", "/v2/view", &[about_addresses]).await?;
+    examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
+    examine(&mut report, api, "counters", "/v2/stats", &[about_stats, about_restart]).await?;
+    examine(&mut report, api, "keys", "/v2/keys", &[about_keys]).await?;
+    if let Ok(members) = api.read("/v2/members").await {
         about_settings(&mut report, &protocol_of_all(api, &members).await);
     }
     Ok(report)
 }
 
-/// Adds findings about one answer of the agent.
-type AddFindings = fn(&mut DoctorReport, &Value);
+/// Reads an answer of the agent, and adds what each of `rules` finds in it.
+async fn examine<T: DeserializeOwned>(
+    report: &mut DoctorReport,
+    api: &AgentClient,
+    check: &str,
+    path: &str,
+    rules: &[fn(&mut DoctorReport, &T)],
+) -> Result<(), CliFailure> {
+    match api.read(path).await {
+        Ok(answer) => rules.iter().for_each(|rule| rule(report, &answer)),
+        // If the agent refuses a request, the token has no rights, and the command ends. A refused request for the keys
+        // does not end it, because this request needs more rights than the others.
+        Err(failure) if failure.exit == Exit::Refused && check != "keys" => return Err(failure),
+        // The error already says what would help: a token, a key, or a running member.
+        Err(failure) => report.say(Grade::Skipped, check, failure.to_string().replace(ASK_DOCTOR, ""), ""),
+    }
+    Ok(())
+}
 
 fn reached(report: &mut DoctorReport, api: &AgentClient, took: Duration) {
     let found = format!("{} answers after {:.1} ms", api.address(), took.as_secs_f64() * 1e3);
@@ -226,36 +229,40 @@ fn clock(report: &mut DoctorReport, date: Option<&str>, now: Timestamp) {
     }
 }
 
-fn about_itself(report: &mut DoctorReport, agent: &Value) {
-    let name = format!("{} in cluster {}", text(agent, "/member/member"), text(agent, "/cluster"));
-    if agent["isolated"] == true {
+fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
+    let name = format!("{} in cluster {}", agent.member.member, agent.cluster);
+    if agent.isolated {
         let next = "check UDP, both ways, between this machine and the others at the addresses of tidings members";
         report.say(Grade::Wrong, "network", format!("{name} reaches no other member"), next);
-    } else if agent["alone"] == true {
+    } else if agent.alone {
         let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another; \
             if all others are gone for good, stop the agent and remove member.jsonl from its data directory";
         report.say(Grade::Warn, "network", format!("{name} is alone: no member to join has answered"), next);
-    } else if agent.get("partition").is_some() {
+    } else if agent.partition.is_some() {
         let found = format!("a partition is suspected: many members became unreachable for {name} at once");
         let next = "check the network to the unreachable members; when it is repaired, they return by themselves";
         report.say(Grade::Wrong, "network", found, next);
     } else {
         report.ok("network", format!("{name} is neither isolated nor partitioned"));
     }
-    match text(agent, "/status").as_str() {
-        "ready" if agent["draining"] == true => {
+    match &*agent.status {
+        "ready" if agent.draining => {
             report.say(Grade::Warn, "member", "it is draining, and accepts no new work", "");
         }
-        "ready" => report.ok("member", format!("version {}, ready", text(agent, "/version"))),
+        "ready" => report.ok("member", format!("version {}, ready", agent.version)),
         status => {
             let next = "tidings join HOST:PORT; its log says why others refuse it";
-            report.say(Grade::Wrong, "member", format!("it is {status} {}", text(agent, "/stopped")), next);
+            report.say(
+                Grade::Wrong,
+                "member",
+                format!("it is {status} {}", agent.stopped.as_deref().unwrap_or_default()),
+                next,
+            );
         }
     }
-    let addr = text(agent, "/member/addr");
-    let is_loopback = addr.parse::<std::net::SocketAddr>().is_ok_and(|addr| addr.ip().is_loopback());
-    match agent["insecure"] == true {
-        _ if is_loopback => report.ok("security", "a loopback address: only this machine reaches it"),
+    let addr = agent.member.addr;
+    match agent.insecure {
+        _ if addr.ip().is_loopback() => report.ok("security", "a loopback address: only this machine reaches it"),
         true => report.say(
             Grade::Wrong,
             "security",
@@ -272,21 +279,21 @@ fn named(names: &[String]) -> String {
     format!("{}{more}", names.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", "))
 }
 
-fn about_members(report: &mut DoctorReport, members: &Value) {
-    let mut by_state = BTreeMap::<String, Vec<String>>::new();
+fn about_members(report: &mut DoctorReport, members: &MembersJson) {
+    let mut by_state = BTreeMap::<&str, Vec<String>>::new();
     // A member that is known to have ended is in no answer, like one that has left.
-    for member in rows(members, "/members").into_iter().filter(|member| member["ended"] != true) {
-        by_state.entry(super::show::member_state(member)).or_default().push(text(member, "/member"));
+    for member in members.members.iter().filter(|member| !member.ended) {
+        by_state.entry(member_state(member)).or_default().push(member.member.to_string());
     }
     let reachable = by_state.remove("reachable").unwrap_or_default().len();
     by_state.remove("left");
     if by_state.is_empty() {
         report.ok("members", format!("all {reachable} are reachable"));
     }
-    report.unreachable = by_state.get("unreachable").map_or(0, |names| names.len() as u64);
+    report.unreachable = by_state.get("unreachable").map_or(0, Vec::len);
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();
-        let (result, next) = match state.as_str() {
+        let (result, next) = match state {
             "restarting" => (Grade::Warn, format!("wait until {first} is back before you restart another agent")),
             "suspect" => (Grade::Warn, format!("tidings explain {first}: others may still reach it")),
             "down" => (Grade::Wrong, format!("start it again; if it is gone for good, tidings forget {first}")),
@@ -296,13 +303,11 @@ fn about_members(report: &mut DoctorReport, members: &Value) {
     }
 }
 
-fn about_versions(report: &mut DoctorReport, members: &Value) {
-    let members: Vec<&Value> =
-        rows(members, "/members").into_iter().filter(|member| member["state"] == "reachable").collect();
-    let software: BTreeSet<String> = members.iter().map(|member| text(member, "/software")).collect();
-    let bound = |member: &&&Value, path: &str| member.pointer(path).and_then(Value::as_u64);
-    let oldest = members.iter().filter_map(|member| bound(&member, "/wire/0")).max().unwrap_or_default();
-    let newest = members.iter().filter_map(|member| bound(&member, "/wire/1")).min().unwrap_or_default();
+fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
+    let members: Vec<_> = members.members.iter().filter(|member| member.state == MemberState::Reachable).collect();
+    let software: BTreeSet<String> = members.iter().map(|member| member.software.to_string()).collect();
+    let oldest = members.iter().map(|member| member.wire[0]).max().unwrap_or_default();
+    let newest = members.iter().map(|member| member.wire[1]).min().unwrap_or_default();
     let all: Vec<String> = software.into_iter().collect();
     if oldest > newest {
         let found = format!("wire versions do not overlap: some need {oldest}, some speak only up to {newest}");
@@ -349,9 +354,8 @@ fn about_settings(report: &mut DoctorReport, told: &BTreeMap<String, Option<Prot
     }
 }
 
-fn about_agreement(report: &mut DoctorReport, agreement: &Value) {
-    let count = |of: &str| agreement[of].as_u64().unwrap_or_default();
-    let (agreeing, members) = (count("agreeing"), count("members"));
+fn about_agreement(report: &mut DoctorReport, agreement: &AgreementJson) {
+    let AgreementJson { agreeing, members, .. } = *agreement;
     let found = format!("{agreeing} of {members} members have the same view");
     match members.saturating_sub(agreeing) {
         0 => report.ok("agreement", found),
@@ -367,19 +371,18 @@ fn about_agreement(report: &mut DoctorReport, agreement: &Value) {
 
 /// Returns the service as arguments for `tidings get`: its name, and the namespace and group of its instances if they
 /// have one.
-fn get_arguments(service: &Value) -> String {
-    let named = [("--namespace", "/namespace"), ("--group", "/group")];
-    let named = named.map(|(flag, path)| (flag, text(service, path))).into_iter().filter(|(_, name)| !name.is_empty());
-    named.fold(text(service, "/service"), |words, (flag, name)| format!("{words} {flag} {name}"))
+fn get_arguments(service: &ServiceSummaryJson) -> String {
+    let named = [("--namespace", &service.namespace), ("--group", &service.group)];
+    let named = named.into_iter().filter_map(|(flag, name)| Some((flag, name.as_ref()?)));
+    named.fold(service.service.to_string(), |words, (flag, name)| format!("{words} {flag} {name}"))
 }
 
-fn about_services(report: &mut DoctorReport, services: &Value) {
-    let services = rows(services, "/services");
-    let names = |is_meant: &dyn Fn(&Value) -> bool| -> Vec<String> {
-        services.iter().filter(|row| is_meant(row)).map(|row| get_arguments(row)).collect()
+fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
+    let names = |is_meant: &dyn Fn(&ServiceSummaryJson) -> bool| -> Vec<String> {
+        services.services.iter().filter(|row| is_meant(row)).map(get_arguments).collect()
     };
-    let dead = names(&|row| row["healthy"] == 0);
-    let kept = names(&|row| row.get("kept").is_some());
+    let dead = names(&|row| row.healthy == 0);
+    let kept = names(&|row| row.kept.is_some());
     if let Some(first) = kept.first() {
         let found = format!("the last known good instances are kept: {}", named(&kept));
         report.say(Grade::Wrong, "services", found, format!("most instances were lost at once; tidings get {first}"));
@@ -395,18 +398,17 @@ fn about_services(report: &mut DoctorReport, services: &Value) {
 }
 
 /// An instance on loopback cannot be reached from other machines. There, a call may even reach another program.
-fn about_addresses(report: &mut DoctorReport, view: &Value) {
+fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
     let is_loopback =
         |host: &str| host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.to_canonical().is_loopback());
-    let machine = |row: &Value| text(row, "/addr").parse().ok().map(|addr: SocketAddr| addr.ip().to_canonical());
-    let members = rows(view, "/members");
-    let own = members.iter().copied().find(|row| row["is_self"] == true).and_then(machine);
-    let is_remote = |row: &&Value| machine(row).is_some_and(|ip| !ip.is_loopback() && Some(ip) != own);
-    let remote: BTreeSet<String> = members.into_iter().filter(is_remote).map(|row| text(row, "/member_id")).collect();
+    let machine = |member: &MemberJson| member.addr.ip().to_canonical();
+    let own = view.members.iter().find(|member| member.is_self).map(machine);
+    let is_remote = |member: &&MemberJson| !machine(member).is_loopback() && Some(machine(member)) != own;
+    let remote: BTreeSet<&String> = view.members.iter().filter(is_remote).map(|member| &member.member_id).collect();
     let is_out_of_reach =
-        |row: &&Value| remote.contains(&text(row, "/member_id")) && is_loopback(&text(row, "/record/address/host"));
-    let shown = |row: &Value| format!("{} of {}", text(row, "/record/id"), text(row, "/member"));
-    let found: Vec<String> = rows(view, "/instances").into_iter().filter(is_out_of_reach).map(shown).collect();
+        |one: &&InstanceJson| remote.contains(&one.member_id) && is_loopback(&one.record.address.host.to_string());
+    let shown = |one: &InstanceJson| format!("{} of {}", one.record.id.as_str(), one.member);
+    let found: Vec<String> = view.instances.iter().filter(is_out_of_reach).map(shown).collect();
     if found.is_empty() {
         report.ok("addresses", "no instance of another machine is on loopback");
     } else {
@@ -416,15 +418,10 @@ fn about_addresses(report: &mut DoctorReport, view: &Value) {
     }
 }
 
-fn about_rtt(report: &mut DoctorReport, rtts: &Value) {
-    let micros = |row: &&Value| row.get("rtt_us").and_then(Value::as_u64);
-    let rows = rows(rtts, "/members");
-    let slow: Vec<String> = rows
-        .iter()
-        .filter(|row| micros(row).is_some_and(|micros| micros > RTT_MICROS_MAX))
-        .map(|row| text(row, "/member"))
-        .collect();
-    let slowest = rows.iter().filter_map(micros).max().unwrap_or_default() as f64 / 1e3;
+fn about_rtt(report: &mut DoctorReport, rtts: &RttsJson) {
+    let slow = rtts.members.iter().filter(|row| row.rtt_us.is_some_and(|micros| micros > RTT_MICROS_MAX));
+    let slow: Vec<String> = slow.map(|row| row.member.to_string()).collect();
+    let slowest = rtts.members.iter().filter_map(|row| row.rtt_us).max().unwrap_or_default() as f64 / 1e3;
     if slow.is_empty() {
         report.ok("round trips", format!("the longest takes {slowest:.1} ms"));
     } else {
@@ -433,12 +430,12 @@ fn about_rtt(report: &mut DoctorReport, rtts: &Value) {
     }
 }
 
-fn about_stats(report: &mut DoctorReport, stats: &Value) {
-    let of = |name: &str| stats.pointer(&format!("/stats/{name}")).and_then(Value::as_u64).unwrap_or_default();
+fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
+    let of = |name: &str| stats.stats.get(name).copied().unwrap_or_default();
     let listed = |names: &[&str]| -> Vec<String> {
         names.iter().filter(|name| of(name) > 0).map(|name| format!("{name}={}", of(name))).collect()
     };
-    let answered = stats.pointer("/stats/probes_answered_permille").and_then(Value::as_u64);
+    let answered = stats.stats.get("probes_answered_permille").copied();
     match answered {
         None => {}
         // Nobody answers the probes of an unreachable member, which is reported already.
@@ -506,7 +503,7 @@ fn about_stats(report: &mut DoctorReport, stats: &Value) {
 }
 
 /// Reports data that a restart of the agent would lose, or that was lost at its last start.
-fn about_restart(report: &mut DoctorReport, stats: &Value) {
+fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
     let causes = [
         (
             "state_hanging",
@@ -534,7 +531,7 @@ fn about_restart(report: &mut DoctorReport, stats: &Value) {
             "its log names the damaged original; look at the disk",
         ),
     ];
-    let is_so = |name: &str| stats.pointer(&format!("/stats/{name}")).and_then(Value::as_u64) > Some(0);
+    let is_so = |name: &str| stats.stats.get(name).is_some_and(|count| *count > 0);
     let found: Vec<_> = causes.into_iter().filter(|(name, ..)| is_so(name)).collect();
     if found.is_empty() {
         report.ok("restart", "nothing is lost at a restart");
@@ -544,17 +541,14 @@ fn about_restart(report: &mut DoctorReport, stats: &Value) {
     }
 }
 
-fn about_keys(report: &mut DoctorReport, keys: &Value) {
-    let silent: Vec<String> = rows(keys, "/members")
-        .into_iter()
-        .filter(|member| member.get("error").is_some())
-        .map(|member| text(member, "/member"))
-        .collect();
+fn about_keys(report: &mut DoctorReport, keys: &KeysJson) {
+    let silent = keys.members.iter().filter(|member| member.error.is_some());
+    let silent: Vec<String> = silent.map(|member| member.member.to_string()).collect();
     if !silent.is_empty() {
         report.say(Grade::Warn, "keys", format!("did not answer: {}", named(&silent)), "tidings keys says why");
         return;
     }
-    match super::keys::missing_keys_notice(&super::keys::by_member(keys)) {
+    match super::keys::missing_keys_notice(keys) {
         None => report.ok("keys", "every member has the same keys"),
         Some(found) => report.say(Grade::Wrong, "keys", found, "tidings keys shows which; tidings keys add adds them"),
     }
@@ -585,8 +579,9 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         let part = part.split('?').next().unwrap_or(part);
         bundle.insert(part.to_owned(), got.unwrap_or_else(|failure| json!({ "failed": failure.to_string() })));
     }
-    let doubtful = rows(&bundle["members"], "/members").into_iter().filter(|member| member["state"] != "reachable");
-    let ids: Vec<String> = doubtful.map(|member| text(member, "/member_id")).take(HISTORIES_MAX).collect();
+    let members = api.typed::<MembersJson>(&bundle["members"]).map(|all| all.members).unwrap_or_default();
+    let doubtful = members.into_iter().filter(|member| member.state != MemberState::Reachable);
+    let ids = doubtful.map(|member| member.member_id).take(HISTORIES_MAX);
     let mut histories = Vec::new();
     for id in ids {
         let history = api.get(&format!("/v2/members/{}/explain", percent_encoded(&id))).await;
@@ -596,9 +591,9 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
     compat::json::add_to_debug_file(&mut bundle);
     // If its member has stopped, an agent does not tell the name of the member. The file is then named after the
     // address of the agent.
-    let name = match text(&bundle["agent"], "/member/member") {
-        name if name.is_empty() => api.address().to_string().rsplit('/').next().unwrap_or_default().to_owned(),
-        name => name,
+    let name = match api.typed::<AgentJson>(&bundle["agent"]) {
+        Ok(agent) => agent.member.member.to_string(),
+        Err(_) => api.address().to_string().rsplit('/').next().unwrap_or_default().to_owned(),
     };
     let member: String =
         name.chars().map(|c| if c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.') { c } else { '_' }).collect();
@@ -610,13 +605,22 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
     let mut file = OpenOptions::new().write(true).create_new(true).open(&path).map_err(failed)?;
     let text = format!("{:#}\n", Value::Object(bundle));
     file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
-    let done = json!({ "done": format!("wrote {} ({} KiB)", path.display(), text.len() / 1_024), "file": path });
-    screen.done(&done).await
+    let done = format!("wrote {} ({} KiB)", path.display(), text.len() / 1_024);
+    screen.result(&done, &json!({ "done": done, "file": path })).await
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::fixture::{self, typed};
     use super::*;
+
+    fn list(members: &[Value]) -> MembersJson {
+        typed(json!({ "stale": false, "members": members.iter().cloned().map(fixture::member).collect::<Vec<_>>() }))
+    }
+
+    fn counters(stats: Value) -> StatsJson {
+        typed(json!({ "stats": stats, "http": {} }))
+    }
 
     fn found(look: impl FnOnce(&mut DoctorReport)) -> Vec<(String, String)> {
         let mut report = DoctorReport::default();
@@ -628,7 +632,7 @@ mod tests {
     fn members_that_are_not_reachable_are_named_with_what_to_do() {
         let member = |name: &str, state: &str| json!({ "member": name, "state": state });
         let states = [("a", "reachable"), ("b", "suspect"), ("c", "unreachable"), ("d", "down")];
-        let members = json!({ "members": states.map(|(name, state)| member(name, state)) });
+        let members = list(&states.map(|(name, state)| member(name, state)));
         let mut report = DoctorReport::default();
         about_members(&mut report, &members);
         assert_eq!((report.count(Grade::Wrong), report.count(Grade::Warn)), (2, 1));
@@ -639,17 +643,16 @@ mod tests {
         assert!(forgets("c"), "{:?}", report.findings);
         assert!(forgets("d"), "the instances of a silent member may be kept while it is down");
         let ended = json!({ "member": "c", "state": "down", "ended": true });
-        let well = json!({ "members": [member("a", "reachable"), member("b", "left"), ended] });
+        let well = list(&[member("a", "reachable"), member("b", "left"), ended]);
         assert_eq!(found(|report| about_members(report, &well)), [("ok".to_owned(), "all 1 are reachable".to_owned())]);
     }
 
     #[test]
     fn an_unreachable_member_is_not_reported_again_as_disagreeing() {
         let member = |name: &str, state: &str| json!({ "member": name, "state": state });
-        let agreement = json!({ "agreeing": 2, "members": 3 });
+        let agreement = typed(json!({ "agreeing": 2, "members": 3, "share": 0.7, "fingerprint": "" }));
         let look = |state: &str| {
-            let members =
-                json!({ "members": [member("a", "reachable"), member("b", "reachable"), member("c", state)] });
+            let members = list(&[member("a", "reachable"), member("b", "reachable"), member("c", state)]);
             let all = found(|report| {
                 about_members(report, &members);
                 about_agreement(report, &agreement);
@@ -667,7 +670,7 @@ mod tests {
         let member =
             |software: &str, wire: [u8; 2]| json!({ "state": "reachable", "software": software, "wire": wire });
         let look = |members: Vec<Value>| {
-            let members = json!({ "members": members });
+            let members = list(&members);
             found(|report| about_versions(report, &members))[0].0.clone()
         };
         assert_eq!(look(vec![member("1", [1, 1]), member("1", [1, 1])]), "ok");
@@ -677,14 +680,17 @@ mod tests {
 
     #[test]
     fn a_suspected_partition_is_reported() {
-        let agent = json!({ "status": "ready", "partition": { "lost": 3, "kept": 2 } });
+        let partition = json!({ "lost": 3, "kept": 2, "lost_names": [], "kept_names": [], "zones": {} });
+        let agent = typed(fixture::agent(json!({ "partition": partition })));
         let (result, told) = found(|report| about_itself(report, &agent)).swap_remove(0);
         assert!(result == "wrong" && told.contains("partition"), "{told}");
     }
 
     #[test]
     fn no_key_is_wrong_only_where_others_can_reach_the_port() {
-        let agent = |addr: &str| json!({ "status": "ready", "insecure": true, "member": { "addr": addr } });
+        let agent = |addr: &str| {
+            typed(fixture::agent(json!({ "insecure": true, "member": fixture::member(json!({ "addr": addr })) })))
+        };
         let last = |addr: &str| found(|report| about_itself(report, &agent(addr))).pop().expect("a finding").0;
         assert_eq!((last("127.0.0.1:7900").as_str(), last("10.0.0.1:7900").as_str()), ("ok", "wrong"));
     }
@@ -693,7 +699,7 @@ mod tests {
     fn what_a_restart_loses_is_told_with_the_option_that_helps() {
         let look = |value: u64| {
             let mut report = DoctorReport::default();
-            about_restart(&mut report, &json!({ "stats": { "agent_lost_at_restart": value } }));
+            about_restart(&mut report, &counters(json!({ "agent_lost_at_restart": value })));
             (text(&report.findings[0], "/result"), text(&report.findings[0], "/next"))
         };
         assert_eq!(look(0).0, "ok");
@@ -703,7 +709,7 @@ mod tests {
     #[test]
     fn refused_joins_are_no_warning_because_members_repeat_them() {
         let look = |name: &str| {
-            let stats = json!({ "stats": { name: 3 } });
+            let stats = counters(json!({ name: 3 }));
             found(|report| about_stats(report, &stats)).into_iter().filter(|(result, _)| result == "warn").count()
         };
         assert_eq!((look("stream_inbound_refused"), look("stream_inbound_requests_refused")), (0, 0));

@@ -1,12 +1,13 @@
 //! The commands that say why something is in its state, and what has happened.
 
-use serde_json::{Value, json};
+use tidings_agent::v2::{CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstancesJson};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
+use super::answer::Answer;
 use super::http::{AgentClient, percent_encoded};
 use super::read::member_result;
-use super::show::{Sheet, age, endpoint, rows, text};
+use super::show::{age, member_state};
 use super::{Common, Screen};
 use crate::cli::output::table;
 
@@ -35,15 +36,15 @@ pub(in crate::cli) struct HistoryArgs {
 
 pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let asked = api.get(&format!("/v2/members/{}/explain", percent_encoded(&args.name))).await;
+    let asked = api.read(&format!("/v2/members/{}/explain", percent_encoded(&args.name))).await;
     let is_no_member = asked.as_ref().is_err_and(|failure| failure.exit == Exit::NotFound);
     if is_no_member && explain_instances(&api, &screen, &args.name).await? {
         return Ok(());
     }
-    let whole = member_result(&api, &args.name, asked).await?;
-    let [name, addr] = ["/member", "/addr"].map(|field| text(&whole["member"], field));
-    let state = super::show::member_state(&whole["member"]);
-    show(&screen, format!("{name} at {addr} is {state}"), &whole).await?;
+    let answer: Answer<ExplanationJson> = member_result(&api, &args.name, asked).await?;
+    let member = &answer.member;
+    let title = format!("{} at {} is {}", member.member, member.addr, member_state(member));
+    show(&screen, title, &answer, &answer.cause).await?;
     // A service may have the name of a member.
     if screen.is_table() {
         explain_instances(&api, &screen, &args.name).await?;
@@ -53,17 +54,17 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
 
 /// Explains the instances with this id, or of this service. Returns whether there are any.
 async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
-    let all = api.get("/v2/instances?namespace=*").await?;
-    let mut found = rows(&all, "/instances");
-    found.retain(|one| one["record"]["id"] == name || one["record"]["service"] == name);
-    if found.iter().any(|one| one["healthy"] == false) {
-        found.retain(|one| one["healthy"] == false);
+    let InstancesJson { instances: mut found, .. } = api.read("/v2/instances?namespace=*").await?;
+    found.retain(|one| one.record.id.as_str() == name || *one.record.service == *name);
+    if found.iter().any(|one| !one.healthy) {
+        found.retain(|one| !one.healthy);
     }
     for one in found.iter().take(EXPLAINED_MAX) {
-        let (owner, id) = (text(one, "/member_id"), text(one, "/record/id"));
-        let whole = api.get(&format!("/v2/members/{owner}/instances/{}/explain", percent_encoded(&id))).await?;
-        let calls = if whole["instance"]["healthy"] == true { "calls" } else { "no calls" };
-        show(screen, format!("{id} at {} gets {calls}", endpoint(one, "/record/address").0), &whole).await?;
+        let id = one.record.id.as_str();
+        let path = format!("/v2/members/{}/instances/{}/explain", one.member_id, percent_encoded(id));
+        let answer: Answer<InstanceExplanationJson> = api.read(&path).await?;
+        let calls = if answer.instance.healthy { "calls" } else { "no calls" };
+        show(screen, format!("{id} at {} gets {calls}", one.record.address), &answer, &answer.cause).await?;
     }
     if found.len() > EXPLAINED_MAX && screen.is_table() {
         screen.line(format!("and {} more; tidings get lists all", found.len() - EXPLAINED_MAX)).await;
@@ -71,51 +72,45 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     Ok(!found.is_empty())
 }
 
-async fn show(screen: &Screen<'_>, title: String, whole: &Value) -> Result<(), CliFailure> {
-    let steps = rows(whole, "/history");
+async fn show<T>(screen: &Screen<'_>, title: String, answer: &Answer<T>, cause: &CauseJson) -> Result<(), CliFailure> {
     if !screen.is_table() {
-        return screen.show(&Sheet { whole, rows: steps, columns: &[], nothing: "", notice: None }).await.map(drop);
+        return screen.show_data(&answer.json, answer.json_list("history")).await;
     }
     screen.line(format!("{}{}\x1b[0m", table::BOLD, table::printable(&title))).await;
-    for (label, field) in [("Why", "reason"), ("Note", "missing")] {
-        if let Some(words) = whole[field].as_str() {
+    for (label, words) in [("Why", &cause.reason), ("Note", &cause.missing)] {
+        if let Some(words) = words {
             screen.line(format!("{label}: {}", table::printable(words))).await;
         }
     }
-    if !steps.is_empty() {
-        screen.line(format!("As {} saw it:", table::printable(&text(whole, "/told_by")))).await;
+    if !cause.history.is_empty() {
+        screen.line(format!("As {} saw it:", table::printable(&cause.told_by))).await;
     }
-    for step in steps {
-        screen.line(step_line(step)).await;
+    for step in &cause.history {
+        screen.line(step_line(step.ago_ms, &step.what)).await;
     }
     Ok(())
 }
 
 /// A sentence with its age. A table would cut it off at the width of the terminal.
-fn step_line(step: &Value) -> String {
-    format!("{:>8} ago  {}", age(step, "/ago_ms").0, table::printable(&text(step, "/what")))
+fn step_line(ago_ms: u64, what: &str) -> String {
+    format!("{:>8} ago  {}", age(ago_ms), table::printable(what))
 }
 
 pub(super) async fn history(args: HistoryArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let service = args.service.unwrap_or_default();
-    let whole = api.get(&format!("/v2/history?service={}", percent_encoded(&service))).await?;
-    let events = rows(&whole, "/events");
+    let answer: Answer<HistoryJson> = api.read(&format!("/v2/history?service={}", percent_encoded(&service))).await?;
     if !screen.is_table() {
-        return screen
-            .show(&Sheet { whole: &whole, rows: events, columns: &[], nothing: "", notice: None })
-            .await
-            .map(drop);
+        return screen.show_data(&answer.json, answer.json_list("events")).await;
     }
-    if events.is_empty() && !service.is_empty() {
+    if answer.events.is_empty() && !service.is_empty() {
         screen.line(format!("no events of a service {service:?} are kept; without a name, all events are shown")).await;
     }
-    let complete = json!({ "at_ms": whole["complete_since_ms"], "text": "(the list is complete from here on)" });
-    let mut events: Vec<_> = [&complete].into_iter().chain(events).collect();
-    events.sort_by_key(|event| event["at_ms"].as_u64());
-    for event in events {
-        let ago_ms = whole["now_ms"].as_u64().zip(event["at_ms"].as_u64()).map(|(now, at)| now.saturating_sub(at));
-        screen.line(step_line(&json!({ "ago_ms": ago_ms, "what": event["text"] }))).await;
+    let mut events = vec![(answer.complete_since_ms, "(the list is complete from here on)")];
+    events.extend(answer.events.iter().map(|event| (event.at_ms, event.text.as_str())));
+    events.sort_by_key(|(at_ms, _)| *at_ms);
+    for (at_ms, text) in events {
+        screen.line(step_line(answer.now_ms.saturating_sub(at_ms), text)).await;
     }
     Ok(())
 }

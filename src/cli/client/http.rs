@@ -12,7 +12,9 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, ServerName};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tidings_agent::v2::ErrorJson;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -160,17 +162,26 @@ impl AgentClient {
         &self.address
     }
 
-    /// Sends a GET request for `path` and returns the JSON body of the response.
+    /// Sends a GET request for `path` and returns the body of the response.
     ///
     /// # Errors
     /// The reason why the request failed, with the exit code and what to do next.
-    pub(super) async fn get(&self, path: &str) -> Result<Value, CliFailure> {
+    pub(super) async fn read<T: DeserializeOwned>(&self, path: &str) -> Result<T, CliFailure> {
         Ok(self.get_newer(path, None).await?.1)
     }
 
-    /// Sends a GET request for `path` and returns the index of the state and the JSON body. If `index` is given, the
-    /// agent answers when its state is newer than this index, but after [`LONG_POLL`] at the latest.
-    pub(super) async fn get_newer(&self, path: &str, index: Option<u64>) -> Result<(Option<u64>, Value), CliFailure> {
+    /// Like [`read`](Self::read), for a body that is only passed on or compared.
+    pub(super) async fn get(&self, path: &str) -> Result<Value, CliFailure> {
+        self.read(path).await
+    }
+
+    /// Sends a GET request for `path` and returns the index of the state and the body. If `index` is given, the agent
+    /// answers when its state is newer than this index, but after [`LONG_POLL`] at the latest.
+    pub(super) async fn get_newer<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        index: Option<u64>,
+    ) -> Result<(Option<u64>, T), CliFailure> {
         let (path, patience) = match index {
             None => (path.to_owned(), Duration::ZERO),
             Some(index) => {
@@ -183,13 +194,13 @@ impl AgentClient {
     }
 
     /// Sends a request and returns the JSON body. `patience` is added to the usual time limit.
-    pub(super) async fn send(
+    pub(super) async fn send<T: DeserializeOwned>(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
         patience: Duration,
-    ) -> Result<Value, CliFailure> {
+    ) -> Result<T, CliFailure> {
         let answer = self.send_checked(method, path, body, patience).await?;
         self.json(&answer.body)
     }
@@ -319,19 +330,25 @@ impl AgentClient {
         Ok(config)
     }
 
-    fn json(&self, body: &[u8]) -> Result<Value, CliFailure> {
-        serde_json::from_slice(body).map_err(|error| {
-            let next = "is it a tidings agent, of this version?";
-            CliFailure::new(Exit::Failed, format!("the answer of {} is not JSON: {error}; {next}", self.address))
-        })
+    fn json<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, CliFailure> {
+        serde_json::from_slice(body).map_err(|error| self.unreadable(&error))
+    }
+
+    /// Reads JSON that the agent has sent as a type of `/v2`.
+    pub(super) fn typed<T: DeserializeOwned>(&self, json: &Value) -> Result<T, CliFailure> {
+        T::deserialize(json).map_err(|error| self.unreadable(&error))
+    }
+
+    fn unreadable(&self, error: &serde_json::Error) -> CliFailure {
+        let what = if error.is_data() { "is not as expected" } else { "is not JSON" };
+        let next = "is it a tidings agent, of this version?";
+        CliFailure::new(Exit::Failed, format!("the answer of {} {what}: {error}; {next}", self.address))
     }
 
     /// Creates the error for a response with a status of 400 or above.
     fn status_failure(&self, status: StatusCode, body: &[u8]) -> CliFailure {
-        let told: Option<Value> = serde_json::from_slice(body).ok();
-        let told = told.as_ref().map(|told| &told["error"]);
-        let message = told.and_then(|told| told["message"].as_str().map(str::to_owned));
-        let message = message.unwrap_or_else(|| {
+        let told = serde_json::from_slice::<ErrorJson>(body).ok().map(|told| told.error);
+        let message = told.as_ref().map(|told| told.message.clone()).unwrap_or_else(|| {
             let text = String::from_utf8_lossy(body);
             let line = text.trim().lines().next().unwrap_or_default();
             let words = if line.is_empty() { status.to_string() } else { line.chars().take(200).collect() };
@@ -341,7 +358,7 @@ impl AgentClient {
             StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => (Exit::Usage, ""),
             StatusCode::UNAUTHORIZED => (Exit::Refused, "; give a token with --token-file or TIDINGS_HTTP_TOKEN"),
             // The agent refuses the host or the origin of the request. Another token would not help.
-            StatusCode::FORBIDDEN if told.is_some_and(|told| told["code"] != "forbidden") => (Exit::Refused, ""),
+            StatusCode::FORBIDDEN if told.as_ref().is_some_and(|told| told.code != "forbidden") => (Exit::Refused, ""),
             StatusCode::FORBIDDEN => {
                 (Exit::Refused, "; give a token that may do it with --token-file or TIDINGS_HTTP_TOKEN")
             }

@@ -1,17 +1,20 @@
 //! `tidings keys`: shows and changes the cluster keys of all members.
 
+use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value, json};
+use tidings_agent::v2::{KeyJson, KeyRequestJson, KeysJson};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::keys::KEY_VARIABLE;
 use super::super::output::Output;
 use super::Common;
-use super::show::{Column, Sheet, bold, column, dim, plain, rows, text};
+use super::answer::Answer;
+use super::show::{Column, Sheet, bold, column, dim, joined, optional};
 
 /// Extra time to wait for a request, because the agent sends a key change to all members first.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,12 +65,22 @@ enum KeysSubcommand {
     },
 }
 
-const KEYS: &[Column] = &[
-    column("MEMBER", |row| bold(row, "/member")),
-    column("KEY", |row| plain(row, "/id")),
-    column("SEALS", |row| (if row["in_use"] == true { "yes".to_owned() } else { String::new() }, "")),
-    column("FINGERPRINT", |row| dim(row, "/fingerprint")),
-    column("ERROR", |row| (text(row, "/error"), crate::cli::output::table::RED)),
+/// How the rows name the member of the agent that was asked.
+const OWN_NAME: &str = "(this agent)";
+
+/// A key of a member, or the reason why the member did not report its keys.
+struct KeyRow {
+    member: String,
+    key: Option<KeyJson>,
+    error: Option<String>,
+}
+
+const KEYS: &[Column<KeyRow>] = &[
+    column("MEMBER", |row| bold(&row.member)),
+    column("KEY", |row| optional(row.key.as_ref().map(|key| key.id))),
+    column("SEALS", |row| optional(row.key.as_ref().filter(|key| key.in_use).map(|_| "yes"))),
+    column("FINGERPRINT", |row| dim(row.key.as_ref().map_or("", |key| &key.fingerprint))),
+    column("ERROR", |row| (row.error.clone().unwrap_or_default(), crate::cli::output::table::RED)),
 ];
 
 fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {
@@ -99,11 +112,11 @@ pub(super) async fn run(args: KeysArgs, output: &Output) -> Result<(), CliFailur
     let (api, screen) = args.common.open(output)?;
     // Older agents refuse a parameter that they do not know, so it is sent only if needed.
     let query = |force| if force { "?force=true" } else { "" };
-    let whole = match args.command {
-        None | Some(KeysSubcommand::List) => api.get("/v2/keys").await,
+    let answer: Answer<KeysJson> = match args.command {
+        None | Some(KeysSubcommand::List) => api.read("/v2/keys").await,
         Some(KeysSubcommand::Add { key_file }) => {
-            let wish = json!({ "key": read(key_file)? });
-            api.send(Method::POST, "/v2/keys", Some(&wish), EXTRA_TIMEOUT).await
+            let body = json!(KeyRequestJson { key: read(key_file)? });
+            api.send(Method::POST, "/v2/keys", Some(&body), EXTRA_TIMEOUT).await
         }
         Some(KeysSubcommand::Use { key, force }) => {
             api.send(Method::POST, &format!("/v2/keys/{key}/use{}", query(force)), None, EXTRA_TIMEOUT).await
@@ -112,69 +125,75 @@ pub(super) async fn run(args: KeysArgs, output: &Output) -> Result<(), CliFailur
             api.send(Method::DELETE, &format!("/v2/keys/{key}{}", query(force)), None, EXTRA_TIMEOUT).await
         }
     }?;
-    let held = by_member(&whole);
-    let nothing = "there is no key: any host that reaches the port can join";
-    let notice = missing_keys_notice(&held);
-    screen.show(&Sheet { whole: &whole, rows: held.iter().collect(), columns: KEYS, nothing, notice }).await.map(drop)
+    let sheet = Sheet {
+        whole: &answer.json,
+        lines: &json_lines(&answer),
+        rows: &by_member(&answer),
+        columns: KEYS,
+        nothing: "there is no key: any host that reaches the port can join",
+        notice: missing_keys_notice(&answer),
+    };
+    screen.show(&sheet).await.map(drop)
 }
 
-/// Returns one row for each member and key, and one for each member that did not answer.
-pub(super) fn by_member(whole: &Value) -> Vec<Value> {
-    let mut held = Vec::new();
-    let mut add = |member: &str, keys: Vec<&Value>| {
-        for key in keys {
-            let mut row = key.clone();
-            row["member"] = Value::from(member);
-            held.push(row);
-        }
-    };
-    add("(this agent)", rows(whole, "/keys"));
-    for member in rows(whole, "/members") {
-        add(&text(member, "/member"), rows(member, "/keys"));
+/// Returns one row for each member and key, and then one for each member that did not answer.
+fn by_member(all: &KeysJson) -> Vec<KeyRow> {
+    let held = |member: &str, key: &KeyJson| KeyRow { member: member.to_owned(), key: Some(key.clone()), error: None };
+    let mut rows: Vec<_> = all.keys.iter().map(|key| held(OWN_NAME, key)).collect();
+    for other in &all.members {
+        rows.extend(other.keys.iter().flatten().map(|key| held(&other.member, key)));
     }
-    let silent = rows(whole, "/members").into_iter().filter(|member| member.get("error").is_some());
-    held.extend(silent.map(|member| json!({ "member": member["member"], "error": member["error"] })));
-    held
+    let silent = all.members.iter().filter(|other| other.error.is_some());
+    rows.extend(silent.map(|other| KeyRow { member: other.member.to_string(), key: None, error: other.error.clone() }));
+    rows
+}
+
+/// The rows as JSON, with each key as the agent sent it.
+fn json_lines(answer: &Answer<KeysJson>) -> Vec<Value> {
+    let holders = [&answer.json].into_iter().chain(answer.json_list("members"));
+    let mut keys = holders.filter_map(|holder| holder["keys"].as_array()).flatten().cloned();
+    let line = |row: KeyRow| {
+        let mut line = keys.next().unwrap_or_else(|| json!({ "error": row.error }));
+        line["member"] = Value::from(row.member);
+        line
+    };
+    by_member(answer).into_iter().map(line).collect()
 }
 
 /// Returns a notice that names the members that lack a key or did not answer. `None` if all members have the same keys.
-pub(super) fn missing_keys_notice(held: &[Value]) -> Option<String> {
-    let mut fingerprints: Vec<String> =
-        held.iter().map(|row| text(row, "/fingerprint")).filter(|text| !text.is_empty()).collect();
-    fingerprints.sort();
-    fingerprints.dedup();
-    let mut members: Vec<String> = held.iter().map(|row| text(row, "/member")).collect();
-    members.sort();
-    members.dedup();
-    let has = |member: &str, key: &str| {
-        held.iter().any(|row| text(row, "/member") == member && text(row, "/fingerprint") == key)
-    };
-    let lacking: Vec<&String> =
-        members.iter().filter(|member| fingerprints.iter().any(|key| !has(member, key))).collect();
-    let names = lacking.iter().map(|name| name.as_str()).collect::<Vec<_>>().join(", ");
-    (!lacking.is_empty()).then(|| format!("not every member has every key: {names}"))
+pub(super) fn missing_keys_notice(all: &KeysJson) -> Option<String> {
+    let rows = by_member(all);
+    let held: BTreeSet<_> = rows.iter().filter_map(|row| Some((&row.member, &row.key.as_ref()?.fingerprint))).collect();
+    let fingerprints: BTreeSet<_> = held.iter().map(|(_, fingerprint)| *fingerprint).collect();
+    let lacks_one = |member: &&String| fingerprints.iter().any(|key| !held.contains(&(*member, *key)));
+    let lacking: BTreeSet<_> = rows.iter().map(|row| &row.member).filter(lacks_one).collect();
+    (!lacking.is_empty()).then(|| format!("not every member has every key: {}", joined(lacking, ", ")))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::fixture::typed;
     use super::*;
 
     #[test]
     fn members_without_a_key_or_an_answer_are_named() {
         let key = |id: u8| json!({ "id": id, "fingerprint": format!("{id:016x}"), "in_use": id == 1 });
-        let whole = json!({
+        let other =
+            |name: &str, key: &str, value: Value| json!({ "member": name, "member_id": "", "addr": "", key: value });
+        let all: Answer<KeysJson> = typed(json!({
             "keys": [key(1), key(2)],
             "members": [
-                { "member": "b", "keys": [key(1), key(2)] },
-                { "member": "c", "keys": [key(1)] },
-                { "member": "d", "error": "no answer" },
+                other("b", "keys", json!([key(1), key(2)])),
+                other("d", "error", json!("no answer")),
+                other("c", "keys", json!([key(1)])),
             ],
-        });
-        let held = by_member(&whole);
-        assert_eq!(held.len(), 6);
-        assert_eq!(missing_keys_notice(&held), Some("not every member has every key: c, d".to_owned()));
-        let equal = json!({ "keys": [key(1)], "members": [{ "member": "b", "keys": [key(1)] }] });
-        assert_eq!(missing_keys_notice(&by_member(&equal)), None);
+        }));
+        let lines = json_lines(&all);
+        assert_eq!((lines.len(), &lines[4]["member"], &lines[4]["id"]), (6, &json!("c"), &json!(1)));
+        assert_eq!(lines[5], json!({ "member": "d", "error": "no answer" }));
+        assert_eq!(missing_keys_notice(&all), Some("not every member has every key: c, d".to_owned()));
+        let equal = json!({ "keys": [key(1)], "members": [other("b", "keys", json!([key(1)]))] });
+        assert_eq!(missing_keys_notice(&typed(equal)), None);
     }
 
     #[test]

@@ -1,8 +1,11 @@
 //! Commands that send requests to a running agent. They do not run a member themselves.
 
+mod answer;
 mod diff;
 mod doctor;
 mod explain;
+#[cfg(test)]
+mod fixture;
 mod http;
 mod keys;
 mod read;
@@ -20,9 +23,11 @@ mod write;
 use std::io::IsTerminal as _;
 
 use serde_json::Value;
+use tidings_agent::v2::DoneJson;
 
 use super::exit::CliFailure;
 use super::output::Output;
+use answer::Answer;
 use http::{AgentClient, ApiArgs};
 use show::{Format, Sheet};
 
@@ -156,14 +161,14 @@ impl<'a> Screen<'a> {
     }
 
     /// Shows an answer. Returns false if the reader of standard output has gone; the command should then end.
-    async fn show(&self, sheet: &Sheet<'_>) -> Result<bool, CliFailure> {
+    async fn show<R>(&self, sheet: &Sheet<'_, R>) -> Result<bool, CliFailure> {
         let text = sheet.text(self.format, self.width, self.is_coloured)?;
         Ok(self.output.text(text).await.is_ok())
     }
 
     /// Shows the new answer after a change. On a terminal, a new table replaces the last one. Returns false if the
     /// reader of standard output has gone.
-    async fn show_again(&self, sheet: &Sheet<'_>, is_first: bool) -> Result<bool, CliFailure> {
+    async fn show_again<R>(&self, sheet: &Sheet<'_, R>, is_first: bool) -> Result<bool, CliFailure> {
         let between = match self.format {
             Format::Table | Format::Wide if self.is_terminal => "\x1b[2J\x1b[3J\x1b[H",
             _ if is_first => "",
@@ -181,15 +186,23 @@ impl<'a> Screen<'a> {
         self.output.line(line).await.is_ok()
     }
 
-    /// Shows the answer to a request that changed something. In a table format, only the text of its field `done` is
-    /// shown.
-    async fn done(&self, answer: &Value) -> Result<(), CliFailure> {
+    /// Shows an answer that says itself what was done.
+    async fn done(&self, answer: &Answer<DoneJson>) -> Result<(), CliFailure> {
+        self.result(&answer.done, &answer.json).await
+    }
+
+    /// Shows the result of a change: `line` to people, and `json` to programs.
+    async fn result(&self, line: &str, json: &Value) -> Result<(), CliFailure> {
         if self.is_table() {
-            self.line(super::output::table::printable(&show::text(answer, "/done"))).await;
+            self.line(super::output::table::printable(line)).await;
             return Ok(());
         }
-        let sheet = Sheet { whole: answer, rows: vec![answer], columns: &[], nothing: "", notice: None };
-        self.show(&sheet).await.map(drop)
+        self.show_data(json, std::slice::from_ref(json)).await
+    }
+
+    /// Shows an answer that has no table, in a format for programs.
+    async fn show_data(&self, whole: &Value, lines: &[Value]) -> Result<(), CliFailure> {
+        self.show::<()>(&Sheet { whole, lines, rows: &[], columns: &[], nothing: "", notice: None }).await.map(drop)
     }
 }
 

@@ -2,15 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use tidings_agent::checks::Level;
 use tidings_agent::compat;
+use tidings_agent::v2::{
+    CheckJson, EventJson, InstanceJson, MemberJson, MembersJson, RegistrationJson, RegistrationsJson, RttJson,
+    RttsJson, ServiceJson, ServiceSummaryJson, ServicesJson, StatsJson,
+};
+use tidings_core::membership::MemberState;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
-use super::http::{AgentClient, percent_encoded};
-use super::show::{
-    Column, Sheet, age, bold, column, dim, endpoint, member_state, micros, pairs, plain, rows, state, text, wide,
-};
+use super::answer::Answer;
+use super::http::{AgentClient, member_query, percent_encoded};
+use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
 use super::{Common, ScopeArgs, Screen};
 use crate::cli::output::table;
 use crate::cli::settings::spec;
@@ -139,137 +145,143 @@ pub(in crate::cli) struct StatsArgs {
 /// The API path of all services, in every namespace and group.
 pub(super) const EVERY_SERVICE: &str = "/v2/services?namespace=*";
 
-pub(super) const MEMBERS: &[Column] = &[
-    column("MEMBER", |row| bold(row, "/member")),
-    column("STATE", |row| state(&member_state(row).into(), "")),
-    column("HEARD", |row| match row["is_self"] == true {
-        true => ("self".to_owned(), ""),
-        false => age_if_lost(row, "/state"),
-    }),
-    column("ADDRESS", |row| plain(row, "/addr")),
-    column("ZONE", |row| plain(row, "/zone")),
-    column("TAGS", |row| (pairs(row, "/tags"), "")),
-    wide("ID", |row| dim(row, "/member_id")),
-    wide("GENERATION", |row| dim(row, "/generation")),
-    wide("SOFTWARE", |row| plain(row, "/software")),
+pub(super) const MEMBERS: &[Column<MemberJson>] = &[
+    column("MEMBER", |row| bold(&row.member)),
+    column("STATE", |row| state(member_state(row))),
+    column("HEARD", |row| if row.is_self { plain("self") } else { age_if_lost(row.state, row.evidence_ms) }),
+    column("ADDRESS", |row| plain(row.addr)),
+    column("ZONE", |row| plain(&row.zone)),
+    column("TAGS", |row| plain(&row.tags)),
+    wide("ID", |row| dim(&row.member_id)),
+    wide("GENERATION", |row| dim(&row.generation)),
+    wide("SOFTWARE", |row| plain(&row.software)),
 ];
 
-pub(super) const SERVICES: &[Column] = &[
-    column("SERVICE", |row| bold(row, "/service")),
-    column("NAMESPACE", |row| plain(row, "/namespace")),
-    column("GROUP", |row| plain(row, "/group")),
+pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[
+    column("SERVICE", |row| bold(&row.service)),
+    column("NAMESPACE", |row| optional(row.namespace.as_ref())),
+    column("GROUP", |row| optional(row.group.as_ref())),
     column("HEALTHY", |row| {
-        let style = if row["healthy"] == 0 { table::RED } else { table::GREEN };
-        (format!("{} of {}", text(row, "/healthy"), text(row, "/instances")), style)
+        let style = if row.healthy == 0 { table::RED } else { table::GREEN };
+        (format!("{} of {}", row.healthy, row.instances), style)
     }),
-    column("KEPT", |row| (text(row, "/kept"), table::YELLOW)),
-    column("VERSIONS", |row| plain(row, "/versions")),
-    column("TAGS", |row| plain(row, "/tags")),
+    column("KEPT", |row| warning(row.kept.as_ref().map(|reason| &*reason.0))),
+    column("VERSIONS", |row| plain(joined(&row.versions, ","))),
+    column("TAGS", |row| plain(joined(&row.tags, ","))),
 ];
 
-pub(super) const INSTANCES: &[Column] = &[
-    column("INSTANCE", |row| bold(row, "/record/id")),
-    column("NAMESPACE", |row| plain(row, "/record/namespace")),
-    column("GROUP", |row| plain(row, "/record/group")),
+pub(super) const INSTANCES: &[Column<InstanceJson>] = &[
+    column("INSTANCE", |row| bold(row.record.id.as_str())),
+    column("NAMESPACE", |row| optional(row.record.namespace.as_ref())),
+    column("GROUP", |row| optional(row.record.group.as_ref())),
     column("STATUS", instance_status),
-    column("ADDRESS", |row| endpoint(row, "/record/address")),
-    column("MEMBER", |row| plain(row, "/member")),
-    column("HEARD", |row| age_if_lost(row, "/member_state")),
-    column("VERSION", |row| plain(row, "/record/version")),
-    column("WEIGHT", |row| plain(row, "/record/weight")),
-    column("TAGS", |row| plain(row, "/record/tags")),
-    wide("ZONE", |row| plain(row, "/record/zone")),
-    wide("PROTOCOL", |row| plain(row, "/record/protocol")),
-    wide("META", |row| {
-        let pairs = row.pointer("/record/meta").and_then(Value::as_object);
-        let pair = |(key, value): (&String, &Value)| format!("{key}={}", text(value, ""));
-        (pairs.map(|pairs| pairs.iter().map(pair).collect::<Vec<_>>().join(",")).unwrap_or_default(), "")
-    }),
+    column("ADDRESS", |row| plain(&row.record.address)),
+    column("MEMBER", |row| plain(&row.member)),
+    column("HEARD", |row| age_if_lost(row.member_state, row.evidence_ms)),
+    column("VERSION", |row| optional(row.record.version.as_ref())),
+    column("WEIGHT", |row| plain(row.record.weight)),
+    column("TAGS", |row| plain(joined(&row.record.tags, ","))),
+    wide("ZONE", |row| optional(row.record.zone.as_ref())),
+    wide("PROTOCOL", |row| optional(row.record.protocol.as_ref())),
+    wide("META", |row| plain(joined(row.record.meta.iter().map(|(key, value)| format!("{key}={value}")), ","))),
 ];
+
+fn warning(text: Option<&str>) -> table::Cell {
+    (text.unwrap_or_default().to_owned(), table::YELLOW)
+}
 
 /// Returns when the agent last heard from a member that is not reachable. Healthy members are asked in turns, so a long
 /// time means nothing there, but looks like a problem.
-fn age_if_lost(row: &Value, state: &str) -> table::Cell {
-    if text(row, state) == "reachable" { (String::new(), "") } else { age(row, "/evidence_ms") }
+fn age_if_lost(state: MemberState, evidence_ms: Option<u64>) -> table::Cell {
+    optional(evidence_ms.filter(|_| state != MemberState::Reachable).map(age))
 }
 
 /// Returns the reason why an instance gets no traffic. If it gets traffic, returns its status.
-pub(super) fn instance_status(instance: &Value) -> table::Cell {
-    match text(instance, "/unhealthy_reason") {
-        out if out.is_empty() => state(instance, "/record/status/state"),
-        out => (out, table::RED),
+pub(super) fn instance_status(instance: &InstanceJson) -> table::Cell {
+    match &instance.unhealthy_reason {
+        None => state(instance.record.status.as_str()),
+        Some(reason) => (reason.clone(), table::RED),
     }
 }
 
 /// Returns the kind and the status of a check. If it does not pass, also returns why: the first line of its output.
-fn check_status(check: &Value) -> String {
-    let status = format!("{} {}", text(check, "/kind"), text(check, "/status"));
-    match text(check, "/output").lines().next() {
-        Some(output) if check["status"] != "passing" => format!("{status}: {output}"),
+fn check_status(check: &CheckJson) -> String {
+    let status = format!("{} {}", check.kind, check.status);
+    match check.output.lines().next() {
+        Some(output) if check.status != Level::Passing => format!("{status}: {output}"),
         _ => status,
     }
 }
 
-const REGISTERED_COLUMNS: &[Column] = &[
-    column("INSTANCE", |row| bold(row, "/record/id")),
-    column("SERVICE", |row| plain(row, "/record/service")),
-    column("STATUS", |row| state(row, "/record/status/state")),
-    column("ADDRESS", |row| endpoint(row, "/record/address")),
-    column("WEIGHT", |row| plain(row, "/record/weight")),
-    column("CHECKS", |row| (rows(row, "/checks").into_iter().map(check_status).collect::<Vec<_>>().join(", "), "")),
-    column("MAINTENANCE", |row| (text(row, "/maintenance/reason"), table::YELLOW)),
-    wide("KEPT", |row| plain(row, "/kept")),
-    wide("OUTPUT", |row| {
-        let output = |check: &&Value| text(check, "/output");
-        (rows(row, "/checks").iter().map(output).collect::<Vec<_>>().join(" | "), "")
-    }),
+const REGISTERED_COLUMNS: &[Column<RegistrationJson>] = &[
+    column("INSTANCE", |row| bold(row.record.id.as_str())),
+    column("SERVICE", |row| plain(&row.record.service)),
+    column("STATUS", |row| state(row.record.status.as_str())),
+    column("ADDRESS", |row| plain(&row.record.address)),
+    column("WEIGHT", |row| plain(row.record.weight)),
+    column("CHECKS", |row| plain(joined(row.checks.iter().map(check_status), ", "))),
+    column("MAINTENANCE", |row| warning(row.maintenance.as_ref().map(|maintenance| &*maintenance.reason))),
+    wide("KEPT", |row| plain(row.kept)),
+    wide("OUTPUT", |row| plain(joined(row.checks.iter().map(|check| &check.output), " | "))),
 ];
 
-const RTTS: &[Column] = &[
-    column("MEMBER", |row| bold(row, "/member")),
-    column("STATE", |row| state(row, "/state")),
-    column("RTT", |row| match micros(row, "/rtt_us") {
-        (text, _) if text.is_empty() => ("not probed from here".to_owned(), table::DIM),
-        cell => cell,
-    }),
-    column("DEVIATION", |row| micros(row, "/deviation_us")),
-    wide("ID", |row| dim(row, "/member_id")),
+const RTTS: &[Column<RttJson>] = &[
+    column("MEMBER", |row| bold(&row.member)),
+    column("STATE", |row| state(row.state.as_str())),
+    column("RTT", |row| row.rtt_us.map_or_else(|| dim("not probed from here"), |rtt| plain(micros(rtt)))),
+    column("DEVIATION", |row| optional(row.deviation_us.map(micros))),
+    wide("ID", |row| dim(&row.member_id)),
 ];
 
-const STATS: &[Column] = &[column("NAME", |row| plain(row, "/name")), column("VALUE", |row| bold(row, "/value"))];
+const STATS: &[Column<(String, u64)>] = &[column("NAME", |row| plain(&row.0)), column("VALUE", |row| bold(row.1))];
 
 /// Returns the notice to show above data that may be out of date. `None` if the data is current.
-fn stale_notice(whole: &Value) -> Option<String> {
+fn stale_notice(is_stale: bool) -> Option<String> {
     let text = "stale: the agent has not joined yet, is isolated or has stopped; this is its last known state";
-    (whole["stale"] == true).then(|| text.to_owned())
+    is_stale.then(|| text.to_owned())
 }
 
-fn members_sheet(whole: &Value) -> Sheet<'_> {
-    let rows = rows(whole, "/members");
-    Sheet { whole, rows, columns: MEMBERS, nothing: "no member matches", notice: stale_notice(whole) }
+fn members_sheet(answer: &Answer<MembersJson>) -> Sheet<'_, MemberJson> {
+    Sheet {
+        whole: &answer.json,
+        lines: answer.json_list("members"),
+        rows: &answer.members,
+        columns: MEMBERS,
+        nothing: "no member matches",
+        notice: stale_notice(answer.stale),
+    }
 }
 
-fn services_sheet(whole: &Value) -> Sheet<'_> {
-    let nothing = "no services yet; tidings register adds one";
-    Sheet { whole, rows: rows(whole, "/services"), columns: SERVICES, nothing, notice: stale_notice(whole) }
+fn services_sheet(answer: &Answer<ServicesJson>) -> Sheet<'_, ServiceSummaryJson> {
+    Sheet {
+        whole: &answer.json,
+        lines: answer.json_list("services"),
+        rows: &answer.services,
+        columns: SERVICES,
+        nothing: "no services yet; tidings register adds one",
+        notice: stale_notice(answer.stale),
+    }
 }
 
-fn instances_sheet(whole: &Value) -> Sheet<'_> {
-    let kept = match text(whole, "/kept").as_str() {
-        "" => None,
-        why => Some(format!("instances that do not answer are kept as the last known good: {why}")),
-    };
-    let nothing = "no instance matches the selector";
-    let notice = stale_notice(whole).or(kept);
-    Sheet { whole, rows: rows(whole, "/instances"), columns: INSTANCES, nothing, notice }
+fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
+    let kept = answer.kept.as_ref();
+    let kept = kept.map(|why| format!("instances that do not answer are kept as the last known good: {}", why.0));
+    Sheet {
+        whole: &answer.json,
+        lines: answer.json_list("instances"),
+        rows: &answer.instances,
+        columns: INSTANCES,
+        nothing: "no instance matches the selector",
+        notice: stale_notice(answer.stale).or(kept),
+    }
 }
 
 /// Requests an API path and shows the answer. If `is_watching` is set, the new answer is shown after every change.
-async fn show(
+async fn show<T: DeserializeOwned, R>(
     (api, screen): (AgentClient, Screen<'_>),
     path: &str,
     is_watching: bool,
-    sheet: for<'v> fn(&'v Value) -> Sheet<'v>,
+    sheet: for<'v> fn(&'v Answer<T>) -> Sheet<'v, R>,
 ) -> Result<(), CliFailure> {
     let (mut index, mut whole) = api.get_newer(path, None).await?;
     if !is_watching {
@@ -340,14 +352,13 @@ pub(super) async fn get(args: GetArgs, output: &Output) -> Result<(), CliFailure
 
 /// Succeeds if the service has a healthy instance. The error says why there is none.
 async fn check(api: &AgentClient, path: &str, service: &str) -> Result<(), CliFailure> {
-    let whole = api.get(path).await?;
-    let instances = rows(&whole, "/instances");
-    if instances.iter().any(|instance| instance["healthy"] == true) {
+    let ServiceJson { instances, .. } = api.read(path).await?;
+    if instances.iter().any(|instance| instance.healthy) {
         return Ok(());
     }
     let mut reasons = BTreeMap::<String, usize>::new();
-    for instance in &instances {
-        *reasons.entry(text(instance, "/unhealthy_reason")).or_default() += 1;
+    for instance in instances {
+        *reasons.entry(instance.unhealthy_reason.unwrap_or_default()).or_default() += 1;
     }
     let reasons: Vec<String> = reasons.iter().map(|(reason, count)| format!("{count} {reason}")).collect();
     let reasons = if reasons.is_empty() { "none matches the selector".to_owned() } else { reasons.join(", ") };
@@ -357,13 +368,12 @@ async fn check(api: &AgentClient, path: &str, service: &str) -> Result<(), CliFa
 
 /// Creates the error for a service without known instances. The message suggests what the user may have meant.
 async fn unknown_service(api: &AgentClient, service: &str) -> CliFailure {
-    let known = api.get(EVERY_SERVICE).await.unwrap_or_default();
-    let names: Vec<String> = rows(&known, "/services").iter().map(|row| text(row, "/service")).collect();
-    if names.iter().any(|name| name == service) {
+    let known = api.read::<ServicesJson>(EVERY_SERVICE).await.map(|known| known.services).unwrap_or_default();
+    if known.iter().any(|known| *known.service == *service) {
         let text = format!("the instances of {service:?} name another namespace or group; --namespace '*' shows all");
         return CliFailure::new(Exit::NotFound, text);
     }
-    let next = match spec::nearest(service, names.iter().map(String::as_str)) {
+    let next = match spec::nearest(service, known.iter().map(|known| &*known.service)) {
         Some(meant) => format!("did you mean {meant}?"),
         None => "tidings services lists those that are".to_owned(),
     };
@@ -372,34 +382,29 @@ async fn unknown_service(api: &AgentClient, service: &str) -> CliFailure {
 
 pub(super) async fn registrations(args: RegistrationsArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = compat::json::add_to_answer(api.get("/v2/registrations").await?);
-    let notice = whole.pointer("/maintenance").map(|maintenance| {
-        format!("all instances are in maintenance: {}", table::printable(&text(maintenance, "/reason")))
-    });
-    let nothing = "no instance is registered at this agent; tidings register adds one";
-    screen
-        .show(&Sheet {
-            whole: &whole,
-            rows: rows(&whole, "/registrations"),
-            columns: REGISTERED_COLUMNS,
-            nothing,
-            notice,
-        })
-        .await?;
-    Ok(())
+    let answer: Answer<RegistrationsJson> = api.read("/v2/registrations").await?;
+    let reason = answer.maintenance.as_ref().map(|maintenance| table::printable(&maintenance.reason));
+    let sheet = Sheet {
+        whole: &compat::json::add_to_answer(answer.json.clone()),
+        lines: answer.json_list("registrations"),
+        rows: &answer.registrations,
+        columns: REGISTERED_COLUMNS,
+        nothing: "no instance is registered at this agent; tidings register adds one",
+        notice: reason.map(|reason| format!("all instances are in maintenance: {reason}")),
+    };
+    screen.show(&sheet).await.map(drop)
 }
 
 /// Returns the result of a request about a member. If the member is unknown, the error suggests a similar name.
-pub(super) async fn member_result(
+pub(super) async fn member_result<T>(
     api: &AgentClient,
     member: &str,
-    asked: Result<Value, CliFailure>,
-) -> Result<Value, CliFailure> {
+    asked: Result<T, CliFailure>,
+) -> Result<T, CliFailure> {
     match asked {
         Err(failure) if failure.exit == Exit::NotFound => {
-            let known = api.get("/v2/members").await.unwrap_or_default();
-            let names: Vec<String> = rows(&known, "/members").iter().map(|row| text(row, "/member")).collect();
-            let next = match spec::nearest(member, names.iter().map(String::as_str)) {
+            let known = api.read::<MembersJson>("/v2/members").await.map(|known| known.members).unwrap_or_default();
+            let next = match spec::nearest(member, known.iter().map(|known| &*known.member)) {
                 Some(meant) => format!("did you mean {meant}?"),
                 None => "tidings members lists those that are".to_owned(),
             };
@@ -421,7 +426,7 @@ pub(super) async fn events(args: EventsArgs, output: &Output) -> Result<(), CliF
             event = events.next() => event?,
             () = screen.output.closed() => return Ok(()),
         };
-        let line = if screen.is_table() { event_line(&event) } else { event.to_string() };
+        let line = if screen.is_table() { event_line(&api.typed(&event)?) } else { event.to_string() };
         if !screen.line(line).await {
             return Ok(());
         }
@@ -429,60 +434,61 @@ pub(super) async fn events(args: EventsArgs, output: &Output) -> Result<(), CliF
 }
 
 /// Formats an event as a line for people.
-fn event_line(event: &Value) -> String {
-    let name = text(event, "/event");
-    let style = match name.as_str() {
+fn event_line(event: &EventJson) -> String {
+    let name = &*event.event;
+    let style = match name {
         "member_down" | "mass_drop" | "partition_suspected" | "isolated" | "fatal" | "lagged" => table::RED,
         "member_up" | "service_up" | "ready" | "rejoined" | "partition_over" | "mass_drop_over" => table::GREEN,
         _ => table::YELLOW,
     };
-    let mut words = Vec::new();
-    let mut say = |label: &str, path: &str| match text(event, path) {
-        text if text.is_empty() => {}
-        text if label.is_empty() => words.push(text),
-        text => words.push(format!("{label}={text}")),
-    };
-    say("", "/service");
-    say("", "/instance");
-    say("", "/member/member");
-    say("", "/member/addr");
-    say("", "/member/state");
-    say("status", "/record/status/state");
-    say("owner", "/member_id");
-    say("reason", "/reason");
-    say("lost", "/lost");
-    say("kept", "/kept");
-    words.extend(Some(pairs(event, "/member/tags")).filter(|tags| !tags.is_empty()).map(|tags| format!("tags={tags}")));
-    let rest = table::printable(&words.join(" "));
-    format!("{} {style}{name:<19}\x1b[0m {rest}", text(event, "/ts"))
+    let member = event.member.as_ref();
+    let words = [
+        ("", optional(event.service.as_ref())),
+        ("", optional(event.instance.as_ref())),
+        ("", optional(member.map(|member| &member.member))),
+        ("", optional(member.map(|member| member.addr))),
+        ("", optional(member.map(|member| member.state.as_str()))),
+        ("status=", optional(event.record.as_ref().map(|record| record.status.as_str()))),
+        ("owner=", optional(event.member_id.as_ref())),
+        ("reason=", optional(event.reason.as_ref())),
+        ("lost=", optional(event.lost)),
+        ("kept=", optional(event.kept)),
+        ("tags=", optional(member.map(|member| &member.tags))),
+    ];
+    let words =
+        words.iter().filter(|(_, (text, _))| !text.is_empty()).map(|(label, (text, _))| format!("{label}{text}"));
+    format!("{} {style}{name:<19}\x1b[0m {}", event.ts, table::printable(&joined(words, " ")))
 }
 
 pub(super) async fn rtt(args: RttArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get("/v2/rtt").await?;
-    let nothing = "there is no other member";
-    screen.show(&Sheet { whole: &whole, rows: rows(&whole, "/members"), columns: RTTS, nothing, notice: None }).await?;
-    Ok(())
+    let answer: Answer<RttsJson> = api.read("/v2/rtt").await?;
+    let sheet = Sheet {
+        whole: &answer.json,
+        lines: answer.json_list("members"),
+        rows: &answer.members,
+        columns: RTTS,
+        nothing: "there is no other member",
+        notice: None,
+    };
+    screen.show(&sheet).await.map(drop)
 }
 
 pub(super) async fn stats(args: StatsArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get(&format!("/v2/stats{}", super::http::member_query(args.member.as_deref()))).await?;
-    let figures = ["/stats", "/http"].into_iter().filter_map(|part| whole.pointer(part)?.as_object());
-    let is_wanted = |name: &str, value: &Value| {
-        (args.all || *value != 0) && args.name.as_ref().is_none_or(|part| name.contains(part.as_str()))
+    let answer: Answer<StatsJson> = api.read(&format!("/v2/stats{}", member_query(args.member.as_deref()))).await?;
+    let is_wanted = |name: &str, value: u64| {
+        (args.all || value != 0) && args.name.as_ref().is_none_or(|part| name.contains(part.as_str()))
     };
-    let figures: Vec<Value> = figures
-        .flatten()
-        .filter(|(name, value)| is_wanted(name, value))
+    let rows: Vec<(String, u64)> = (answer.stats.iter().chain(&answer.http))
+        .map(|(name, value)| (name.clone(), *value))
+        .filter(|(name, value)| is_wanted(name, *value))
         .filter(|(name, _)| !screen.is_table() || !compat::counters::is_hidden(name, args.name.as_deref()))
-        .map(|(name, value)| json!({ "name": name, "value": value }))
         .collect();
+    let lines: Vec<Value> = rows.iter().map(|(name, value)| json!({ "name": name, "value": value })).collect();
     let nothing = "no such counter, or all of them are 0 (--all shows them)";
-    screen
-        .show(&Sheet { whole: &whole, rows: figures.iter().collect(), columns: STATS, nothing, notice: None })
-        .await?;
-    Ok(())
+    let sheet = Sheet { whole: &answer.json, lines: &lines, rows: &rows, columns: STATS, nothing, notice: None };
+    screen.show(&sheet).await.map(drop)
 }
 
 #[cfg(test)]
@@ -498,7 +504,7 @@ mod tests {
     #[test]
     fn an_event_is_a_line_that_cannot_steer_the_terminal() {
         let event = json!({ "ts": "t", "event": "service_up", "service": "web", "instance": "w\u{1b}[2J\n1" });
-        let line = anstream::adapter::strip_str(&event_line(&event)).to_string();
+        let line = anstream::adapter::strip_str(&event_line(&super::super::fixture::typed(event))).to_string();
         assert_eq!(line, "t service_up          web w\u{fffd}[2J\u{fffd}1");
     }
 }

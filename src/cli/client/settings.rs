@@ -4,14 +4,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use tidings_agent::v2::{ConfigJson, MembersJson, SettingJson};
+use tidings_core::membership::MemberState;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
 
 use super::super::exit::CliFailure;
 use super::super::output::Output;
 use super::Common;
+use super::answer::Answer;
 use super::http::{AgentClient, member_query};
-use super::show::{Column, Sheet, bold, column, plain, rows, text};
+use super::show::{Column, Sheet, bold, column, optional, plain};
 
 /// How many members are asked at a time.
 const ASKED_AT_ONCE: usize = 8;
@@ -19,10 +22,10 @@ const ASKED_AT_ONCE: usize = 8;
 /// How long all members together are asked.
 const ASK_ALL_WITHIN: Duration = Duration::from_secs(10);
 
-const SETTINGS: &[Column] = &[
-    column("SETTING", |row| plain(row, "/key")),
-    column("VALUE", |row| bold(row, "/value")),
-    column("FROM", |row| plain(row, "/origin")),
+const SETTINGS: &[Column<SettingJson>] = &[
+    column("SETTING", |row| plain(&row.key)),
+    column("VALUE", |row| bold(row.value.as_deref().unwrap_or_default())),
+    column("FROM", |row| optional(row.origin.as_ref())),
 ];
 
 /// The protocol settings of a member, by name.
@@ -41,40 +44,42 @@ pub(in crate::cli) struct SettingsArgs {
 
 pub(super) async fn run(args: SettingsArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let whole = api.get(&format!("/v2/config{}", member_query(args.member.as_deref()))).await?;
-    let protocol = protocol_of(&whole).into_iter().flatten();
-    let protocol: Vec<_> = protocol.map(|(key, value)| json!({ "key": key, "value": value })).collect();
-    let set = rows(&whole, "/settings").into_iter().filter(|row| !row["value"].is_null());
-    let rows = set.chain(&protocol).collect();
-    screen.show(&Sheet { whole: &whole, rows, columns: SETTINGS, nothing: "", notice: None }).await.map(drop)
+    let config: Answer<ConfigJson> = api.read(&format!("/v2/config{}", member_query(args.member.as_deref()))).await?;
+    let set = config.settings.iter().cloned().zip(config.json_list("settings").iter().cloned());
+    let protocol = config.protocol.iter().flatten().map(|(key, value)| {
+        let row = SettingJson { key: key.clone(), value: Some(value.clone()), origin: None };
+        (row.clone(), json!(row))
+    });
+    let (rows, lines): (Vec<_>, Vec<Value>) = set.filter(|(row, _)| row.value.is_some()).chain(protocol).unzip();
+    let sheet = Sheet { whole: &config.json, lines: &lines, rows: &rows, columns: SETTINGS, nothing: "", notice: None };
+    screen.show(&sheet).await.map(drop)
 }
 
 /// The protocol settings of each reachable member, by its name; `None` for a member that has not told them.
-pub(super) async fn protocol_of_all(api: &AgentClient, members: &Value) -> BTreeMap<String, Option<ProtocolValues>> {
+pub(super) async fn protocol_of_all(
+    api: &AgentClient,
+    members: &MembersJson,
+) -> BTreeMap<String, Option<ProtocolValues>> {
     let deadline = Instant::now() + ASK_ALL_WITHIN;
-    let reachable = rows(members, "/members").into_iter().filter(|member| member["state"] == "reachable");
+    let reachable = members.members.iter().filter(|member| member.state == MemberState::Reachable);
     let mut asks = JoinSet::new();
     let mut told = BTreeMap::new();
     for member in reachable {
         if asks.len() == ASKED_AT_ONCE {
             told.extend(asks.join_next().await.and_then(Result::ok));
         }
-        let name = text(member, "/member");
+        let name = member.member.to_string();
         if Instant::now() >= deadline {
             told.insert(name, None);
             continue;
         }
         let api = api.clone();
-        let path = format!("/v2/config{}", member_query(Some(&text(member, "/member_id"))));
+        let path = format!("/v2/config{}", member_query(Some(&member.member_id)));
         asks.spawn(async move {
-            let config = timeout_at(deadline, api.get(&path)).await.ok().and_then(Result::ok);
-            (name, config.as_ref().and_then(protocol_of))
+            let config = timeout_at(deadline, api.read::<ConfigJson>(&path)).await.ok().and_then(Result::ok);
+            (name, config.and_then(|config| config.protocol))
         });
     }
     told.extend(asks.join_all().await);
     told
-}
-
-fn protocol_of(config: &Value) -> Option<ProtocolValues> {
-    serde_json::from_value(config["protocol"].clone()).ok()
 }

@@ -1,8 +1,11 @@
 //! Formats answers: as a table for people, or as JSON and YAML for programs. This module sends no requests.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use serde_json::Value;
+use tidings_agent::v2::MemberJson;
+use tidings_core::membership::MemberState;
 
 use super::super::exit::{CliFailure, Exit};
 use crate::cli::output::table::{self, BOLD, Cell, DIM, GREEN, RED, YELLOW};
@@ -24,34 +27,38 @@ pub(crate) enum Format {
 }
 
 /// A column of a table. `cell` returns the text of the column for one row.
-pub(super) struct Column {
+pub(super) struct Column<R> {
     pub(super) head: &'static str,
     pub(super) is_wide: bool,
-    pub(super) cell: fn(&Value) -> Cell,
+    pub(super) cell: fn(&R) -> Cell,
 }
 
 /// Creates a column that every table has.
-pub(super) const fn column(head: &'static str, cell: fn(&Value) -> Cell) -> Column {
+pub(super) const fn column<R>(head: &'static str, cell: fn(&R) -> Cell) -> Column<R> {
     Column { head, is_wide: false, cell }
 }
 
 /// Creates a column that only wide tables have.
-pub(super) const fn wide(head: &'static str, cell: fn(&Value) -> Cell) -> Column {
+pub(super) const fn wide<R>(head: &'static str, cell: fn(&R) -> Cell) -> Column<R> {
     Column { head, is_wide: true, cell }
 }
 
-/// An answer to show: `whole` is the complete JSON value, and `rows` are the parts of it that are shown as rows.
-pub(super) struct Sheet<'a> {
+/// An answer to show.
+pub(super) struct Sheet<'a, R> {
+    /// The complete answer, for JSON and YAML.
     pub(super) whole: &'a Value,
-    pub(super) rows: Vec<&'a Value>,
-    pub(super) columns: &'static [Column],
+    /// The rows as JSON, for JSON lines.
+    pub(super) lines: &'a [Value],
+    /// The rows of the table.
+    pub(super) rows: &'a [R],
+    pub(super) columns: &'a [Column<R>],
     /// The text to show if there are no rows.
     pub(super) nothing: &'static str,
     /// A line above the table. JSON and YAML do not contain it.
     pub(super) notice: Option<String>,
 }
 
-impl Sheet<'_> {
+impl<R> Sheet<'_, R> {
     /// Formats the answer. A table is cut to `width` characters per line, and has colours if `is_coloured` is set.
     ///
     /// # Errors
@@ -61,14 +68,14 @@ impl Sheet<'_> {
             Format::Table => Ok(self.table(false, width, is_coloured)),
             Format::Wide => Ok(self.table(true, usize::MAX, is_coloured)),
             Format::Json => Ok(format!("{:#}\n", self.whole)),
-            Format::Jsonl => Ok(self.rows.iter().map(|row| format!("{row}\n")).collect()),
+            Format::Jsonl => Ok(self.lines.iter().map(|row| format!("{row}\n")).collect()),
             Format::Yaml => yaml_serde::to_string(self.whole)
                 .map_err(|error| CliFailure::new(Exit::Failed, format!("the answer cannot be YAML: {error}"))),
         }
     }
 
     fn table(&self, is_wide: bool, width: usize, is_coloured: bool) -> String {
-        let columns: Vec<&Column> = self.columns.iter().filter(|column| is_wide || !column.is_wide).collect();
+        let columns: Vec<&Column<R>> = self.columns.iter().filter(|column| is_wide || !column.is_wide).collect();
         let rows: Vec<Vec<Cell>> =
             self.rows.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
         let heads: Vec<&str> = columns.iter().map(|column| column.head).collect();
@@ -93,33 +100,35 @@ pub(super) fn text(value: &Value, path: &str) -> String {
     }
 }
 
-/// Returns the map at `path` as `KEY=VALUE,KEY=VALUE`.
-pub(super) fn pairs(value: &Value, path: &str) -> String {
-    let map = value.pointer(path).and_then(Value::as_object).into_iter().flatten();
-    map.map(|(key, value)| format!("{key}={}", text(value, ""))).collect::<Vec<_>>().join(",")
+pub(super) fn plain(text: impl Display) -> Cell {
+    (text.to_string(), "")
 }
 
-pub(super) fn plain(value: &Value, path: &str) -> Cell {
-    (text(value, path), "")
+pub(super) fn bold(text: impl Display) -> Cell {
+    (text.to_string(), BOLD)
 }
 
-pub(super) fn bold(value: &Value, path: &str) -> Cell {
-    (text(value, path), BOLD)
+pub(super) fn dim(text: impl Display) -> Cell {
+    (text.to_string(), DIM)
 }
 
-pub(super) fn dim(value: &Value, path: &str) -> Cell {
-    (text(value, path), DIM)
+/// A cell that is empty if there is no value.
+pub(super) fn optional(value: Option<impl Display>) -> Cell {
+    (value.map(|value| value.to_string()).unwrap_or_default(), "")
+}
+
+pub(super) fn joined(all: impl IntoIterator<Item = impl Display>, separator: &str) -> String {
+    all.into_iter().map(|one| one.to_string()).collect::<Vec<_>>().join(separator)
 }
 
 /// The state of a member as people are told. One that restarts counts as reachable, although it is away.
-pub(super) fn member_state(member: &Value) -> String {
-    let is_restarting = member["restarting"] == true && member["state"] == "reachable";
-    if is_restarting { "restarting".to_owned() } else { text(member, "/state") }
+pub(super) fn member_state(member: &MemberJson) -> &'static str {
+    if member.restarting && member.state == MemberState::Reachable { "restarting" } else { member.state.as_str() }
 }
 
 /// Returns the state of a member or the status of an instance, in its colour.
-pub(super) fn state(value: &Value, path: &str) -> Cell {
-    let text = text(value, path);
+pub(super) fn state(state: impl Display) -> Cell {
+    let text = state.to_string();
     let style = match text.as_str() {
         "reachable" | "passing" | "ready" | "ok" | "healthy" => GREEN,
         "suspect" | "starting" | "warning" | "draining" | "joining" | "restarting" | "maintenance" | "warn" => YELLOW,
@@ -131,22 +140,13 @@ pub(super) fn state(value: &Value, path: &str) -> Cell {
 }
 
 /// Formats a number of milliseconds as an age for people.
-pub(super) fn age(value: &Value, path: &str) -> Cell {
-    let age = value.pointer(path).and_then(Value::as_u64);
-    (age.map(|millis| table::age_text(Duration::from_millis(millis))).unwrap_or_default(), "")
+pub(super) fn age(millis: u64) -> String {
+    table::age_text(Duration::from_millis(millis))
 }
 
 /// Formats a number of microseconds as milliseconds for people.
-pub(super) fn micros(value: &Value, path: &str) -> Cell {
-    let micros = value.pointer(path).and_then(Value::as_u64);
-    (micros.map(|micros| format!("{:.2} ms", micros as f64 / 1e3)).unwrap_or_default(), "")
-}
-
-/// Formats an endpoint as `HOST:PORT`.
-pub(super) fn endpoint(value: &Value, path: &str) -> Cell {
-    let Some(endpoint) = value.pointer(path) else { return (String::new(), "") };
-    let (host, port) = (text(endpoint, "/host"), text(endpoint, "/port"));
-    (if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }, "")
+pub(super) fn micros(micros: u64) -> String {
+    format!("{:.2} ms", micros as f64 / 1e3)
 }
 
 /// Returns the elements of the array at `path`. Empty if there is no such array.
@@ -160,11 +160,11 @@ mod tests {
 
     use super::*;
 
-    const COLUMNS: &[Column] = &[
-        column("MEMBER", |row| bold(row, "/member")),
-        column("STATE", |row| state(row, "/state")),
-        column("HEARD", |row| age(row, "/evidence_ms")),
-        wide("ID", |row| dim(row, "/member_id")),
+    const COLUMNS: &[Column<Value>] = &[
+        column("MEMBER", |row| bold(text(row, "/member"))),
+        column("STATE", |row| state(text(row, "/state"))),
+        column("HEARD", |row| optional(row["evidence_ms"].as_u64().map(age))),
+        wide("ID", |row| dim(text(row, "/member_id"))),
     ];
 
     fn shown(format: Format, is_coloured: bool) -> String {
@@ -172,8 +172,8 @@ mod tests {
             {"member": "a", "state": "reachable", "member_id": "01"},
             {"member": "b\u{1b}[2J", "state": "down", "evidence_ms": 1_500, "member_id": "02"},
         ]});
-        let rows = rows(&whole, "/members");
-        let sheet = Sheet { whole: &whole, rows, columns: COLUMNS, nothing: "nobody", notice: None };
+        let rows = whole["members"].as_array().expect("a list");
+        let sheet = Sheet { whole: &whole, lines: rows, rows, columns: COLUMNS, nothing: "nobody", notice: None };
         sheet.text(format, 80, is_coloured).expect("it can be written")
     }
 
@@ -195,7 +195,7 @@ mod tests {
     #[test]
     fn a_table_without_rows_says_what_there_is_none_of() {
         let whole = json!({});
-        let sheet = Sheet { whole: &whole, rows: Vec::new(), columns: COLUMNS, nothing: "nobody", notice: None };
+        let sheet = Sheet { whole: &whole, lines: &[], rows: &[], columns: COLUMNS, nothing: "nobody", notice: None };
         assert_eq!(sheet.text(Format::Table, 80, false).expect("text"), "nobody\n");
         assert_eq!(sheet.text(Format::Jsonl, 80, false).expect("text"), "");
     }

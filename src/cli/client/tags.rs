@@ -5,10 +5,12 @@ use std::time::Duration;
 use hyper::Method;
 use serde_json::{Value, json};
 use tidings::MemberTags;
+use tidings_agent::v2::{TagsChangeJson, TagsJson};
 
 use super::super::exit::CliFailure;
 use super::super::output::Output;
 use super::Common;
+use super::answer::Answer;
 use super::show::{Column, Sheet, bold, column, plain};
 use crate::cli::settings::tags::merged;
 
@@ -36,22 +38,19 @@ pub(in crate::cli) struct TagsArgs {
     remove: Vec<String>,
 }
 
-const TAGS: &[Column] = &[column("KEY", |row| bold(row, "/key")), column("VALUE", |row| plain(row, "/value"))];
-
 pub(super) async fn run(args: TagsArgs, output: &Output) -> Result<(), CliFailure> {
     let set = merged(&args.set)?;
     let (api, screen) = args.common.open(output)?;
-    let whole = if set.is_empty() && args.remove.is_empty() {
-        api.get("/v2/tags").await?
+    let answer: Answer<TagsJson> = if set.is_empty() && args.remove.is_empty() {
+        api.read("/v2/tags").await?
     } else {
-        let body = json!({ "set": set, "remove": args.remove });
+        let body = json!(TagsChangeJson { set, remove: args.remove });
         api.send(Method::POST, "/v2/tags", Some(&body), Duration::ZERO).await?
     };
-    let tags = whole["tags"].as_object().into_iter().flatten();
-    let rows: Vec<Value> = tags.map(|(key, value)| json!({ "key": key, "value": value })).collect();
+    let rows: Vec<_> = answer.tags.iter().collect();
+    let lines: Vec<Value> = rows.iter().map(|(key, value)| json!({ "key": key, "value": value })).collect();
+    let columns: &[Column<(&str, &str)>] = &[column("KEY", |row| bold(row.0)), column("VALUE", |row| plain(row.1))];
     let nothing = "no tags; tidings tags KEY=VALUE sets one";
-    screen
-        .show(&Sheet { whole: &whole, rows: rows.iter().collect(), columns: TAGS, nothing, notice: None })
-        .await
-        .map(drop)
+    let sheet = Sheet { whole: &answer.json, lines: &lines, rows: &rows, columns, nothing, notice: None };
+    screen.show(&sheet).await.map(drop)
 }

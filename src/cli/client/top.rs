@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use ratatui::Frame;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEventKind, KeyModifiers};
-use ratatui::layout::{Constraint, Layout, Rect};
+use ratatui::layout::{Constraint, Layout};
 use ratatui::style::{Color, Style, Stylize as _};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Cell, Row, Table, TableState};
-use serde_json::Value;
+use tidings_agent::v2::{AgentJson, InstancesJson, MembersJson, ServicesJson};
+use tidings_core::membership::MemberState;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
@@ -19,7 +20,7 @@ use super::super::parse_span;
 use super::Common;
 use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
-use super::show::{Column, rows, text};
+use super::show::Column;
 use crate::cli::output::table::{self, printable};
 
 /// The maximum number of pressed keys that wait to be handled.
@@ -39,32 +40,18 @@ pub(in crate::cli) struct TopArgs {
 }
 
 /// The content and the state of the screen.
-#[derive(Default)]
 struct TopScreen {
-    agent: Value,
-    members: Value,
-    services: Value,
-    instances: Value,
+    answers: AgentAnswers,
     /// The error of the last request to the agent, if it failed.
     error: Option<String>,
     is_paused: bool,
-    /// The index in [`LISTS`] of the list that the keys move in.
+    /// The index of the list that the keys move in.
     list: usize,
-    places: [TableState; LISTS.len()],
+    places: [TableState; LISTS],
 }
 
-/// A list on the screen. `path` is the field of the agent's answer that holds its rows.
-struct List {
-    title: &'static str,
-    path: &'static str,
-    columns: &'static [Column],
-}
-
-const LISTS: [List; 3] = [
-    List { title: "members", path: "/members", columns: MEMBERS },
-    List { title: "services", path: "/services", columns: SERVICES },
-    List { title: "instances", path: "/instances", columns: INSTANCES },
-];
+/// The number of lists on the screen: members, services and instances.
+const LISTS: usize = 3;
 
 pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     if !std::io::stdout().is_terminal() || !std::io::stdin().is_terminal() {
@@ -72,9 +59,8 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
         return Err(CliFailure::new(Exit::Usage, format!("top needs a terminal; {next}")));
     }
     let api = AgentClient::of(&args.common.api)?;
-    let mut board = TopScreen::default();
     // The first request is sent before the program takes over the terminal, so that an error is printed normally.
-    board.take(ask(api.clone()).await?);
+    let mut board = TopScreen::new(ask(api.clone()).await?);
     let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
     let mut keys = keys();
     let mut terminal = ratatui::init();
@@ -110,16 +96,21 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
 }
 
 /// The answers of the agent about itself, its members, services and instances.
-type AgentAnswers = [Value; 4];
+struct AgentAnswers {
+    agent: AgentJson,
+    members: MembersJson,
+    services: ServicesJson,
+    instances: InstancesJson,
+}
 
 async fn ask(api: AgentClient) -> Result<AgentAnswers, CliFailure> {
     let (agent, members, services, instances) = tokio::join!(
-        api.get("/v2/agent"),
-        api.get("/v2/members"),
-        api.get(EVERY_SERVICE),
-        api.get("/v2/instances?namespace=*")
+        api.read("/v2/agent"),
+        api.read("/v2/members"),
+        api.read(EVERY_SERVICE),
+        api.read("/v2/instances?namespace=*")
     );
-    Ok([agent?, members?, services?, instances?])
+    Ok(AgentAnswers { agent: agent?, members: members?, services: services?, instances: instances? })
 }
 
 /// Starts a thread that reads the pressed keys, because reading them blocks. The thread ends with the process, or when
@@ -137,8 +128,12 @@ fn keys() -> mpsc::Receiver<Event> {
 }
 
 impl TopScreen {
+    fn new(answers: AgentAnswers) -> Self {
+        Self { answers, error: None, is_paused: false, list: 0, places: Default::default() }
+    }
+
     fn take(&mut self, answers: AgentAnswers) {
-        [self.agent, self.members, self.services, self.instances] = answers;
+        self.answers = answers;
         self.error = None;
     }
 
@@ -153,8 +148,8 @@ impl TopScreen {
             KeyCode::Char('q') | KeyCode::Esc => return false,
             KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => return false,
             KeyCode::Char('p' | ' ') => self.is_paused = !self.is_paused,
-            KeyCode::Tab | KeyCode::Right => self.list = (self.list + 1) % LISTS.len(),
-            KeyCode::BackTab | KeyCode::Left => self.list = (self.list + LISTS.len() - 1) % LISTS.len(),
+            KeyCode::Tab | KeyCode::Right => self.list = (self.list + 1) % LISTS,
+            KeyCode::BackTab | KeyCode::Left => self.list = (self.list + LISTS - 1) % LISTS,
             KeyCode::Down | KeyCode::Char('j') => place.select_next(),
             KeyCode::Up | KeyCode::Char('k') => place.select_previous(),
             KeyCode::PageDown => place.scroll_down_by(10),
@@ -166,52 +161,51 @@ impl TopScreen {
         true
     }
 
-    fn whole(&self, list: usize) -> &Value {
-        [&self.members, &self.services, &self.instances][list]
-    }
-
     fn draw(&mut self, frame: &mut Frame<'_>) {
-        let most = |list: usize| u16::try_from(rows(self.whole(list), LISTS[list].path).len()).unwrap_or(u16::MAX);
+        let all = &self.answers;
+        let height = |rows: usize| u16::try_from(rows + 3).unwrap_or(u16::MAX);
         // Members and services use at most a third of the height each. Instances get the rest.
         let third = frame.area().height / 3;
         let [head, members, services, instances, foot] = Layout::vertical([
             Constraint::Length(1),
-            Constraint::Length(most(0).saturating_add(3).min(third)),
-            Constraint::Length(most(1).saturating_add(3).min(third)),
+            Constraint::Length(height(all.members.members.len()).min(third)),
+            Constraint::Length(height(all.services.services.len()).min(third)),
             Constraint::Min(3),
             Constraint::Length(1),
         ])
         .areas(frame.area());
         frame.render_widget(self.headline(), head);
-        for (list, area) in [members, services, instances].into_iter().enumerate() {
-            self.draw_list(frame, list, area);
+        let lists = [
+            (members, list_table("members", &all.members.members, MEMBERS, self.list == 0)),
+            (services, list_table("services", &all.services.services, SERVICES, self.list == 1)),
+            (instances, list_table("instances", &all.instances.instances, INSTANCES, self.list == 2)),
+        ];
+        for ((area, table), place) in lists.into_iter().zip(&mut self.places) {
+            frame.render_stateful_widget(table, area, place);
         }
         frame.render_widget(self.footline(), foot);
     }
 
     fn headline(&self) -> Line<'static> {
-        let count = |path: &str, field: &str, wanted: &Value| {
-            rows(self.whole(usize::from(path == "/instances") * 2), path)
-                .iter()
-                .filter(|row| row[field] == *wanted)
-                .count()
-        };
-        let reachable = count("/members", "state", &Value::from("reachable"));
-        let healthy = count("/instances", "healthy", &Value::from(true));
-        let (members, instances) = (rows(&self.members, "/members").len(), rows(&self.instances, "/instances").len());
+        let agent = &self.answers.agent;
+        let members = &self.answers.members.members;
+        let instances = &self.answers.instances.instances;
         let line = format!(
-            "cluster {} | {} at {} | {reachable} of {members} members reachable, \
-             {healthy} of {instances} instances healthy",
-            text(&self.agent, "/cluster"),
-            text(&self.agent, "/member/member"),
-            text(&self.agent, "/member/addr"),
+            "cluster {} | {} at {} | {} of {} members reachable, {} of {} instances healthy",
+            agent.cluster,
+            agent.member.member,
+            agent.member.addr,
+            members.iter().filter(|member| member.state == MemberState::Reachable).count(),
+            members.len(),
+            instances.iter().filter(|instance| instance.healthy).count(),
+            instances.len(),
         );
         let mut line = Line::from(printable(&line)).bold();
         for (is, word) in [
-            (self.agent["status"] != "ready", format!(" | {}", text(&self.agent, "/status"))),
-            (self.agent["isolated"] == true, " | ISOLATED".to_owned()),
-            (self.agent["draining"] == true, " | draining".to_owned()),
-            (self.agent["insecure"] == true, " | INSECURE: no key needed".to_owned()),
+            (agent.status != "ready", format!(" | {}", agent.status)),
+            (agent.isolated, " | ISOLATED".to_owned()),
+            (agent.draining, " | draining".to_owned()),
+            (agent.insecure, " | INSECURE: no key needed".to_owned()),
         ] {
             if is {
                 line.push_span(printable(&word).yellow());
@@ -227,29 +221,26 @@ impl TopScreen {
             None => Line::from("Tab next list | arrows move | p pause | q quit").dim(),
         }
     }
+}
 
-    fn draw_list(&mut self, frame: &mut Frame<'_>, list: usize, area: Rect) {
-        let List { title, path, columns } = &LISTS[list];
-        let all = rows(self.whole(list), path);
-        // Empty columns are left out, as in other tables.
-        let is_used = |column: &&Column| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
-        let columns: Vec<&Column> = columns.iter().filter(|column| !column.is_wide).filter(is_used).collect();
-        let cells: Vec<Vec<table::Cell>> =
-            all.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
-        let widths = columns.iter().enumerate().map(|(index, column)| {
-            let widest = cells.iter().map(|row| row[index].0.chars().count()).max().unwrap_or_default();
-            Constraint::Length(u16::try_from(widest.max(column.head.len())).unwrap_or(u16::MAX))
-        });
-        let body = cells.iter().map(|row| Row::new(row.iter().map(|(text, style)| cell(text, style))));
-        let head = Row::new(columns.iter().map(|column| column.head)).dim();
-        let is_here = list == self.list;
-        let block = Block::bordered().title(format!(" {} {title} ", all.len()));
-        let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
-        let mark = if is_here { Style::new().reversed() } else { Style::new() };
-        let table = Table::new(body, widths.collect::<Vec<_>>()).header(head).block(block).row_highlight_style(mark);
-        let table = table.column_spacing(2);
-        frame.render_stateful_widget(table, area, &mut self.places[list]);
-    }
+/// A list on the screen. `is_here` says whether the keys move in it.
+fn list_table<R>(title: &str, all: &[R], columns: &[Column<R>], is_here: bool) -> Table<'static> {
+    // Empty columns are left out, as in other tables.
+    let is_used = |column: &&Column<R>| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
+    let columns: Vec<&Column<R>> = columns.iter().filter(|column| !column.is_wide).filter(is_used).collect();
+    let cells: Vec<Vec<table::Cell>> =
+        all.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
+    let widths = columns.iter().enumerate().map(|(index, column)| {
+        let widest = cells.iter().map(|row| row[index].0.chars().count()).max().unwrap_or_default();
+        Constraint::Length(u16::try_from(widest.max(column.head.len())).unwrap_or(u16::MAX))
+    });
+    let body = cells.iter().map(|row| Row::new(row.iter().map(|(text, style)| cell(text, style))));
+    let head = Row::new(columns.iter().map(|column| column.head)).dim();
+    let block = Block::bordered().title(format!(" {} {title} ", all.len()));
+    let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
+    let mark = if is_here { Style::new().reversed() } else { Style::new() };
+    let table = Table::new(body, widths.collect::<Vec<_>>()).header(head).block(block).row_highlight_style(mark);
+    table.column_spacing(2)
 }
 
 /// Creates a cell. `style` is an escape sequence, as other tables use it.
@@ -272,18 +263,22 @@ mod tests {
     use ratatui::crossterm::event::KeyEvent;
     use serde_json::json;
 
+    use super::super::fixture::{agent, member, typed};
     use super::*;
 
     fn board() -> TopScreen {
-        let member = |name: &str, state: &str| json!({ "member": name, "state": state, "addr": "10.0.0.1:7900" });
-        let record = json!({ "id": "w\u{1b}1", "address": { "host": "10.0.0.7", "port": 80 }, "weight": 1 });
-        TopScreen {
-            agent: json!({ "cluster": "demo", "status": "ready", "insecure": true, "member": { "member": "a" } }),
-            members: json!({ "members": [member("a", "reachable"), member("b", "down")] }),
-            services: json!({ "services": [{ "service": "web", "healthy": 1, "instances": 1 }] }),
-            instances: json!({ "instances": [{ "member": "b", "healthy": true, "record": record }] }),
-            ..TopScreen::default()
-        }
+        let members = [member(json!({})), member(json!({ "member": "b", "state": "down" }))];
+        let service = json!({ "service": "web", "healthy": 1, "instances": 1, "tags": [], "versions": [] });
+        let instance = json!({
+            "member": "b", "member_id": "b", "member_state": "down", "healthy": true,
+            "record": { "service": "web", "id": "w\u{1b}1", "address": { "host": "10.0.0.7", "port": 80 } },
+        });
+        TopScreen::new(AgentAnswers {
+            agent: typed(agent(json!({ "cluster": "demo", "insecure": true }))),
+            members: typed(json!({ "stale": false, "members": members })),
+            services: typed(json!({ "stale": false, "services": [service] })),
+            instances: typed(json!({ "stale": false, "instances": [instance] })),
+        })
     }
 
     fn drawn(board: &mut TopScreen, width: u16, height: u16) -> String {

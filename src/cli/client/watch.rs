@@ -2,12 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
+use tidings_agent::v2::{InstanceJson, ServiceJson, ServicesJson};
+use tidings_core::records::Key;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
+use super::answer::Answer;
+use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, instance_status, missing_index_failure, service_path};
-use super::show::{endpoint, rows, text};
 use super::{Common, ScopeArgs, Screen};
 use crate::cli::output::{jsonl, table};
 
@@ -33,7 +37,7 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
     let filter = args.selector.iter().map(|selector| ("filter", selector.clone()));
     let pairs: Vec<_> = args.scope.pairs().chain(filter).collect();
     let path = service_path(&args.service, &pairs);
-    let mut known = BTreeMap::<(String, String), Value>::new();
+    let mut known = BTreeMap::new();
     let mut index = None;
     // A service without instances has no state index. To wait for its first instance, the index of all services is
     // used.
@@ -41,22 +45,20 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
     loop {
         let asked = async {
             if let Some(before) = any {
-                api.get_newer(EVERY_SERVICE, Some(before)).await?;
+                api.get_newer::<IgnoredAny>(EVERY_SERVICE, Some(before)).await?;
             }
             // The index of all services is read before the instances, so that no change in between is missed.
-            let number = if index.is_none() { api.get_newer(EVERY_SERVICE, None).await?.0 } else { None };
-            match api.get_newer(&path, index).await {
-                Err(failure) if failure.exit == Exit::NotFound => {
-                    Ok((None, Some(number.unwrap_or_default()), Value::Null))
-                }
+            let number = if index.is_none() { api.get_newer::<IgnoredAny>(EVERY_SERVICE, None).await?.0 } else { None };
+            match api.get_newer::<Answer<ServiceJson>>(&path, index).await {
+                Err(failure) if failure.exit == Exit::NotFound => Ok((None, Some(number.unwrap_or_default()), None)),
                 // An agent that knows nothing cannot tell whether the service exists, and may learn of it later.
-                Err(failure) => match api.get_newer(EVERY_SERVICE, None).await {
-                    Ok((_, all)) if all["stale"] == true && failure.exit == Exit::Failed => {
-                        Ok((None, Some(number.unwrap_or_default()), Value::Null))
+                Err(failure) => match api.read::<ServicesJson>(EVERY_SERVICE).await {
+                    Ok(all) if all.stale && failure.exit == Exit::Failed => {
+                        Ok((None, Some(number.unwrap_or_default()), None))
                     }
                     _ => Err(failure),
                 },
-                other => other.map(|(newer, whole)| (newer, None, whole)),
+                other => other.map(|(newer, whole)| (newer, None, Some(whole))),
             }
         };
         let whole;
@@ -64,10 +66,9 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
             asked = asked => (index, any, whole) = asked?,
             () = screen.output.closed() => return Ok(()),
         }
-        let now: BTreeMap<_, _> =
-            rows(&whole, "/instances").into_iter().map(|row| (instance_key(row), without_age(row))).collect();
+        let now = whole.as_ref().map(by_place).unwrap_or_default();
         for (change, instance) in changes(&known, &now) {
-            if !screen.line(change_line(&screen, change, instance)).await {
+            if !screen.line(change_line(&screen, change, instance, &api)?).await {
                 return Ok(());
             }
         }
@@ -78,8 +79,10 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
     }
 }
 
-fn instance_key(instance: &Value) -> (String, String) {
-    (text(instance, "/member_id"), text(instance, "/record/id"))
+/// The instances by member and id. They stay JSON, so that a change of a key of a newer agent is a change too.
+fn by_place(service: &Answer<ServiceJson>) -> BTreeMap<(String, Key), Value> {
+    let places = service.instances.iter().map(|one| (one.member_id.clone(), one.record.id.clone()));
+    places.zip(service.json_list("instances").iter().map(without_age)).collect()
 }
 
 /// Removes the time since the last message of the member, because it is different in every answer.
@@ -102,25 +105,25 @@ fn changes<'v, K: Ord>(before: &'v BTreeMap<K, Value>, now: &'v BTreeMap<K, Valu
     gone.chain(here).collect()
 }
 
-fn change_line(screen: &Screen<'_>, change: &str, instance: &Value) -> String {
+fn change_line(screen: &Screen<'_>, change: &str, instance: &Value, api: &AgentClient) -> Result<String, CliFailure> {
     if !screen.is_table() {
-        return json!({ "ts": jsonl::now(), "event": change, "instance": instance }).to_string();
+        return Ok(json!({ "ts": jsonl::now(), "event": change, "instance": instance }).to_string());
     }
-    let (status, _) = instance_status(instance);
+    let instance: InstanceJson = api.typed(instance)?;
+    let (status, _) = instance_status(&instance);
     let style = match change {
         "added" => table::GREEN,
         "removed" => table::RED,
         _ => table::YELLOW,
     };
-    let (address, _) = endpoint(instance, "/record/address");
-    let (id, member, weight) =
-        (text(instance, "/record/id"), text(instance, "/member"), text(instance, "/record/weight"));
-    let rest = table::printable(&format!("{id} {status} {address} on {member} weight={weight}"));
-    format!("{} {style}{change:<8}\x1b[0m {rest}", jsonl::now())
+    let InstanceJson { record, member, .. } = instance;
+    let rest = format!("{} {status} {} on {member} weight={}", record.id.as_str(), record.address, record.weight);
+    Ok(format!("{} {style}{change:<8}\x1b[0m {}", jsonl::now(), table::printable(&rest)))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::show::text;
     use super::*;
 
     fn known(all: &[(&str, u64)]) -> BTreeMap<String, Value> {

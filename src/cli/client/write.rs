@@ -3,19 +3,27 @@
 use std::time::Duration;
 
 use hyper::Method;
-use serde_json::{Map, Value, json};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
 use tidings_agent::checks::Check;
 use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;
+use tidings_agent::v2::{
+    ChangedInstanceJson, DrainRequestJson, DrainedJson, InstancesJson, JoinRequestJson, JoinedJson,
+    MaintenanceRequestJson, OneRegistrationJson, RegistrationsJson, WeightJson, millis,
+};
+use tidings_core::records::Instance;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
 use super::super::parse_span;
 use super::Common;
+use super::answer::Answer;
 use super::http::{AgentClient, member_query, percent_encoded};
 use super::read::member_result;
-use super::registration_body::{millis, registration};
-use super::show::{rows, text};
+use super::registration_body::registration;
+use super::show::joined;
 use crate::cli::output::table;
 use crate::cli::settings::{check, spec};
 
@@ -217,24 +225,17 @@ pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), 
     let (api, screen) = args.common.open(output)?;
     let mut offer = args.definition()?;
     offer.checks.extend(args.check);
-    let wish = registration(&offer)?;
-    let offer = api.send(Method::POST, "/v2/registrations", Some(&wish), Duration::ZERO).await?;
-    let id = text(&offer, "/registration/record/id");
-    let status = text(&offer, "/registration/record/status/state");
-    let kept = if offer.pointer("/registration/kept") == Some(&Value::Bool(false)) {
-        "; the agent has no data directory: a restart loses it"
-    } else {
-        ""
-    };
-    show_result(offer, &format!("registered {id}, {status}{kept}"), &screen).await
+    let wish = json!(registration(&offer)?);
+    let answer: Answer<OneRegistrationJson> =
+        api.send(Method::POST, "/v2/registrations", Some(&wish), Duration::ZERO).await?;
+    let record = &answer.registration.record;
+    let kept = if answer.registration.kept { "" } else { "; the agent has no data directory: a restart loses it" };
+    show_result(&answer, &format!("registered {}, {}{kept}", record.id.as_str(), record.status.as_str()), &screen).await
 }
 
-/// Shows the answer to a successful request: `line` for people, or the whole answer for programs.
-async fn show_result(mut answer: Value, line: &str, screen: &super::Screen<'_>) -> Result<(), CliFailure> {
-    if screen.is_table() {
-        answer = json!({ "done": line });
-    }
-    screen.done(&compat::json::add_to_answer(answer)).await
+/// Shows `line` in a table format, and otherwise the answer.
+async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &super::Screen<'_>) -> Result<(), CliFailure> {
+    screen.result(line, &compat::json::add_to_answer(answer.json.clone())).await
 }
 
 /// A request that changes one instance.
@@ -254,7 +255,7 @@ impl<'a> InstanceRequest<'a> {
 
     /// Without `--member`, the agent's own instance is meant, or else the only one with this id. The first request has
     /// no parameter, because older agents refuse it.
-    async fn send(&self, api: &AgentClient, owner: &OwnerArg) -> Result<Value, CliFailure> {
+    async fn send<T: DeserializeOwned>(&self, api: &AgentClient, owner: &OwnerArg) -> Result<T, CliFailure> {
         match self.send_to(api, owner.member.as_deref()).await {
             Err(failure) if failure.exit == Exit::NotFound && owner.member.is_none() => {}
             answer => return answer,
@@ -277,7 +278,7 @@ impl<'a> InstanceRequest<'a> {
         Err(CliFailure::new(Exit::NotFound, format!("{found}; {next}")))
     }
 
-    async fn send_to(&self, api: &AgentClient, member: Option<&str>) -> Result<Value, CliFailure> {
+    async fn send_to<T: DeserializeOwned>(&self, api: &AgentClient, member: Option<&str>) -> Result<T, CliFailure> {
         let path = format!("/v2/registrations/{}{}{}", percent_encoded(self.id), self.route, member_query(member));
         let patience = self.patience + member.map_or(Duration::ZERO, |_| OWNER_TIMEOUT);
         api.send(self.method.clone(), &path, self.body, patience).await
@@ -286,19 +287,36 @@ impl<'a> InstanceRequest<'a> {
 
 /// The known id that an unknown one probably means. Those of the agent come first.
 async fn similar_id(api: &AgentClient, id: &str) -> Option<String> {
-    for (path, list) in [("/v2/registrations", "/registrations"), ("/v2/instances?namespace=*", "/instances")] {
-        let known = api.get(path).await.unwrap_or_default();
-        let ids: Vec<String> = rows(&known, list).iter().map(|row| text(row, "/record/id")).collect();
-        if let Some(meant) = spec::nearest(id, ids.iter().map(String::as_str).filter(|known| *known != id)) {
-            return Some(meant.to_string());
-        }
+    let nearest = |records: Vec<&Instance>| {
+        let others = records.into_iter().map(|record| record.id.as_str()).filter(|known| *known != id);
+        spec::nearest(id, others).map(str::to_owned)
+    };
+    let own = api.read::<RegistrationsJson>("/v2/registrations").await.map(|own| own.registrations).unwrap_or_default();
+    if let Some(meant) = nearest(own.iter().map(|one| &*one.record).collect()) {
+        return Some(meant);
     }
-    None
+    let all: InstancesJson = api.read("/v2/instances?namespace=*").await.ok()?;
+    nearest(all.instances.iter().map(|one| &*one.record).collect())
 }
 
-/// Like [`show_result`], but an answer that says itself what was done is shown as it is.
-async fn show_change(answer: Value, line: &str, screen: &super::Screen<'_>) -> Result<(), CliFailure> {
-    if answer.get("member").is_some() { screen.done(&answer).await } else { show_result(answer, line, screen).await }
+/// The answer to a change of an instance that stays registered.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum ChangeAnswer {
+    Own(OneRegistrationJson),
+    OfMember(ChangedInstanceJson),
+}
+
+/// Shows what was done. `line` says it for an instance of the agent itself.
+async fn show_change(
+    answer: &Answer<ChangeAnswer>,
+    line: impl FnOnce(&Instance) -> String,
+    screen: &super::Screen<'_>,
+) -> Result<(), CliFailure> {
+    match &**answer {
+        ChangeAnswer::Own(own) => show_result(answer, &line(&own.registration.record), screen).await,
+        ChangeAnswer::OfMember(changed) => show_result(answer, &changed.done, screen).await,
+    }
 }
 
 pub(super) async fn deregister(args: DeregisterArgs, output: &Output) -> Result<(), CliFailure> {
@@ -311,10 +329,8 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         return Err(CliFailure::new(Exit::Usage, "maint off takes neither --reason nor --for"));
     }
     let (api, screen) = args.common.open(output)?;
-    let mut wish = Map::new();
-    wish.extend(args.reason.map(|reason| ("reason".to_owned(), Value::from(reason))));
-    wish.extend(args.r#for.map(|span| ("for_ms".to_owned(), millis(span))));
-    let wish = Value::Object(wish);
+    let wish =
+        json!(MaintenanceRequestJson { reason: args.reason.unwrap_or_default(), for_ms: args.r#for.map(millis) });
     let (method, body) = match args.switch {
         MaintenanceSwitch::On => (Method::PUT, Some(&wish)),
         MaintenanceSwitch::Off => (Method::DELETE, None),
@@ -323,43 +339,36 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         return screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await;
     };
     let offer = InstanceRequest::new(method, id, "/maintenance", body).send(&api, &args.owner).await?;
-    let line = match args.switch {
+    let line = |record: &Instance| match args.switch {
         MaintenanceSwitch::On => format!("{id} is out of service"),
-        MaintenanceSwitch::Off => format!("{id} is {}", text(&offer, "/registration/record/status/state")),
+        MaintenanceSwitch::Off => format!("{id} is {}", record.status.as_str()),
     };
-    show_change(offer, &line, &screen).await
+    show_change(&offer, line, &screen).await
 }
 
 pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let wish = json!({ "weight": args.weight });
+    let wish = json!(WeightJson { weight: args.weight });
     let offer =
         InstanceRequest::new(Method::PUT, &args.instance, "/weight", Some(&wish)).send(&api, &args.owner).await?;
-    show_change(offer, &format!("{} has weight {}", args.instance, args.weight), &screen).await
+    show_change(&offer, |_| format!("{} has weight {}", args.instance, args.weight), &screen).await
 }
 
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let mut wish = Map::new();
-    wish.extend(args.drain_timeout.map(|span| ("timeout_ms".to_owned(), millis(span))));
-    let wish = Value::Object(wish);
+    let wish = json!(DrainRequestJson { timeout_ms: args.drain_timeout.map(millis) });
     let patience = args.drain_timeout.unwrap_or(DRAIN_DEFAULT) + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
         let request = InstanceRequest { patience, ..InstanceRequest::new(Method::POST, id, "/drain", Some(&wish)) };
         return screen.done(&request.send(&api, &args.owner).await?).await;
     }
-    let drained = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
-    let (confirmed, took) = (text(&drained, "/confirmed"), text(&drained, "/took_ms"));
-    let silent: Vec<String> = rows(&drained, "/unconfirmed")
-        .iter()
-        .map(|row| format!("{} ({})", text(row, "/member"), text(row, "/reason")))
-        .collect();
-    let silent = if silent.is_empty() { String::new() } else { format!("; not confirmed by {}", silent.join(", ")) };
-    let line = format!("drained within {took} ms: {confirmed} members confirmed{silent}");
-    let is_clean = drained["clean"] == true;
-    let left = format!("{} calls and {} tasks", text(&drained, "/calls_left"), text(&drained, "/tasks_left"));
-    show_result(drained, &line, &screen).await?;
-    if is_clean {
+    let drained: Answer<DrainedJson> = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
+    let silent = joined(drained.unconfirmed.iter().map(|one| format!("{} ({})", one.member, one.reason)), ", ");
+    let silent = if silent.is_empty() { silent } else { format!("; not confirmed by {silent}") };
+    let line = format!("drained within {} ms: {} members confirmed{silent}", drained.took_ms, drained.confirmed);
+    let left = format!("{} calls and {} tasks", drained.calls_left, drained.tasks_left);
+    show_result(&drained, &line, &screen).await?;
+    if drained.clean {
         return Ok(());
     }
     let next = "give it longer with --drain-timeout";
@@ -368,15 +377,16 @@ pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFai
 
 pub(super) async fn join(args: JoinArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let wish = json!({ "targets": args.targets, "timeout_ms": millis(args.join_timeout) });
-    let joined = api.send(Method::POST, "/v2/join", Some(&wish), args.join_timeout).await?;
-    let (found, tried) = (text(&joined, "/joined"), text(&joined, "/addresses"));
+    let wish = json!(JoinRequestJson { targets: args.targets, timeout_ms: Some(millis(args.join_timeout)) });
+    let answer: Answer<JoinedJson> = api.send(Method::POST, "/v2/join", Some(&wish), args.join_timeout).await?;
+    let found = joined(&answer.joined, ",");
+    let tried = joined(&answer.addresses, ",");
     if found.is_empty() {
         let next = "the agent keeps trying; tidings events --event warning shows refusals";
         let text = format!("no member answered at {} within {:?}; {next}", table::printable(&tried), args.join_timeout);
         return Err(CliFailure::new(Exit::Timeout, text));
     }
-    show_result(joined, &format!("joined {found}"), &screen).await
+    show_result(&answer, &format!("joined {found}"), &screen).await
 }
 
 pub(super) async fn leave(args: LeaveArgs, output: &Output) -> Result<(), CliFailure> {

@@ -1,11 +1,12 @@
 //! Puts a scenario file together from a measurement.
 
-use super::measurement::{ClusterMeasurement, MeasuredSetting, MeasuredZone};
+use tidings_agent::v2::{MeasuredSettingJson, MeasuredZoneJson, MeasurementJson};
+
 use super::text::{ScenarioText, counted, quoted, span};
 use super::{network, stalls};
 
 /// The scenario file for a measurement.
-pub(super) fn scenario(measured: &ClusterMeasurement) -> String {
+pub(super) fn scenario(measured: &MeasurementJson) -> String {
     let mut text = ScenarioText::default();
     text.comment(&format!(
         "The cluster {}, as its member {} measured it. Use this file with `tidings-sim run FILE` or `tidings-sim tune \
@@ -32,8 +33,8 @@ pub(super) fn scenario(measured: &ClusterMeasurement) -> String {
     text.finish()
 }
 
-fn write_members(text: &mut ScenarioText, measured: &ClusterMeasurement) {
-    let size = |zone: &MeasuredZone| match zone.zone.as_str() {
+fn write_members(text: &mut ScenarioText, measured: &MeasurementJson) {
+    let size = |zone: &MeasuredZoneJson| match zone.zone.as_str() {
         "" => format!("{} without a zone", zone.members),
         name => format!("{} in {}", zone.members, quoted(name)),
     };
@@ -58,15 +59,15 @@ fn write_members(text: &mut ScenarioText, measured: &ClusterMeasurement) {
     text.line(&format!("zones = [{}]", zones.join(", ")));
 }
 
-fn write_tuning(text: &mut ScenarioText, measured: &ClusterMeasurement) {
+fn write_tuning(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment("The settings of this agent. The simulator gives them to all members.");
     text.line("[tuning]");
     for (name, value) in &measured.tuning {
         let is_bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || c == '_');
-        let name = if is_bare { name.clone() } else { quoted(name) };
+        let name = if is_bare { name.to_string() } else { quoted(name) };
         match value {
-            MeasuredSetting::Span(span) => text.line(&format!("{name} = {}", quoted(span))),
-            MeasuredSetting::Count(count) => text.line(&format!("{name} = {count}")),
+            MeasuredSettingJson::Span(span) => text.line(&format!("{name} = {}", quoted(span))),
+            MeasuredSettingJson::Count(count) => text.line(&format!("{name} = {count}")),
         }
     }
 }

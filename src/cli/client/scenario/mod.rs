@@ -1,7 +1,6 @@
 //! `tidings scenario`: has an agent measure its cluster, and prints the result as a scenario for the simulator.
 
 mod file;
-mod measurement;
 mod network;
 mod stalls;
 #[cfg(test)]
@@ -13,6 +12,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value, json};
+use tidings_agent::v2::{MeasureRequestJson, MeasurementJson, ProbedMemberJson, millis};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::{Output, print_to_stderr};
@@ -40,7 +40,7 @@ pub(in crate::cli) struct ScenarioArgs {
 pub(super) async fn run(args: ScenarioArgs, output: &Output) -> Result<(), CliFailure> {
     let api = AgentClient::of(&args.api)?;
     let takes = args.lasts + LAST_ANSWERS_WAIT;
-    let body = json!({ "duration_ms": args.lasts.as_millis() as u64 });
+    let body = json!(MeasureRequestJson { duration_ms: millis(args.lasts) });
     let answer = with_progress(api.send(Method::POST, "/v2/measure", Some(&body), takes), takes).await;
     let answer: Value =
         answer.map_err(|failure| if failure.exit == Exit::NotFound { too_old(&api) } else { failure })?;
@@ -51,6 +51,11 @@ pub(super) async fn run(args: ScenarioArgs, output: &Output) -> Result<(), CliFa
     // It is no error if the reader has gone.
     let _ = output.text(file::scenario(&measurement)).await;
     Ok(())
+}
+
+/// The sum of a figure over all probed members.
+fn total(measured: &MeasurementJson, figure: impl Fn(&ProbedMemberJson) -> f64) -> f64 {
+    measured.probed.iter().fold(0.0, |sum, member| sum + figure(member))
 }
 
 fn parse_lasts(text: &str) -> Result<Duration, String> {

@@ -1,7 +1,9 @@
 //! Turns measured round trips and lost probes into the network of a scenario.
 
-use super::measurement::{ClusterMeasurement, ProbedMember};
+use tidings_agent::v2::{MeasurementJson, ProbedMemberJson};
+
 use super::text::{ScenarioText, counted, percent, quoted, span};
+use super::total;
 use tidings_core::node::MEASURE_FOR_MAX;
 
 /// The simulator adds a log-normal time to each half of `rtt`, with a sigma of 0.5 and a median of `jitter` times that
@@ -20,7 +22,7 @@ const Z_95: f64 = 1.96;
 /// So many lost probes give the loss to within 20 %, with a confidence of 95 %: (1.96 / 0.2)², rounded.
 const LOSSES_NEEDED: f64 = 100.0;
 
-pub(super) fn write_round_trips(text: &mut ScenarioText, measured: &ClusterMeasurement) {
+pub(super) fn write_round_trips(text: &mut ScenarioText, measured: &MeasurementJson) {
     let means: Vec<_> = measured.zones.iter().map(|zone| mean_rtt_us(measured, &zone.zone)).collect();
     if means.iter().all(Option::is_none) {
         return text.comment(
@@ -41,22 +43,22 @@ pub(super) fn write_round_trips(text: &mut ScenarioText, measured: &ClusterMeasu
 }
 
 /// The mean round trip from the agent to the members of a zone; `None` if none of them answered.
-fn mean_rtt_us(measured: &ClusterMeasurement, zone: &str) -> Option<f64> {
-    let answers = |member: &ProbedMember| if member.zone == zone { member.timely } else { 0.0 };
-    let all = measured.total(answers);
-    (all > 0.0).then(|| measured.total(|member| answers(member) * member.rtt_us) / all)
+fn mean_rtt_us(measured: &MeasurementJson, zone: &str) -> Option<f64> {
+    let answers = |member: &ProbedMemberJson| if member.zone == zone { member.timely as f64 } else { 0.0 };
+    let all = total(measured, answers);
+    (all > 0.0).then(|| total(measured, |member| answers(member) * member.rtt_us.unwrap_or_default() as f64) / all)
 }
 
-fn write_samples(text: &mut ScenarioText, measured: &ClusterMeasurement) {
+fn write_samples(text: &mut ScenarioText, measured: &MeasurementJson) {
     text.comment(&format!("Mean round trips from this agent, over {}:", span(measured.duration_ms as f64 * 1e3)));
     for zone in measured.zones.iter().map(|zone| &zone.zone) {
         let Some(mean) = mean_rtt_us(measured, zone) else { continue };
-        let members = measured.probed.iter().filter(|member| member.zone == *zone && member.timely > 0.0);
-        let answers = counted(members.clone().map(|member| member.timely).sum::<f64>(), "answer");
+        let members = measured.probed.iter().filter(|member| member.zone == *zone && member.timely > 0);
+        let answers = counted(members.clone().map(|member| member.timely as f64).sum::<f64>(), "answer");
         let members = counted(members.count(), "member");
         text.line(&format!("#   to {}: {} ({answers} of {members})", quoted(zone), span(mean)));
     }
-    let silent = measured.probed.iter().filter(|member| member.timely == 0.0).count();
+    let silent = measured.probed.iter().filter(|member| member.timely == 0).count();
     if silent > 0 {
         let silent = counted(silent, "member");
         text.comment(&format!("{silent} answered no probe, which is not counted as loss. See `tidings doctor`."));
@@ -65,15 +67,16 @@ fn write_samples(text: &mut ScenarioText, measured: &ClusterMeasurement) {
 
 /// The `jitter` with which simulated round trips deviate from their mean as much as the measured ones. One value holds
 /// for all links, so the long ones decide: timeouts depend on them.
-fn jitter(measured: &ClusterMeasurement) -> f64 {
-    let rtts = measured.total(|member| member.timely * member.rtt_us).max(1.0);
-    let deviation = measured.total(|member| member.timely * member.deviation_us) / rtts;
+fn jitter(measured: &MeasurementJson) -> f64 {
+    let rtts = total(measured, |member| member.timely as f64 * member.rtt_us.unwrap_or_default() as f64).max(1.0);
+    let deviation =
+        total(measured, |member| member.timely as f64 * member.deviation_us.unwrap_or_default() as f64) / rtts;
     let room = DEVIATION_PER_JITTER - MEAN_PER_JITTER * deviation;
     if deviation < room * JITTER_MAX { deviation / room } else { JITTER_MAX }
 }
 
 /// Writes `rtt`. `means` has the round trips from the first zone, the agent's, to each zone.
-fn write_matrix(text: &mut ScenarioText, measured: &ClusterMeasurement, means: &[Option<f64>], jitter: f64) {
+fn write_matrix(text: &mut ScenarioText, measured: &MeasurementJson, means: &[Option<f64>], jitter: f64) {
     let known = |from: usize, to: usize| if from.min(to) == 0 { means[from.max(to)] } else { None };
     let shortest = means.iter().flatten().copied().fold(f64::INFINITY, f64::min);
     let longest = means.iter().flatten().copied().fold(0.0, f64::max);
@@ -99,8 +102,8 @@ fn write_matrix(text: &mut ScenarioText, measured: &ClusterMeasurement, means: &
     text.line("]");
 }
 
-pub(super) fn write_loss(text: &mut ScenarioText, measured: &ClusterMeasurement) {
-    let (probes, lost) = (measured.total(|member| member.probes), measured.total(|member| member.lost));
+pub(super) fn write_loss(text: &mut ScenarioText, measured: &MeasurementJson) {
+    let (probes, lost) = (total(measured, |member| member.probes as f64), total(measured, |member| member.lost as f64));
     if probes == 0.0 {
         return text.comment(
             "UNKNOWN: the loss, because no other member answered. The simulator loses nothing. Run the command again \
@@ -113,8 +116,8 @@ pub(super) fn write_loss(text: &mut ScenarioText, measured: &ClusterMeasurement)
          {high}, with a confidence of 95%. The simulator gives all links the loss of this agent's links.",
         counted(probes, "probe"),
     ));
-    let worst = measured.probed.iter().max_by(|one, other| one.lost.total_cmp(&other.lost));
-    if let Some(ProbedMember { member, lost: its_lost, probes, .. }) = worst.filter(|_| lost > 0.0) {
+    let worst = measured.probed.iter().max_by_key(|member| member.lost);
+    if let Some(ProbedMemberJson { member, lost: its_lost, probes, .. }) = worst.filter(|_| lost > 0.0) {
         text.comment(&format!("The link to {} lost the most: {its_lost} of {probes}.", quoted(member)));
     }
     if lost < LOSSES_NEEDED {

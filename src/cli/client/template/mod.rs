@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use sd_notify::NotifyState;
 use tidings::net::signals::{Hangup, Signals};
+use tidings_agent::v2::{AgentJson, ViewJson};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -300,9 +301,9 @@ enum ViewError {
 }
 
 async fn read_view(api: &AgentClient) -> Result<Arc<TemplateData>, ViewError> {
-    let (agent, view) = tokio::join!(api.get("/v2/agent"), api.get("/v2/view"));
+    let (agent, view) = tokio::join!(api.read::<AgentJson>("/v2/agent"), api.read::<ViewJson>("/v2/view"));
     let (agent, view) = (agent.map_err(ViewError::Failed)?, view.map_err(ViewError::Failed)?);
-    if view["stale"] == true {
+    if view.stale {
         return Err(ViewError::Stale);
     }
     Ok(Arc::new(TemplateData::of(&agent, &view)))

@@ -2,13 +2,14 @@
 //! that change all the time, such as ages, are left out. The data comes from answers of the API `/v2`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::Serialize;
-use serde_json::Value;
 use tidings_agent::compat::json::OldInstanceKeys;
+use tidings_agent::v2::{AgentJson, InstanceJson, MemberJson, ViewJson};
+use tidings_core::records::Endpoint;
 use tidings_core::view::scope::LookupScope;
 
-use super::super::show::{rows, text};
 use super::LOG;
 
 /// All data that a template can use.
@@ -78,23 +79,22 @@ pub(super) struct TemplateService {
 }
 
 impl TemplateData {
-    pub(super) fn of(agent: &Value, view: &Value) -> Self {
-        let mut members: Vec<TemplateMember> = rows(view, "/members").into_iter().map(member).collect();
+    pub(super) fn of(agent: &AgentJson, view: &ViewJson) -> Self {
+        let mut members: Vec<TemplateMember> = view.members.iter().map(member).collect();
         members.sort();
         let zones: BTreeMap<&str, &str> = members.iter().map(|one| (one.id.as_str(), one.zone.as_str())).collect();
-        let all = rows(view, "/instances");
-        let known = all.len();
+        let known = view.instances.len();
         let mut instances: Vec<TemplateInstance> =
-            all.into_iter().filter_map(|listed| instance(listed, &zones)).collect();
+            view.instances.iter().filter_map(|listed| instance(listed, &zones)).collect();
         if instances.len() < known {
             let left_out = known - instances.len();
             tracing::warn!(target: LOG, left_out, "instances with an invalid address are left out of templates");
         }
         instances.sort();
         Self {
-            cluster: text(agent, "/cluster"),
-            datacenter: text(agent, "/datacenter"),
-            agent: member(&agent["member"]),
+            cluster: agent.cluster.to_string(),
+            datacenter: agent.datacenter.to_string(),
+            agent: member(&agent.member),
             members,
             instances,
         }
@@ -135,72 +135,57 @@ fn named(text: &str) -> Option<&str> {
     Some(text).filter(|text| !text.is_empty())
 }
 
-fn member(member: &Value) -> TemplateMember {
-    let address = text(member, "/addr");
-    let (host, port) = address.rsplit_once(':').unwrap_or((&address, "0"));
+fn member(member: &MemberJson) -> TemplateMember {
     TemplateMember {
-        name: text(member, "/member"),
-        id: text(member, "/member_id"),
-        host: host.trim_matches(['[', ']']).to_owned(),
-        port: port.parse().unwrap_or_default(),
-        zone: text(member, "/zone"),
-        state: text(member, "/state"),
-        software: text(member, "/software"),
-        address,
+        name: member.member.to_string(),
+        id: member.member_id.clone(),
+        address: member.addr.to_string(),
+        host: member.addr.ip().to_string(),
+        port: member.addr.port(),
+        zone: member.zone.to_string(),
+        state: member.state.as_str().to_owned(),
+        software: member.software.to_string(),
     }
 }
 
 /// Converts an instance of the API. `None` if its address is invalid, because another member could use such an address
 /// to insert text into a configuration file.
-fn instance(listed: &Value, zones: &BTreeMap<&str, &str>) -> Option<TemplateInstance> {
-    let record = &listed["record"];
-    let (host, port) = endpoint(&record["address"])?;
-    let strings = |path: &str| {
-        let pairs = record.pointer(path).and_then(Value::as_object).into_iter().flatten();
-        pairs.map(|(name, value)| (name.clone(), text(value, "")))
-    };
-    let member_id = text(listed, "/member_id");
-    let own_zone = text(record, "/zone");
-    let zone = if own_zone.is_empty() { zones.get(member_id.as_str()).copied().unwrap_or_default() } else { &own_zone };
-    let addresses = record["addresses"].as_object().into_iter().flatten();
+fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<TemplateInstance> {
+    let record = &listed.record;
+    let text = |text: &Option<Arc<str>>| text.as_deref().unwrap_or_default().to_owned();
+    let zone = record.zone.as_deref().or_else(|| zones.get(listed.member_id.as_str()).copied());
+    let unhealthy_reason = listed.unhealthy_reason.clone().unwrap_or_default();
+    let addresses = record.addresses.iter();
     Some(TemplateInstance {
-        service: text(record, "/service"),
-        id: text(record, "/id"),
-        member: text(listed, "/member"),
-        member_state: text(listed, "/member_state"),
-        address: joined(&host, port),
-        host,
-        port,
-        weight: record["weight"].as_u64().unwrap_or(1),
-        healthy: listed["healthy"] == true,
-        kept: listed["kept"] == true,
-        gets_calls: listed["gets_calls"].as_bool(),
-        status: text(record, "/status/state"),
-        unhealthy_reason: text(listed, "/unhealthy_reason"),
-        old_keys: OldInstanceKeys::new(Some(text(listed, "/unhealthy_reason"))),
-        zone: zone.to_owned(),
-        group: text(record, "/group"),
-        namespace: text(record, "/namespace"),
-        version: text(record, "/version"),
-        protocol: text(record, "/protocol"),
-        tags: rows(record, "/tags").into_iter().map(|tag| text(tag, "")).collect(),
-        meta: strings("/meta").collect(),
-        ports: record["ports"].as_object().into_iter().flatten().filter_map(port_of).collect(),
-        addresses: addresses
-            .filter_map(|(tag, value)| endpoint(value).map(|(host, port)| (tag.clone(), joined(&host, port))))
-            .collect(),
-        member_id,
+        service: record.service.to_string(),
+        id: record.id.as_str().to_owned(),
+        member: listed.member.to_string(),
+        member_id: listed.member_id.clone(),
+        member_state: listed.member_state.as_str().to_owned(),
+        address: valid_address(&record.address)?,
+        host: record.address.host.to_string(),
+        port: record.address.port,
+        weight: record.weight.into(),
+        healthy: listed.healthy,
+        kept: listed.kept,
+        gets_calls: listed.gets_calls,
+        status: record.status.as_str().to_owned(),
+        old_keys: OldInstanceKeys::new(Some(unhealthy_reason.clone())),
+        unhealthy_reason,
+        zone: zone.unwrap_or_default().to_owned(),
+        group: text(&record.group),
+        namespace: text(&record.namespace),
+        version: text(&record.version),
+        protocol: text(&record.protocol),
+        tags: record.tags.iter().map(ToString::to_string).collect(),
+        meta: record.meta.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
+        ports: record.ports.iter().map(|(name, port)| (name.to_string(), *port)).collect(),
+        addresses: addresses.filter_map(|(tag, address)| Some((tag.to_string(), valid_address(address)?))).collect(),
     })
 }
 
-fn port_of((name, port): (&String, &Value)) -> Option<(String, u16)> {
-    Some((name.clone(), port.as_u64()?.try_into().ok()?))
-}
-
-fn endpoint(value: &Value) -> Option<(String, u16)> {
-    let host = text(value, "/host");
-    let port = value["port"].as_u64()?.try_into().ok()?;
-    is_host(&host).then_some((host, port))
+fn valid_address(endpoint: &Endpoint) -> Option<String> {
+    is_host(&endpoint.host.to_string()).then(|| endpoint.to_string())
 }
 
 /// Whether the text is an IP address or a host name. The host in a record can be any text without white space.
@@ -213,23 +198,15 @@ fn is_host(text: &str) -> bool {
     text.parse::<std::net::IpAddr>().is_ok() || is_name(text)
 }
 
-fn joined(host: &str, port: u16) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
-}
-
 #[cfg(test)]
 pub(super) mod tests {
-    use serde_json::json;
+    use serde_json::{Value, json};
 
+    use super::super::super::fixture::{self, typed};
     use super::*;
 
-    pub(in super::super) fn agent() -> Value {
-        json!({ "cluster": "c", "datacenter": "dc1", "member": of_member("a", "eu") })
-    }
-
     fn of_member(name: &str, zone: &str) -> Value {
-        json!({ "member": name, "member_id": format!("id-{name}"), "addr": "10.0.0.1:7900", "zone": zone,
-                "state": "reachable", "evidence_ms": 7 })
+        fixture::member(json!({ "member": name, "member_id": format!("id-{name}"), "zone": zone, "evidence_ms": 7 }))
     }
 
     /// Creates an instance as the API returns it. The fields in `more` replace those of the answer or of its record.
@@ -249,7 +226,9 @@ pub(super) mod tests {
 
     pub(in super::super) fn scene(instances: &[Value]) -> TemplateData {
         let members = [of_member("b", ""), of_member("a", "eu")];
-        TemplateData::of(&agent(), &json!({ "members": members, "instances": instances }))
+        let agent = fixture::agent(json!({ "member": of_member("a", "eu") }));
+        let view = json!({ "stale": false, "fingerprint": "", "members": members, "instances": instances });
+        TemplateData::of(&typed(agent), &typed(view))
     }
 
     #[test]

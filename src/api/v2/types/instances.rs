@@ -1,0 +1,132 @@
+//! Services and instances, as the view has them.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use tidings_core::membership::MemberState;
+use tidings_core::records::Instance;
+
+use super::mirrors::{MemberStateJson, RecordJson};
+use super::{HEX_16, MemberJson, STALE};
+use crate::compat::json::OldInstanceKeys;
+
+/// An instance, with the state of its member.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct InstanceJson {
+    /// The name of the member that registered the instance.
+    pub member: Arc<str>,
+    #[schemars(pattern(HEX_16))]
+    pub member_id: String,
+    #[schemars(with = "MemberStateJson")]
+    pub member_state: MemberState,
+    /// How long ago this member last heard from that member directly; absent for this member itself, and if that never
+    /// happened.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub evidence_ms: Option<u64>,
+    /// Whether the instance should get traffic: its status allows it, and its member is reachable.
+    pub healthy: bool,
+    /// Why the instance should get no traffic: its status, or `member_` and the state of its member. Absent if it
+    /// should.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["critical", "member_unreachable"]))]
+    pub unhealthy_reason: Option<String>,
+    /// True if self-preservation keeps the instance in use although its member does not answer: call it if no healthy
+    /// one is left. Otherwise absent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kept: bool,
+    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. False if a later
+    /// registration has replaced it.
+    // `None` only from an agent of f32790b.
+    #[schemars(with = "bool")]
+    pub gets_calls: Option<bool>,
+    #[schemars(with = "RecordJson")]
+    pub record: Arc<Instance>,
+    #[serde(flatten)]
+    #[schemars(skip)]
+    pub old_keys: OldInstanceKeys,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct InstancesJson {
+    #[schemars(description = STALE)]
+    pub stale: bool,
+    /// Sorted by service. In each, the healthy ones come first, then the others, both sorted by id.
+    pub instances: Vec<InstanceJson>,
+}
+
+/// Why self-preservation keeps the last known good instances in use although their members do not answer; absent if it
+/// does not.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline, extend("enum" = ["mass_drop", "isolated", "saved"]))]
+pub struct KeepReasonJson(pub Cow<'static, str>);
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ServiceJson {
+    #[schemars(description = STALE)]
+    pub stale: bool,
+    /// The name of the service.
+    pub service: Arc<str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept: Option<KeepReasonJson>,
+    /// The healthy ones come first, then the others, both sorted by id.
+    pub instances: Vec<InstanceJson>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ServiceSummaryJson {
+    /// The name of the service.
+    pub service: Arc<str>,
+    /// The namespace of these instances.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<Arc<str>>,
+    /// The group of these instances.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<Arc<str>>,
+    /// The number of known instances.
+    pub instances: usize,
+    /// The number of instances that should get traffic.
+    pub healthy: usize,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub kept: Option<KeepReasonJson>,
+    /// The tags of all its instances.
+    pub tags: BTreeSet<Arc<str>>,
+    /// The versions of all its instances.
+    pub versions: BTreeSet<Arc<str>>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ServicesJson {
+    #[schemars(description = STALE)]
+    pub stale: bool,
+    /// Sorted by name.
+    pub services: Vec<ServiceSummaryJson>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct ViewJson {
+    #[schemars(description = STALE)]
+    pub stale: bool,
+    /// A hash of the members and instances, without what differs from agent to agent, such as `evidence_ms`, `is_self`
+    /// and `kept`: two agents with equal fingerprints have the same view. 16 hexadecimal digits.
+    #[schemars(pattern(HEX_16))]
+    pub fingerprint: String,
+    pub members: Vec<MemberJson>,
+    /// Sorted by service, member and id.
+    pub instances: Vec<InstanceJson>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct AgreementJson {
+    /// The number of present members, including this one.
+    pub members: usize,
+    /// The number of members that last reported the same view, including this one.
+    pub agreeing: usize,
+    /// The share of members that have the same view.
+    #[schemars(range(min = 0, max = 1))]
+    pub share: f64,
+    /// The fingerprint of this member's view, as in `/v2/view`.
+    pub fingerprint: String,
+}

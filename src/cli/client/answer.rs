@@ -1,0 +1,36 @@
+//! An answer of the agent, both as a type of `/v2` and as it was sent.
+
+use std::ops::Deref;
+
+use serde::de::{DeserializeOwned, Error as _};
+use serde::{Deserialize, Deserializer};
+use serde_json::Value;
+
+/// Commands read the type. Output for programs shows the JSON, so that keys of newer agents are passed on.
+#[derive(Clone, Debug)]
+pub(super) struct Answer<T> {
+    body: T,
+    pub(super) json: Value,
+}
+
+impl<T> Answer<T> {
+    /// The elements of the list with this key, as they were sent.
+    pub(super) fn json_list(&self, key: &str) -> &[Value] {
+        self.json[key].as_array().map_or(&[], Vec::as_slice)
+    }
+}
+
+impl<T> Deref for Answer<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.body
+    }
+}
+
+impl<'de, T: DeserializeOwned> Deserialize<'de> for Answer<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let json = Value::deserialize(deserializer)?;
+        Ok(Self { body: T::deserialize(&json).map_err(D::Error::custom)?, json })
+    }
+}
