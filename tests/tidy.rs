@@ -117,6 +117,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/api/metrics/table.rs",
     "src/http/listener.rs",
     "src/api/v2/json.rs",
+    "src/api/v2/openapi.rs",
     "src/api/v2/types/instances.rs",
 ];
 

@@ -1,7 +1,7 @@
 //! The old keys in JSON objects.
 
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 
 /// Each old key, and the key of the same value today.
 pub(super) type RenamedKeys = &'static [(&'static str, &'static str)];
@@ -49,6 +49,18 @@ pub fn add_to_debug_file(file: &mut Map<String, Value>) {
         *answer = add_to_answer(answer.take());
     }
     copy_to_old_keys(file, DEBUG_FILE);
+}
+
+/// Adds the old keys to the schemas of the OpenAPI document.
+pub(crate) fn describe_old_keys(schemas: &mut Map<String, Value>) {
+    for (name, renamed) in [("Explanation", EXPLANATION), ("Instance", &[("out", "unhealthy_reason")])] {
+        let properties = &mut schemas[name]["properties"];
+        for (old, new) in renamed {
+            properties[old] = properties[new].clone();
+            properties[old]["deprecated"] = json!(true);
+            properties[old]["description"] = json!(format!("Use `{new}`."));
+        }
+    }
 }
 
 pub(super) fn copy_to_old_keys(fields: &mut Map<String, Value>, renamed: RenamedKeys) {

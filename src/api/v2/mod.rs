@@ -1,4 +1,4 @@
-//! `/v2`, the native API. `src/api/v2/openapi.json` describes it.
+//! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
 mod events;
 mod explain;
@@ -6,26 +6,27 @@ mod forget;
 mod history;
 mod json;
 mod measure;
+mod openapi;
+mod operation;
 mod other_members;
+mod parameters;
 mod past_events;
 mod query;
 mod read;
+mod routes;
 mod tags;
 #[doc(hidden)]
 pub mod types;
 mod write;
 
-use std::collections::BTreeMap;
 use std::hash::Hasher as _;
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
 use axum::Router;
 use axum::extract::{FromRef, MatchedPath, Request, State};
 use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
-use axum::routing::{get, post, put};
-use serde_json::Value;
 use tokio::sync::Mutex;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -41,26 +42,7 @@ use crate::http::query::{QueryError, QueryString};
 use tidings::net::driver::unix_ms;
 use tidings_core::view::{Service, Status, ViewReader};
 
-/// The OpenAPI description of `/v2`.
-const OPENAPI: &str = include_str!("openapi.json");
-
-/// The query parameters of each operation in the OpenAPI description, by path and method.
-static PARAMETERS: LazyLock<BTreeMap<(String, String), Vec<String>>> = LazyLock::new(|| {
-    let contract: Value = serde_json::from_str(OPENAPI).expect("the contract is JSON, as its tests show");
-    let all = |value: &Value| value.as_object().cloned().unwrap_or_default();
-    let of_query = |parameter: &&Value| parameter["in"] == "query";
-    let name = |parameter: &Value| parameter["name"].as_str().unwrap_or_default().to_owned();
-    let mut parameters = BTreeMap::new();
-    for (path, operations) in all(&contract["paths"]) {
-        for (method, operation) in all(&operations) {
-            let known = operation["parameters"].as_array().into_iter().flatten().filter(of_query).map(name).collect();
-            parameters.insert((path.clone(), method.to_uppercase()), known);
-        }
-    }
-    parameters
-});
-
-/// Refuses query parameters that the OpenAPI description does not have, because a request with a misspelt filter would
+/// Refuses query parameters that the operation does not have, because a request with a misspelt filter would
 /// get everything. `token` is always allowed.
 async fn refuse_unknown_parameters(
     path: MatchedPath,
@@ -69,10 +51,11 @@ async fn refuse_unknown_parameters(
     next: Next,
 ) -> Result<Response, ErrorResponse> {
     let method = if request.method() == Method::HEAD { Method::GET } else { request.method().clone() };
-    let known = PARAMETERS.get(&(path.as_str().to_owned(), method.to_string()));
-    if let Some(known) = known.filter(|_| path.as_str().starts_with("/v2/")) {
+    let operation = routes::all().find(|operation| operation.path == path.as_str() && operation.method == method);
+    if let Some(operation) = operation.filter(|operation| operation.path.starts_with("/v2/")) {
         let query = query?;
-        if let Some(unknown) = query.names().find(|name| *name != "token" && !known.iter().any(|known| known == name)) {
+        let known: Vec<&str> = operation.query_names().collect();
+        if let Some(unknown) = query.names().find(|name| *name != "token" && !known.contains(name)) {
             let known =
                 if known.is_empty() { "it has none".to_owned() } else { format!("it has {}", known.join(", ")) };
             return Err(ErrorResponse::bad_request(format!(
@@ -121,46 +104,9 @@ impl V2Api {
 /// The routes of `/v2`, and the health endpoints.
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let api = V2Api::new(Arc::clone(http));
-    Router::new()
-        .route("/livez", get(livez))
-        .route("/readyz", get(readyz))
-        .route("/v2/openapi.json", get(openapi))
-        .route("/v2/agent", get(read::agent))
-        .route("/v2/config", get(read::config))
-        .route("/v2/stats", get(read::stats))
-        .route("/v2/members", get(read::members))
-        .route("/v2/members/{member}", get(read::member))
-        .route("/v2/members/{member}/explain", get(explain::member))
-        .route("/v2/members/{member}/instances/{instance}/explain", get(explain::instance))
-        .route("/v2/history", get(history::history))
-        .route("/v2/members/{member}/forget", post(forget::one))
-        .route("/v2/forget", post(forget::unreachable))
-        .route("/v2/rtt", get(read::rtt))
-        .route("/v2/measure", post(measure::measure))
-        .route("/v2/services", get(read::services))
-        .route("/v2/services/{service}", get(read::service))
-        .route("/v2/instances", get(read::instances))
-        .route("/v2/view", get(read::view))
-        .route("/v2/agreement", get(read::agreement))
-        .route("/v2/events", get(events::events))
-        .route("/v2/registrations", get(read::local_instances).post(write::register_instance))
-        .route(
-            "/v2/registrations/{instance}",
-            get(read::local_instance_by_id).put(write::register_instance_with_id).delete(write::withdraw),
-        )
-        .route("/v2/registrations/{instance}/weight", put(write::weight))
-        .route("/v2/registrations/{instance}/maintenance", put(write::maintain).delete(write::end_maintenance))
-        .route("/v2/registrations/{instance}/drain", post(write::drain_instance))
-        .route("/v2/checks", get(read::checks))
-        .route("/v2/checks/{check}", put(write::report_check))
-        .route("/v2/maintenance", put(write::maintain_all).delete(write::end_maintenance_all))
-        .route("/v2/tags", get(tags::show).put(tags::replace).post(tags::change))
-        .route("/v2/drain", post(write::drain))
-        .route("/v2/leave", post(write::leave))
-        .route("/v2/join", post(write::join))
-        .route("/v2/keys", get(write::keys).post(write::add_key))
-        .route("/v2/keys/{key}", axum::routing::delete(write::remove_key))
-        .route("/v2/keys/{key}/use", post(write::use_key))
+    let served = routes::all().filter_map(|operation| Some((operation.path, operation.handler.clone()?)));
+    served
+        .fold(Router::new(), |router, (path, handler)| router.route(path, handler))
         .route_layer(axum::middleware::from_fn(refuse_unknown_parameters))
         .with_state(api)
 }
@@ -223,8 +169,4 @@ async fn readyz(State(http): State<Arc<HttpState>>) -> Response {
         }
         None => text(StatusCode::OK, "ready\n"),
     }
-}
-
-async fn openapi() -> Response {
-    with_type(StatusCode::OK, "application/json", OPENAPI)
 }
