@@ -224,6 +224,22 @@ fn keys_of_a_newer_agent_are_passed_on_and_a_missing_key_is_named() {
 }
 
 #[test]
+fn a_text_selects_members_by_name_address_zone_or_tag_in_every_format() {
+    let mut all = ["a", "Web-1", "c", "d", "e"].map(|name| member(name, "reachable"));
+    all[2]["addr"] = json!("127.0.0.9:7900");
+    all[3]["zone"] = json!("us-east");
+    all[4]["tags"] = json!({ "rack": "b7" });
+    let agent = Agent::new(&[("GET /v2/members", 200, members(&all))]);
+    for (text, selected) in [("wEB", &all[1]), ("0.9:79", &all[2]), ("east", &all[3]), ("rack=b", &all[4])] {
+        let json: Value = serde_json::from_str(&agent.shows(&["members", text, "-o", "json"])).expect("JSON");
+        assert_eq!(json["members"], json!([selected]), "{text}");
+        assert_eq!(agent.shows(&["members", text, "-o", "jsonl"]), format!("{selected}\n"));
+        assert_eq!(agent.shows(&["members", text]).lines().count(), 2, "{text}");
+    }
+    assert_eq!(agent.shows(&["members", "reachable"]), "no member matches\n");
+}
+
+#[test]
 fn stale_results_are_marked() {
     let agent = Agent::new(&[("GET /v2/services", 200, services())]);
     let table = agent.shows(&["services"]);

@@ -18,6 +18,16 @@ impl<T> Answer<T> {
     pub(super) fn json_list(&self, key: &str) -> &[Value] {
         self.json[key].as_array().map_or(&[], Vec::as_slice)
     }
+
+    /// Keeps only the wanted elements of the list with this key, in the type and in the JSON.
+    pub(super) fn retain<R>(&mut self, key: &str, list: fn(&mut T) -> &mut Vec<R>, is_wanted: impl Fn(&R) -> bool) {
+        let rows = list(&mut self.body);
+        if let Some(Value::Array(sent)) = self.json.get_mut(key) {
+            let mut verdicts = rows.iter().map(&is_wanted);
+            sent.retain(|_| verdicts.next() == Some(true));
+        }
+        rows.retain(is_wanted);
+    }
 }
 
 impl<T> Deref for Answer<T> {

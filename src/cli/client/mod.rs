@@ -4,6 +4,7 @@ mod answer;
 mod diff;
 mod doctor;
 mod explain;
+mod filter;
 #[cfg(test)]
 mod fixture;
 mod http;

@@ -15,6 +15,7 @@ use tidings_core::membership::MemberState;
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
 use super::answer::Answer;
+use super::filter::TextFilter;
 use super::http::{AgentClient, member_query, percent_encoded};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
 use super::{Common, ScopeArgs, Screen};
@@ -28,6 +29,9 @@ use crate::cli::settings::spec;
 pub(in crate::cli) struct MembersArgs {
     #[command(flatten)]
     common: Common,
+
+    /// Show only members whose name, address, zone or tags contain this text, in any case
+    text: Option<String>,
 
     /// Show only members in this state
     #[arg(long, value_name = "STATE", value_parser = ["reachable", "suspect", "unreachable", "down", "left"])]
@@ -277,13 +281,16 @@ fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
 }
 
 /// Requests an API path and shows the answer. If `is_watching` is set, the new answer is shown after every change.
+/// `narrow` removes what the user has not asked for.
 async fn show<T: DeserializeOwned, R>(
     (api, screen): (AgentClient, Screen<'_>),
     path: &str,
     is_watching: bool,
     sheet: for<'v> fn(&'v Answer<T>) -> Sheet<'v, R>,
+    narrow: impl Fn(&mut Answer<T>),
 ) -> Result<(), CliFailure> {
     let (mut index, mut whole) = api.get_newer(path, None).await?;
+    narrow(&mut whole);
     if !is_watching {
         return screen.show(&sheet(&whole)).await.map(drop);
     }
@@ -302,6 +309,7 @@ async fn show<T: DeserializeOwned, R>(
                 return Err(missing_index_failure());
             }
         }
+        narrow(&mut whole);
     }
     Ok(())
 }
@@ -313,11 +321,15 @@ pub(super) fn missing_index_failure() -> CliFailure {
 pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), CliFailure> {
     let state = args.state.into_iter().map(|state| ("state", state));
     let filters: Vec<_> = state.chain(args.tag.into_iter().map(|tag| ("tag", tag))).collect();
-    show(args.common.open(output)?, &with_query("/v2/members", &filters), args.watch, members_sheet).await
+    let text = TextFilter::new(args.text.as_deref().unwrap_or_default());
+    let narrow = |answer: &mut Answer<MembersJson>| {
+        answer.retain("members", |body| &mut body.members, |member| text.selects_member(member));
+    };
+    show(args.common.open(output)?, &with_query("/v2/members", &filters), args.watch, members_sheet, narrow).await
 }
 
 pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), CliFailure> {
-    show(args.common.open(output)?, EVERY_SERVICE, args.watch, services_sheet).await
+    show(args.common.open(output)?, EVERY_SERVICE, args.watch, services_sheet, |_| {}).await
 }
 
 pub(super) fn service_path(service: &str, pairs: &[(&str, String)]) -> String {
@@ -342,7 +354,7 @@ pub(super) async fn get(args: GetArgs, output: &Output) -> Result<(), CliFailure
     let shown = if args.check {
         check(&api, &path, &args.service).await
     } else {
-        show((api.clone(), screen), &path, args.watch, instances_sheet).await
+        show((api.clone(), screen), &path, args.watch, instances_sheet, |_| {}).await
     };
     match shown {
         Err(failure) if failure.exit == Exit::NotFound => Err(unknown_service(&api, &args.service).await),

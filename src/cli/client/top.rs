@@ -1,11 +1,12 @@
 //! `tidings top`: shows on the whole terminal what an agent knows, as it changes. A thread reads the keys that the user
 //! presses.
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use ratatui::Frame;
-use ratatui::crossterm::event::{self, Event, KeyCode, KeyEventKind, KeyModifiers};
+use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use ratatui::layout::{Constraint, Layout};
 use ratatui::style::{Color, Style, Stylize as _};
 use ratatui::text::Line;
@@ -18,6 +19,7 @@ use tokio::task::JoinHandle;
 use super::super::exit::{CliFailure, Exit};
 use super::super::parse_span;
 use super::Common;
+use super::filter::TextFilter;
 use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
 use super::show::Column;
@@ -28,11 +30,15 @@ const KEYS_WAITING_MAX: usize = 64;
 
 /// Show the cluster on the whole terminal, as it changes.
 ///
-/// Tab selects the next list, the arrow and page keys move in it, p pauses, and q ends.
+/// Tab selects the next list, the arrow and page keys move in it, p pauses, and q ends. / starts a filter, Enter
+/// ends the typing, and Escape clears the filter.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct TopArgs {
     #[command(flatten)]
     common: Common,
+
+    /// Start with this filter: show only rows whose name, address, zone or tags contain the text, in any case
+    text: Option<String>,
 
     /// How often to ask the agent, such as 500ms or 5s
     #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_span)]
@@ -45,6 +51,10 @@ struct TopScreen {
     /// The error of the last request to the agent, if it failed.
     error: Option<String>,
     is_paused: bool,
+    /// The text that selects the rows of all lists.
+    filter: String,
+    /// Whether typed characters go to the filter.
+    is_typing: bool,
     /// The index of the list that the keys move in.
     list: usize,
     places: [TableState; LISTS],
@@ -61,6 +71,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     let api = AgentClient::of(&args.common.api)?;
     // The first request is sent before the program takes over the terminal, so that an error is printed normally.
     let mut board = TopScreen::new(ask(api.clone()).await?);
+    board.filter = args.text.unwrap_or_default();
     let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
     let mut keys = keys();
     let mut terminal = ratatui::init();
@@ -129,7 +140,15 @@ fn keys() -> mpsc::Receiver<Event> {
 
 impl TopScreen {
     fn new(answers: AgentAnswers) -> Self {
-        Self { answers, error: None, is_paused: false, list: 0, places: Default::default() }
+        Self {
+            answers,
+            error: None,
+            is_paused: false,
+            filter: String::new(),
+            is_typing: false,
+            list: 0,
+            places: Default::default(),
+        }
     }
 
     fn take(&mut self, answers: AgentAnswers) {
@@ -143,10 +162,15 @@ impl TopScreen {
         if key.kind == KeyEventKind::Release {
             return true;
         }
+        if key.code == KeyCode::Char('c') && key.modifiers.contains(KeyModifiers::CONTROL) {
+            return false;
+        }
+        if self.edit_filter(key) {
+            return true;
+        }
         let place = &mut self.places[self.list];
         match key.code {
             KeyCode::Char('q') | KeyCode::Esc => return false,
-            KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => return false,
             KeyCode::Char('p' | ' ') => self.is_paused = !self.is_paused,
             KeyCode::Tab | KeyCode::Right => self.list = (self.list + 1) % LISTS,
             KeyCode::BackTab | KeyCode::Left => self.list = (self.list + LISTS - 1) % LISTS,
@@ -161,24 +185,52 @@ impl TopScreen {
         true
     }
 
+    /// Returns whether the key was for the filter.
+    fn edit_filter(&mut self, key: &KeyEvent) -> bool {
+        match key.code {
+            KeyCode::Esc if self.is_typing || !self.filter.is_empty() => {
+                self.filter.clear();
+                self.is_typing = false;
+            }
+            KeyCode::Char('/') if !self.is_typing => self.is_typing = true,
+            _ if !self.is_typing => return false,
+            KeyCode::Enter => self.is_typing = false,
+            KeyCode::Backspace => drop(self.filter.pop()),
+            // Ctrl and a letter is neither text nor the command of that letter.
+            KeyCode::Char(_) if key.modifiers == KeyModifiers::CONTROL => {}
+            KeyCode::Char(typed) => self.filter.push(typed),
+            _ => return false,
+        }
+        // Other rows may be at the selected places now.
+        self.places = Default::default();
+        true
+    }
+
     fn draw(&mut self, frame: &mut Frame<'_>) {
         let all = &self.answers;
+        let filter = TextFilter::new(&self.filter);
+        let member_rows = SelectedRows::of(&all.members.members, |member| filter.selects_member(member));
+        let service_rows = SelectedRows::of(&all.services.services, |service| filter.selects_service(service));
+        let zones: BTreeMap<_, _> = all.members.members.iter().map(|one| (&one.member_id, &*one.zone)).collect();
+        let instance_rows = SelectedRows::of(&all.instances.instances, |instance| {
+            filter.selects_instance(instance, zones.get(&instance.member_id).copied())
+        });
         let height = |rows: usize| u16::try_from(rows + 3).unwrap_or(u16::MAX);
         // Members and services use at most a third of the height each. Instances get the rest.
         let third = frame.area().height / 3;
         let [head, members, services, instances, foot] = Layout::vertical([
             Constraint::Length(1),
-            Constraint::Length(height(all.members.members.len()).min(third)),
-            Constraint::Length(height(all.services.services.len()).min(third)),
+            Constraint::Length(height(member_rows.rows.len()).min(third)),
+            Constraint::Length(height(service_rows.rows.len()).min(third)),
             Constraint::Min(3),
             Constraint::Length(1),
         ])
         .areas(frame.area());
         frame.render_widget(self.headline(), head);
         let lists = [
-            (members, list_table("members", &all.members.members, MEMBERS, self.list == 0)),
-            (services, list_table("services", &all.services.services, SERVICES, self.list == 1)),
-            (instances, list_table("instances", &all.instances.instances, INSTANCES, self.list == 2)),
+            (members, list_table("members", &member_rows, MEMBERS, self.list == 0)),
+            (services, list_table("services", &service_rows, SERVICES, self.list == 1)),
+            (instances, list_table("instances", &instance_rows, INSTANCES, self.list == 2)),
         ];
         for ((area, table), place) in lists.into_iter().zip(&mut self.places) {
             frame.render_stateful_widget(table, area, place);
@@ -215,16 +267,47 @@ impl TopScreen {
     }
 
     fn footline(&self) -> Line<'static> {
-        match &self.error {
-            Some(trouble) => Line::from(printable(trouble)).red(),
-            None if self.is_paused => Line::from("paused; p goes on").yellow(),
-            None => Line::from("Tab next list | arrows move | p pause | q quit").dim(),
+        let mut line = match &self.error {
+            Some(trouble) => Line::from(printable(trouble).red()),
+            None if self.is_typing => Line::from("Enter keeps it | Esc clears it".dim()),
+            None if self.is_paused => Line::from("paused; p goes on".yellow()),
+            None if self.filter.is_empty() => {
+                Line::from("Tab next list | arrows move | / filter | p pause | q quit".dim())
+            }
+            None => Line::from("/ changes it | Esc clears it | q quit".dim()),
+        };
+        if self.is_typing || !self.filter.is_empty() {
+            let cursor = if self.is_typing { "_" } else { "" };
+            line.spans.insert(0, format!("filter: {}{cursor}  ", printable(&self.filter)).cyan());
+        }
+        line
+    }
+}
+
+/// The rows of a list that the filter selects.
+struct SelectedRows<'a, R> {
+    rows: Vec<&'a R>,
+    /// The length of the whole list.
+    total: usize,
+}
+
+impl<'a, R> SelectedRows<'a, R> {
+    fn of(all: &'a [R], is_selected: impl Fn(&R) -> bool) -> Self {
+        Self { rows: all.iter().filter(|row| is_selected(row)).collect(), total: all.len() }
+    }
+
+    fn count(&self) -> String {
+        if self.rows.len() == self.total {
+            self.total.to_string()
+        } else {
+            format!("{} of {}", self.rows.len(), self.total)
         }
     }
 }
 
 /// A list on the screen. `is_here` says whether the keys move in it.
-fn list_table<R>(title: &str, all: &[R], columns: &[Column<R>], is_here: bool) -> Table<'static> {
+fn list_table<R>(title: &str, selected: &SelectedRows<'_, R>, columns: &[Column<R>], is_here: bool) -> Table<'static> {
+    let all = &selected.rows;
     // Empty columns are left out, as in other tables.
     let is_used = |column: &&Column<R>| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
     let columns: Vec<&Column<R>> = columns.iter().filter(|column| !column.is_wide).filter(is_used).collect();
@@ -236,7 +319,7 @@ fn list_table<R>(title: &str, all: &[R], columns: &[Column<R>], is_here: bool) -
     });
     let body = cells.iter().map(|row| Row::new(row.iter().map(|(text, style)| cell(text, style))));
     let head = Row::new(columns.iter().map(|column| column.head)).dim();
-    let block = Block::bordered().title(format!(" {} {title} ", all.len()));
+    let block = Block::bordered().title(format!(" {} {title} ", selected.count()));
     let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
     let mark = if is_here { Style::new().reversed() } else { Style::new() };
     let table = Table::new(body, widths.collect::<Vec<_>>()).header(head).block(block).row_highlight_style(mark);
@@ -260,14 +343,14 @@ fn cell(text: &str, style: &str) -> Cell<'static> {
 mod tests {
     use ratatui::Terminal;
     use ratatui::backend::TestBackend;
-    use ratatui::crossterm::event::KeyEvent;
     use serde_json::json;
 
     use super::super::fixture::{agent, member, typed};
     use super::*;
 
     fn board() -> TopScreen {
-        let members = [member(json!({})), member(json!({ "member": "b", "state": "down" }))];
+        let members =
+            [member(json!({})), member(json!({ "member": "b", "member_id": "b", "state": "down", "zone": "us" }))];
         let service = json!({ "service": "web", "healthy": 1, "instances": 1, "tags": [], "versions": [] });
         let instance = json!({
             "member": "b", "member_id": "b", "member_state": "down", "healthy": true,
@@ -296,6 +379,42 @@ mod tests {
             assert!(text.contains(part), "{part}:\n{text}");
         }
         assert!(text.contains("w\u{fffd}1") && !text.contains('\u{1b}'), "{text}");
+    }
+
+    /// Presses the keys, and returns the screen.
+    fn after(board: &mut TopScreen, keys: impl IntoIterator<Item = KeyCode>) -> String {
+        for code in keys {
+            assert!(board.handle_key(&Event::Key(KeyEvent::from(code))), "{code} has ended the program");
+        }
+        drawn(board, 120, 30)
+    }
+
+    #[test]
+    fn a_slash_starts_a_filter_for_all_lists_and_escape_clears_it() {
+        let mut board = board();
+        let text = after(&mut board, "/WEq".chars().map(KeyCode::Char));
+        assert!(text.contains("filter: WEq_") && text.contains(" 0 of 1 services "), "{text}");
+        let text = after(&mut board, [KeyCode::Backspace, KeyCode::Enter, KeyCode::Char('p')]);
+        for part in ["filter: WE  paused", " 0 of 2 members ", " 1 services ", " 1 instances ", "1 of 2 members reach"]
+        {
+            assert!(text.contains(part), "{part}:\n{text}");
+        }
+        let text = after(&mut board, [KeyCode::Esc]);
+        assert!(!text.contains("filter:") && !text.contains("0 of 2"), "{text}");
+        assert!(!board.handle_key(&Event::Key(KeyEvent::from(KeyCode::Esc))), "without a filter, Escape ends");
+    }
+
+    #[test]
+    fn a_zone_selects_the_instances_of_its_members() {
+        let text = after(&mut board(), "/us".chars().map(KeyCode::Char));
+        assert!(text.contains(" 1 of 2 members ─") && !text.contains("0 of 1 instances"), "{text}");
+    }
+
+    #[test]
+    fn control_c_ends_while_a_filter_is_typed() {
+        let mut board = board();
+        after(&mut board, [KeyCode::Char('/')]);
+        assert!(!board.handle_key(&Event::Key(KeyEvent::new(KeyCode::Char('c'), KeyModifiers::CONTROL))));
     }
 
     #[test]
