@@ -240,7 +240,7 @@ impl LocalServicesInner {
                 guard.update_with_time(|offered| *offered = instance).await.map_err(LocalServiceError::from)
             }
             (None, Some(instance)) => {
-                let guard = self.registry.register_uncounted(instance).await?;
+                let guard = self.registry.register_for_agent(instance).await?;
                 self.state().was_registered(id, guard.instance().registered_at);
                 guards.insert(id.clone(), guard);
                 Ok(())

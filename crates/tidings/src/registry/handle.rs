@@ -13,7 +13,7 @@ use super::discover::{self, MissingServices};
 use super::drain::{self, Drained, DrainedInstance, LeaveError};
 use super::serve::{self, ServeError};
 use super::{Builder, EventStream, RegisterError, Registration, ServiceWatch, agreement};
-use crate::net::driver::{DriverCommand, DriverHandle, MemberClock, WeakDriverHandle};
+use crate::net::driver::{DriverCommand, DriverHandle, MemberClock, Registrant, WeakDriverHandle};
 use crate::net::gate::Gate;
 use crate::net::keys::{ClusterKey, KeyId, Keyring};
 use crate::net::name_counters::ServiceCounters;
@@ -136,10 +136,16 @@ impl Registry {
     }
 
     /// Registers an instance without counting the registration, for callers that count their requests themselves.
-    /// [`Instance::registered_at`] is set only if it is 0.
     #[doc(hidden)]
     pub async fn register_uncounted(&self, instance: Instance) -> Result<Registration, RegisterError> {
-        Registration::begin(self, instance).await
+        Registration::begin(self, instance, Registrant::Program).await
+    }
+
+    /// Registers an instance for an agent, which counts its registrations and makes the changes of operators itself.
+    /// [`Instance::registered_at`] is set only if it is 0.
+    #[doc(hidden)]
+    pub async fn register_for_agent(&self, instance: Instance) -> Result<Registration, RegisterError> {
+        Registration::begin(self, instance, Registrant::Agent).await
     }
 
     /// Returns the service if it has at least one healthy instance. Takes no lock, allocates nothing and never waits.

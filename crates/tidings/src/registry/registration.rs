@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::{Mutex, oneshot};
 
 use super::{DrainedInstance, Registry};
-use crate::net::driver::{DriverCommand, RegistrationRefusal, unix_ms};
+use crate::net::driver::{DriverCommand, Registrant, RegistrationRefusal, unix_ms};
 use tidings_core::effect::InputError;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus, Key};
 use tidings_core::view::StopReason;
@@ -53,7 +53,11 @@ impl Registry {
 
 impl Registration {
     /// Registers an instance; see [`Registry::register`].
-    pub(super) async fn begin(registry: &Registry, mut instance: Instance) -> Result<Self, RegisterError> {
+    pub(super) async fn begin(
+        registry: &Registry,
+        mut instance: Instance,
+        by: Registrant,
+    ) -> Result<Self, RegisterError> {
         if instance.id.is_member() {
             instance.id = Instance::default_id(&instance.service, registry.name(), instance.address.port);
         }
@@ -64,7 +68,7 @@ impl Registration {
         let serial = registry.driver().shared().next_serial();
         let instance = Arc::new(instance);
         let (done, result) = oneshot::channel();
-        let command = DriverCommand::Register { serial, instance: Arc::clone(&instance), done };
+        let command = DriverCommand::Register { serial, instance: Arc::clone(&instance), by, done };
         registry.driver().send(command).map_err(RegisterError::Stopped)?;
         // The guard is created before the driver answers. If the caller stops waiting, the guard is dropped and
         // withdraws the instance.

@@ -27,7 +27,12 @@ use tidings_core::wire::{Story, StorySubject};
 #[derive(Debug)]
 pub(crate) enum DriverCommand {
     /// Register an instance that belongs to the registration `serial`.
-    Register { serial: u64, instance: Arc<Instance>, done: oneshot::Sender<Result<(), RegistrationRefusal>> },
+    Register {
+        serial: u64,
+        instance: Arc<Instance>,
+        by: Registrant,
+        done: oneshot::Sender<Result<(), RegistrationRefusal>>,
+    },
     /// Replace the instance with the same id, if it still belongs to the registration `serial`.
     Update { serial: u64, instance: Arc<Instance>, done: oneshot::Sender<Result<(), RegistrationRefusal>> },
     /// Withdraw the instance, if it still belongs to the registration `serial`.
@@ -99,6 +104,14 @@ pub(crate) enum DriverCommand {
     /// Panic, as a bug would.
     #[cfg(test)]
     Panic,
+}
+
+/// What has registered an instance.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Registrant {
+    Program,
+    /// The driver overrides nothing of an agent's instance, because the agent could not see that or take it back.
+    Agent,
 }
 
 /// The instance after an operator's change, and the serial of the registration that made it.

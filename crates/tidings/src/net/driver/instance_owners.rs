@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::check_runner::{CheckRunner, CheckVerdict};
 use super::check_status::CheckStatus;
-use super::command::{OverrideResult, RegistrationRefusal};
+use super::command::{OverrideResult, Registrant, RegistrationRefusal};
 use super::effect_runner::EffectRunner;
 use super::overrides::{InstanceOverride, InstanceOverrides};
 use super::shared_state::SharedDriverState;
@@ -55,6 +55,7 @@ struct OwnInstance {
     check: Option<CheckStatus>,
     /// The serial of the registration that made the instance. It stays when the guard is gone.
     made_by: u64,
+    registrant: Registrant,
     removal: OperatorRemoval,
 }
 
@@ -148,6 +149,7 @@ impl InstanceOwners {
         &mut self,
         serial: u64,
         instance: Arc<Instance>,
+        registrant: Registrant,
         effects: &mut EffectRunner,
     ) -> Result<(), RegistrationRefusal> {
         let key = instance.id.clone();
@@ -160,7 +162,7 @@ impl InstanceOwners {
             overtaken.done(Ok(()));
         }
         let removal = OperatorRemoval::None;
-        let own = OwnInstance { serial, given: instance, published, check: None, made_by: serial, removal };
+        let own = OwnInstance { serial, given: instance, published, check: None, made_by: serial, registrant, removal };
         self.instances.insert(key, own);
         Ok(())
     }
@@ -191,7 +193,9 @@ impl InstanceOwners {
         effects: &mut EffectRunner,
     ) -> OverrideResult {
         let is_meant = |own: &&mut OwnInstance| {
-            own.removal != OperatorRemoval::Withdrawn && only_of.is_none_or(|serial| serial == own.made_by)
+            own.registrant == Registrant::Program
+                && own.removal != OperatorRemoval::Withdrawn
+                && only_of.is_none_or(|serial| serial == own.made_by)
         };
         let own = self.instances.get_mut(key).filter(is_meant).ok_or_else(|| OwnerRefusal::no_such_instance(key))?;
         let made_by = own.made_by;

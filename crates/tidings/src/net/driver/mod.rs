@@ -32,7 +32,7 @@ use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 pub(crate) use self::check_runner::{CheckFn, CheckRunner};
 pub use self::clock::{MemberClock, unix_ms};
-pub(crate) use self::command::{DriverCommand, RegistrationRefusal};
+pub(crate) use self::command::{DriverCommand, Registrant, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
@@ -499,9 +499,9 @@ impl Driver {
 
     fn handle_command(&mut self, command: DriverCommand) {
         match command {
-            DriverCommand::Register { serial, instance, done } => {
+            DriverCommand::Register { serial, instance, by, done } => {
                 // Here and below, sending fails only if the caller is gone.
-                let _ = done.send(self.owners.register(serial, instance, &mut self.effects));
+                let _ = done.send(self.owners.register(serial, instance, by, &mut self.effects));
             }
             DriverCommand::Update { serial, instance, done } => {
                 let _ = done.send(self.owners.update(serial, instance, &mut self.effects));

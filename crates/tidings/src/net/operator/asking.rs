@@ -20,7 +20,7 @@ use tidings_core::view::Service;
 use tidings_core::view::scope::LookupScope;
 
 /// How long a member waits for the answer, including the wait for its turn.
-pub(super) const ANSWER_WAIT: Duration = Duration::from_secs(5);
+const ANSWER_WAIT: Duration = Duration::from_secs(5);
 
 /// How long a member waits after the answer until gossip has brought the change into its own view.
 const OWN_VIEW_WAIT: Duration = Duration::from_secs(1);

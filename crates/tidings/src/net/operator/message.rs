@@ -135,6 +135,11 @@ pub(crate) enum OperatorAnswer {
     Refused(OwnerRefusal),
 }
 
+/// For fuzzing: whether the bytes are a request or an answer.
+pub fn can_decode(bytes: &[u8]) -> bool {
+    decode::<OperatorRequest>(bytes).is_some() || decode::<OperatorAnswer>(bytes).is_some()
+}
+
 pub(crate) fn is_operator_request(bytes: &[u8]) -> bool {
     bytes.first() == Some(&OPERATOR_BYTE)
 }
@@ -198,7 +203,7 @@ mod tests {
                 assert_eq!(decode::<OperatorRequest>(&bytes[..at]), None);
                 for wrong in *b"\0\xff\"\\{[-9" {
                     bytes[at] = wrong;
-                    let _ = (decode::<OperatorRequest>(&bytes), decode::<OperatorAnswer>(&bytes));
+                    can_decode(&bytes);
                 }
             }
         }

@@ -9,7 +9,9 @@ mod serving;
 
 pub use self::desk::{ChangeFuture, OperatorDesk, TokenRule};
 pub use self::error::{OwnerError, OwnerRefusal, OwnerRefusalKind};
-pub use self::message::{ChangedInstance, DrainConfirmations, MemberSettings, OperatorChange, ShownSetting};
+pub use self::message::{
+    ChangedInstance, DrainConfirmations, MemberSettings, OperatorChange, ShownSetting, can_decode,
+};
 
 pub(crate) use self::asking::exchange;
 pub(crate) use self::message::{OperatorAnswer, OperatorSubject, is_operator_request};

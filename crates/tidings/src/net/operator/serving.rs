@@ -8,7 +8,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::OnceCell;
 
-use super::asking::ANSWER_WAIT;
 use super::message::{OperatorRequest, decode, encode};
 use super::{ChangedInstance, OperatorAnswer, OperatorChange, OperatorSubject, OwnerRefusal, OwnerRefusalKind};
 use crate::net::NODE_LOG;
@@ -24,11 +23,12 @@ const SERVED_AT_ONCE: usize = 64;
 /// How many answers to changes are kept for requests that arrive twice.
 const ANSWERS_KEPT: usize = 256;
 
-/// The longest wait of a drain for the members, so that the answer comes within [`ANSWER_WAIT`].
+/// The longest wait of a drain for the members, so that the answer comes within the 5 s that its receiver waits.
 const DRAIN_WAIT_MAX_MS: u64 = 3_000;
 
-/// After a pause of this length, requests in the socket may be so old that their senders have reported a failure.
-const LONG_PAUSE: Duration = ANSWER_WAIT.checked_div(2).expect("2 is not 0");
+/// After a pause of this length, requests in the socket may be so old that their senders have reported a failure. A
+/// sender gives up after 3 s without a handshake, and a pause shows only from the next timer on.
+const LONG_PAUSE: Duration = Duration::from_secs(2);
 
 /// How long after a long pause changes are refused. By then, the socket has been read.
 const REFUSE_AFTER_PAUSE: Duration = Duration::from_millis(500);
@@ -168,5 +168,67 @@ async fn apply(registry: &Registry, id: &Key, change: &OperatorChange) -> Result
         Err(refusal) if refusal.kind != OwnerRefusalKind::NoSuchInstance => Err(refusal),
         // If the program has withdrawn the instance or registered its id again, nothing is left to do.
         _ => Ok(ChangedInstance::withdrawn(changed.record, Some(drained))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::*;
+    use crate::registry::fixture::{PATIENCE, member, soon, web};
+    use tidings_core::records::InstanceStatus;
+
+    fn request(owner: &Registry, serial: u64, change: OperatorChange) -> OperatorRequest {
+        let subject = OperatorSubject::Change { id: Key::from("w"), change };
+        OperatorRequest { from: owner.id(), to: owner.peer().nonce, serial, has_token: false, subject }
+    }
+
+    async fn send(server: &mut OperatorServer, request: &OperatorRequest) -> Result<(), OwnerRefusalKind> {
+        let (answer, answered) = oneshot::channel();
+        server.receive(InboundRequest { from: ([127, 0, 0, 1], 1).into(), request: encode(request), answer });
+        match decode(&soon(answered).await.unwrap().unwrap()).unwrap() {
+            OperatorAnswer::Refused(refusal) => Err(refusal.kind),
+            _ => Ok(()),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_deregistration_that_arrives_twice_leaves_a_later_registration_alone() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        for is_repeated in [false, true] {
+            soon(a.register(web(80).with_id("w"))).await.unwrap().keep();
+            assert_eq!(send(&mut server, &request(&a, 7, OperatorChange::Deregister)).await, Ok(()));
+            assert_eq!(a.lookup("web").is_ok(), is_repeated);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_change_for_another_start_or_after_a_long_pause_is_refused() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
+        let right = request(&a, 7, OperatorChange::Deregister);
+        let misdirected = OperatorRequest { to: !right.to, ..right.clone() };
+        assert_eq!(send(&mut server, &misdirected).await, Err(OwnerRefusalKind::Unavailable));
+        server.note_wake_up(a.clock().now() + PATIENCE, Some(Time::ZERO));
+        assert_eq!(send(&mut server, &right).await, Err(OwnerRefusalKind::Unavailable));
+        assert!(a.lookup("web").is_ok());
+    }
+
+    #[tokio::test]
+    async fn the_library_edits_the_instances_of_a_program_but_not_those_of_an_agent() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        let edit =
+            |key: &str| OperatorChange::Edit { status: InstanceStatus::Warning, meta: vec![(key.into(), "v".into())] };
+        soon(a.register_for_agent(web(80).with_id("w"))).await.unwrap().keep();
+        assert_eq!(send(&mut server, &request(&a, 1, edit("k"))).await, Err(OwnerRefusalKind::NoSuchInstance));
+        let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
+        assert_eq!(send(&mut server, &request(&a, 2, edit(""))).await, Err(OwnerRefusalKind::Invalid));
+        assert_eq!(send(&mut server, &request(&a, 3, edit("k"))).await, Ok(()));
+        let edited = Arc::clone(&a.lookup("web").unwrap().healthy()[0].instance);
+        assert_eq!((&edited.status, edited.meta.len()), (&InstanceStatus::Warning, 1));
     }
 }
