@@ -277,6 +277,7 @@ impl Drop for OpenRequest {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::http::config::{HttpError, HttpServerConfig};
     use crate::http::slow_clients::{WRITE_BYTES_MIN, WRITE_WAIT_MAX};
 
     const ANSWER_BYTES: usize = 1024 * 1024;

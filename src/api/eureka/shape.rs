@@ -240,16 +240,16 @@ pub(super) mod tests {
     use super::*;
     use tidings::select::discovery::{Discovery as _, InMemory};
 
-    pub(super) fn offered(instance: Instance) -> ServiceInstance {
+    pub(in crate::api::eureka) fn offered(instance: Instance) -> ServiceInstance {
         let service = Arc::clone(&instance.service);
         InMemory::of([instance]).unwrap().reader().service(&service).unwrap().all()[0].clone()
     }
 
-    pub(super) fn web() -> Instance {
+    pub(in crate::api::eureka) fn web() -> Instance {
         Instance::new("web", "10.0.0.7:80".parse::<SocketAddr>().unwrap()).unwrap().with_id("web-1")
     }
 
-    pub(super) fn info(offered: &ServiceInstance) -> EurekaInstance<'_> {
+    pub(in crate::api::eureka) fn info(offered: &ServiceInstance) -> EurekaInstance<'_> {
         EurekaInstance::of(offered, 0)
     }
 
