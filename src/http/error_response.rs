@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use super::body::BodyError;
 use super::query::QueryError;
 use crate::services::LocalServiceError;
+use crate::services::owner::ChangeError;
+use tidings::net::operator::{OwnerError, OwnerRefusalKind};
 use tidings::select::filter::FilterError;
-use tidings_core::effect::InputError;
 use tidings_core::records::check_name;
 use tidings_core::view::StopReason;
 
@@ -172,26 +173,44 @@ impl From<StopReason> for ErrorResponse {
     }
 }
 
+/// A client gets the same status whether this agent or another member has refused.
+fn status_of_refusal(kind: OwnerRefusalKind) -> StatusCode {
+    match kind {
+        OwnerRefusalKind::NoSuchInstance => StatusCode::NOT_FOUND,
+        OwnerRefusalKind::Forbidden => StatusCode::FORBIDDEN,
+        OwnerRefusalKind::Invalid => StatusCode::BAD_REQUEST,
+        OwnerRefusalKind::Conflict => StatusCode::CONFLICT,
+        OwnerRefusalKind::Unavailable => StatusCode::SERVICE_UNAVAILABLE,
+        _ => StatusCode::INTERNAL_SERVER_ERROR,
+    }
+}
+
 impl From<LocalServiceError> for ErrorResponse {
     fn from(error: LocalServiceError) -> Self {
+        Self::new(status_of_refusal(error.kind()), error.to_string())
+    }
+}
+
+impl From<OwnerError> for ErrorResponse {
+    fn from(error: OwnerError) -> Self {
         let status = match &error {
-            LocalServiceError::Invalid(_) | LocalServiceError::Check(_) | LocalServiceError::IdChanged { .. } => {
-                StatusCode::BAD_REQUEST
-            }
-            LocalServiceError::NotReportable { .. }
-            | LocalServiceError::KindNotAllowed { .. }
-            | LocalServiceError::MetadataTooLarge { .. }
-            | LocalServiceError::IdRepeated { .. }
-            | LocalServiceError::Reserved { .. } => StatusCode::BAD_REQUEST,
-            LocalServiceError::Refused(InputError::RecordTooLarge { .. }) => StatusCode::BAD_REQUEST,
-            LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. } => StatusCode::NOT_FOUND,
-            LocalServiceError::IdInUse { .. } | LocalServiceError::CheckIdInUse { .. } => StatusCode::CONFLICT,
-            LocalServiceError::Refused(InputError::Draining | InputError::HasLeft) => StatusCode::CONFLICT,
-            LocalServiceError::TooMany { .. } | LocalServiceError::Refused(_) => StatusCode::SERVICE_UNAVAILABLE,
-            LocalServiceError::MemberStopped(_) | LocalServiceError::Stopped => StatusCode::SERVICE_UNAVAILABLE,
-            _ => StatusCode::INTERNAL_SERVER_ERROR,
+            OwnerError::Unknown(_) => StatusCode::NOT_FOUND,
+            OwnerError::TooOld(_) => StatusCode::CONFLICT,
+            OwnerError::Refused { refusal, .. } => status_of_refusal(refusal.kind),
+            _ => StatusCode::SERVICE_UNAVAILABLE,
         };
-        Self::new(status, error.to_string())
+        let response = Self::new(status, error.to_string());
+        // Another token would not help, as it does after `forbidden`.
+        if status == StatusCode::FORBIDDEN { response.with_code("owner_refused") } else { response }
+    }
+}
+
+impl From<ChangeError> for ErrorResponse {
+    fn from(error: ChangeError) -> Self {
+        match error {
+            ChangeError::Local(error) => error.into(),
+            ChangeError::Remote(error) => error.into(),
+        }
     }
 }
 

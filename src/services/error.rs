@@ -2,6 +2,7 @@
 
 use crate::checks::CheckError;
 use tidings::net::data_dir::DataDirError;
+use tidings::net::operator::OwnerRefusalKind;
 use tidings::registry::{RegisterError, UpdateError};
 use tidings_core::effect::InputError;
 use tidings_core::records::{InstanceError, Key};
@@ -138,6 +139,29 @@ impl LocalServiceError {
 
     pub(super) fn unknown_check(id: &str) -> Self {
         Self::UnknownCheck { id: id.chars().take(64).collect() }
+    }
+
+    /// The kind of failure, for the clients of this agent and for other members.
+    pub(crate) const fn kind(&self) -> OwnerRefusalKind {
+        match self {
+            Self::Invalid(_)
+            | Self::Check(_)
+            | Self::IdChanged { .. }
+            | Self::NotReportable { .. }
+            | Self::KindNotAllowed { .. }
+            | Self::MetadataTooLarge { .. }
+            | Self::IdRepeated { .. }
+            | Self::Reserved { .. }
+            | Self::Refused(InputError::RecordTooLarge { .. }) => OwnerRefusalKind::Invalid,
+            Self::UnknownInstance { .. } | Self::UnknownCheck { .. } => OwnerRefusalKind::NoSuchInstance,
+            Self::IdInUse { .. }
+            | Self::CheckIdInUse { .. }
+            | Self::Refused(InputError::Draining | InputError::HasLeft) => OwnerRefusalKind::Conflict,
+            Self::TooMany { .. } | Self::Refused(_) | Self::MemberStopped(_) | Self::Stopped => {
+                OwnerRefusalKind::Unavailable
+            }
+            Self::NotSaved(_) | Self::SavedFileUnreadable(_) => OwnerRefusalKind::Failed,
+        }
     }
 
     /// Whether the member accepts no more changes: it is draining, has left or has stopped.

@@ -4,23 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use axum::http::StatusCode;
-
 use super::{LocalServiceError, LocalServices, Maintenance};
-use crate::http::error_response::ErrorResponse;
 use tidings::net::driver::unix_ms;
 use tidings::net::operator::{ChangedInstance, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind};
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, InstanceStatus, Key};
-
-/// The status of the response for each kind of refusal. Any other failure has the status 500.
-const STATUS_OF_REFUSALS: [(OwnerRefusalKind, StatusCode); 5] = [
-    (OwnerRefusalKind::NoSuchInstance, StatusCode::NOT_FOUND),
-    (OwnerRefusalKind::Forbidden, StatusCode::FORBIDDEN),
-    (OwnerRefusalKind::Invalid, StatusCode::BAD_REQUEST),
-    (OwnerRefusalKind::Conflict, StatusCode::CONFLICT),
-    (OwnerRefusalKind::Unavailable, StatusCode::SERVICE_UNAVAILABLE),
-];
 
 /// What is to happen to an instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -162,35 +150,6 @@ impl TryFrom<OperatorChange> for InstanceChange {
     }
 }
 
-/// The answer to another member. Its client gets the status that a client of this agent would get.
 fn refusal(error: LocalServiceError) -> OwnerRefusal {
-    let response = ErrorResponse::from(error);
-    let known = STATUS_OF_REFUSALS.iter().find(|(_, status)| *status == response.status);
-    OwnerRefusal::new(known.map_or(OwnerRefusalKind::Failed, |(kind, _)| *kind), response.text)
-}
-
-impl From<OwnerError> for ErrorResponse {
-    fn from(error: OwnerError) -> Self {
-        let status = match &error {
-            OwnerError::Unknown(_) => StatusCode::NOT_FOUND,
-            OwnerError::TooOld(_) => StatusCode::CONFLICT,
-            OwnerError::Refused { refusal, .. } => {
-                let known = STATUS_OF_REFUSALS.iter().find(|(kind, _)| *kind == refusal.kind);
-                known.map_or(StatusCode::INTERNAL_SERVER_ERROR, |(_, status)| *status)
-            }
-            _ => StatusCode::SERVICE_UNAVAILABLE,
-        };
-        let response = Self::new(status, error.to_string());
-        // Another token would not help, as it does after `forbidden`.
-        if status == StatusCode::FORBIDDEN { response.with_code("owner_refused") } else { response }
-    }
-}
-
-impl From<ChangeError> for ErrorResponse {
-    fn from(error: ChangeError) -> Self {
-        match error {
-            ChangeError::Local(error) => error.into(),
-            ChangeError::Remote(error) => error.into(),
-        }
-    }
+    OwnerRefusal::new(error.kind(), error)
 }
