@@ -10,9 +10,9 @@ use prost::Message;
 use serde_json::{Value, json};
 use support::cluster;
 use support::members::{builder, member, soon, until};
-use support::polling::eventually;
-use tidings::InstanceStatus;
+use support::polling::{eventually, poll};
 use tidings::registry::{JoinPolicy, Registry, Service};
+use tidings::{InstanceStatus, MemberState};
 use tidings_agent::fallback::Fallback;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::etcd::entry::EtcdEntry;
@@ -97,6 +97,10 @@ impl Agent {
 
     async fn keep_alive(&self, id: i64) -> i64 {
         self.etcd::<LeaseResponse>("Lease/LeaseKeepAlive", IdMessage { id }).await.unwrap().ttl
+    }
+
+    async fn revoke(&self, id: i64) -> Result<(), Status> {
+        self.etcd("Lease/LeaseRevoke", IdMessage { id }).await
     }
 
     /// Returns the revision.
@@ -202,8 +206,7 @@ async fn a_key_is_an_instance_at_another_agent_until_its_lease_is_revoked() {
     assert_eq!(a.keys().await, ["web/1= 10.0.0.1:80\n"]);
     assert_eq!(events(&mut watch).await, a.keys().await);
     assert_eq!(b.registry.lookup("web").unwrap().healthy()[0].instance.address.port, 80);
-    assert_refused(b.delete("web/1").await, "belongs to the agent a");
-    a.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await.unwrap();
+    a.revoke(id).await.unwrap();
     assert_eq!(events(&mut watch).await, ["web/1="]);
     assert_refused(a.put("web/1", "h:1", id).await, "lease not found");
     assert_eq!((a.keep_alive(id).await, b.keep_alive(id).await), (0, 0));
@@ -300,7 +303,6 @@ async fn a_client_that_moves_leaves_nothing_behind_and_can_return() {
     let id = a.grant(60).await;
     a.put("web/1", "h:1", id).await.unwrap();
     b.until_web(|web| !web.all().is_empty()).await;
-    assert_refused(b.etcd::<()>("Lease/LeaseRevoke", IdMessage { id }).await, "belong to the agent a");
     assert_eq!(b.keep_alive(id).await, 60);
     a.until_web_at(&["b"]).await;
     assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (60, 1));
@@ -416,6 +418,106 @@ async fn weight_and_maintenance_of_an_instance_move_along_but_not_those_of_its_a
         .await;
     a.put("web/1", "h:2", id).await.unwrap();
     assert_eq!(set_by_operator(&a), Some((9, None)));
+}
+
+#[tokio::test]
+async fn a_revoked_lease_has_no_keys_and_is_kept_alive_at_no_agent() {
+    let agents = three_agents().await;
+    let [a, b, _] = &agents;
+    for revoking in &agents {
+        let id = a.grant(60).await;
+        a.put("web/1", "h:1", id).await.unwrap();
+        revoking.until_web_at(&["a"]).await;
+        assert_eq!(b.keep_alive(id).await, 60);
+        revoking.until_web(|web| web.all().iter().any(|one| &*one.member.name == "b")).await;
+        revoking.revoke(id).await.unwrap();
+        assert!(revoking.keys().await.is_empty());
+        for agent in &agents {
+            assert!(agent.services.instances().is_empty());
+            agent.until_web_at(&[]).await;
+            assert_eq!(agent.keep_alive(id).await, 0);
+        }
+        assert_refused(b.put("web/1", "h:1", id).await, "lease not found");
+    }
+}
+
+/// The client for Go sends each call to the next endpoint, and does not wait for gossip.
+#[tokio::test]
+async fn a_client_with_three_endpoints_leaves_no_key() {
+    let agents = three_agents().await;
+    for round in 0..12 {
+        let at = |call: usize| &agents[(round + call * (1 + round / 6)) % 3];
+        let key = format!("web/{round}");
+        let id = at(0).grant(60).await;
+        at(1).put(&key, "h:1", id).await.unwrap();
+        let end = async { if round % 2 == 0 { at(3).revoke(id).await } else { at(3).delete(&key).await.map(drop) } };
+        tokio::join!(at(2).keep_alive(id), end).1.unwrap();
+    }
+    for agent in &agents {
+        agent.until_web_at(&[]).await;
+    }
+}
+
+#[tokio::test]
+async fn a_deletion_at_another_agent_leaves_the_lease_running() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let id = a.grant(60).await;
+    a.put("web/1", "h:1", id).await.unwrap();
+    assert_eq!(b.delete("web/1").await.unwrap().deleted, 1);
+    assert_eq!((a.services.instances().len(), b.keys().await.len(), a.keep_alive(id).await), (0, 0, 60));
+    b.revoke(id).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_take_over_that_crosses_a_deletion_is_withdrawn() {
+    let a = agent("a", &[]).await;
+    let late = member("late", &[&a.registry]).await;
+    a.put("web/1", "h:1", a.grant(60).await).await.unwrap();
+    let copy = tidings::Instance::clone(&a.services.instances()[0].instance);
+    a.delete("web/1").await.unwrap();
+    let origin = format!("{}@a", copy.registered_at);
+    soon(late.register(copy.with_meta("tidings-taken-over", origin))).await.unwrap().keep();
+    until(&mut late.watch("web"), |web| web.all().is_empty()).await;
+}
+
+#[tokio::test]
+async fn a_holder_that_refuses_is_an_error_and_the_call_can_be_repeated() {
+    let a = agent("a", &[]).await;
+    let refusing = soon(builder("refusing", &[&a.registry]).remote_changes(false).start()).await.unwrap();
+    hold_key(&refusing, 7, 1).await;
+    a.until_web_at(&["refusing"]).await;
+    assert_eq!(a.delete("web/1").await.unwrap_err().code(), Code::PermissionDenied);
+    for _ in 0..2 {
+        assert_refused(a.revoke(7).await, "refusing: ");
+    }
+    assert_eq!(a.keys().await, ["web/1=old:1"]);
+}
+
+#[tokio::test]
+async fn a_key_that_has_left_a_crashed_agent_can_be_deleted_and_does_not_return_with_it() {
+    let dir = tempfile::tempdir().unwrap();
+    let b = agent("b", &[]).await;
+    let _witness = member("c", &[&b.registry]).await;
+    let start_with_key = async || {
+        let a =
+            poll(async || builder("a", &[&b.registry]).data_dir(dir.path()).start().await.map_err(|e| e.to_string()))
+                .await;
+        hold_key(&a, 7, 1).await;
+        a
+    };
+    let a = start_with_key().await;
+    b.until_web_at(&["a"]).await;
+    // Dropping the last handle ends the member without a leave message, as in a crash.
+    drop(a);
+    b.until_web(|web| web.all().iter().all(|one| one.member.state == MemberState::Unreachable)).await;
+    assert_refused(b.delete("web/1").await, "a is unreachable");
+    assert_eq!(b.keep_alive(7).await, 60);
+    b.delete("web/1").await.unwrap();
+    b.keep_alive(7).await;
+    assert!(b.keys().await.is_empty());
+    let a = start_with_key().await;
+    until(&mut a.watch("web"), |web| web.all().is_empty()).await;
 }
 
 #[tokio::test]
@@ -563,7 +665,7 @@ async fn a_eureka_instance_that_moves_is_listed_once_and_keeps_its_override() {
     a.register_in_eureka("UP");
     assert_eq!(a.eureka("PUT", "apps/WEB/i/status?value=OUT_OF_SERVICE", &Value::Null).0, 200);
     b.until_web(|web| web.unhealthy().len() == 1).await;
-    assert_eq!(["PUT", "DELETE"].map(|method| b.eureka(method, "apps/WEB/i", &Value::Null).0), [404, 409]);
+    assert_eq!(b.eureka("PUT", "apps/WEB/i", &Value::Null).0, 404);
     b.register_in_eureka("UP");
     assert_eq!(b.in_eureka("apps", "status"), ["OUT_OF_SERVICE"]);
     assert_eq!(b.eureka("DELETE", "apps/WEB/i/status", &Value::Null).0, 200);
@@ -582,4 +684,24 @@ async fn the_last_registration_of_a_eureka_instance_counts_and_leaves_no_copy() 
     assert_eq!(c.in_eureka("apps", "status"), ["DOWN"]);
     assert_eq!(a.eureka("DELETE", "apps/WEB/i", &Value::Null).0, 200);
     c.until_web_at(&[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_eureka_instance_is_changed_and_cancelled_at_any_agent() {
+    let [a, b, c] = three_agents().await;
+    let status = |method, path| c.eureka(method, path, &Value::Null).0;
+    a.register_in_eureka("UP");
+    assert_eq!(status("PUT", "apps/WEB/i/status?value=OUT_OF_SERVICE"), 200);
+    assert_eq!(c.in_eureka("apps", "status"), ["OUT_OF_SERVICE"]);
+    assert_eq!(status("DELETE", "apps/WEB/i/status"), 200);
+    assert_eq!(status("PUT", "apps/WEB/i/metadata?weight=7&zone=z"), 200);
+    let changed = &a.services.instances()[0].instance;
+    assert_eq!((changed.weight, changed.zone.as_deref(), changed.status.as_str()), (7, Some("z"), "passing"));
+
+    b.until_web_at(&["a"]).await;
+    b.register_in_eureka("DOWN");
+    c.until_web(|web| web.unhealthy().len() == 1).await;
+    assert_eq!(status("DELETE", "apps/WEB/i"), 200);
+    assert!(a.services.instances().is_empty() && b.services.instances().is_empty());
+    assert_eq!(status("DELETE", "apps/WEB/i"), 404);
 }

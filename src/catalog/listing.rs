@@ -57,8 +57,13 @@ pub(crate) fn replaced(service: &Service) -> impl Iterator<Item = &ServiceInstan
     service.all().iter().filter(move |one| latest.replaces(one))
 }
 
-/// The copies of an instance at all members; the one that counts is the first. Empty unless its id is cluster-wide:
-/// other instances with equal ids are separate.
+/// Whether the instance stays the same one when its client registers it at another member. Other instances with equal
+/// ids are separate.
+pub(crate) fn has_cluster_wide_id(instance: &Instance) -> bool {
+    id_space(instance).is_some()
+}
+
+/// The copies of an instance at all members; the one that counts is the first. Empty unless its id is cluster-wide.
 pub(crate) fn copies<'s>(service: &'s Service, instance: &Instance) -> Vec<&'s ServiceInstance> {
     let Some(id) = ClusterWideId::of(instance) else { return Vec::new() };
     let same_id = service.all().iter().filter(|one| one.instance.id == instance.id);
@@ -85,7 +90,8 @@ fn gets_calls(service: &Arc<Service>, one: &ServiceInstance) -> bool {
     part.unwrap_or(service).is_usable(one)
 }
 
-fn owner_answers(one: &ServiceInstance) -> bool {
+/// Whether the member of an instance answers, or has only just missed a probe.
+pub(crate) fn owner_answers(one: &ServiceInstance) -> bool {
     one.is_present && matches!(one.member.state, MemberState::Reachable | MemberState::Suspect)
 }
 

@@ -175,6 +175,7 @@ impl From<super::error_response::ErrorResponse> for Status {
         match error.status {
             StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE => Self::invalid_argument(error.text),
             StatusCode::NOT_FOUND | StatusCode::CONFLICT => Self::failed_precondition(error.text),
+            StatusCode::FORBIDDEN => Self::permission_denied(error.text),
             _ => Self::unavailable(error.text),
         }
     }

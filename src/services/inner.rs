@@ -19,6 +19,7 @@ use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::saved_levels::{self, SavedLevel};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
+use super::session::Sessions;
 use super::session::copies::Succession;
 use super::session::ended::EndedRegistrations;
 use super::session::lease;
@@ -71,6 +72,8 @@ pub(super) struct LocalServicesInner {
     pub(super) saver: Option<ServicesSaver>,
     /// Ensures that the log warns only once that there is no data directory.
     pub(super) loss_warning: Once,
+    /// The sessions of each protocol that has them.
+    pub(super) sessions: Mutex<Vec<Weak<Sessions>>>,
     pub(super) ended: Mutex<EndedRegistrations>,
     /// Starts the task that withdraws instances that have moved to another agent.
     pub(super) copies_followed: Once,
@@ -125,6 +128,7 @@ impl LocalServicesInner {
             runs: Mutex::default(),
             saver: data_dir.map(|dir| ServicesSaver { dir, saved: Arc::default(), levels: Arc::new(levels) }),
             loss_warning: Once::new(),
+            sessions: Mutex::default(),
             ended: Mutex::default(),
             copies_followed: Once::new(),
             changes: watch::Sender::new(0),

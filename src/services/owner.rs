@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use super::{LocalServiceError, LocalServices, Maintenance};
 use tidings::net::driver::unix_ms;
-use tidings::net::operator::{ChangedInstance, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind};
+use tidings::net::operator::{
+    ChangedInstance, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
+};
 use tidings_core::membership::NodeId;
-use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::records::{Instance, Key};
 
 /// What is to happen to an instance.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,11 +21,9 @@ pub(crate) enum InstanceChange {
     /// Drain the instance within this time, and withdraw it.
     Drain(Duration),
     Deregister,
-    /// Set the registered status and these metadata entries.
-    Edit {
-        status: InstanceStatus,
-        meta: Vec<(Arc<str>, Arc<str>)>,
-    },
+    /// Withdraw the instance, and end the session of its client.
+    CloseSession,
+    Edit(InstanceEdit),
 }
 
 /// The client that asks for a change.
@@ -46,7 +46,6 @@ pub(crate) enum ChangeError {
 
 impl ChangeError {
     /// Whether the owner has answered that it has no instance with this id.
-    #[allow(dead_code, reason = "for the APIs of other registries, which are features")]
     pub(crate) fn is_no_such_instance(&self) -> bool {
         match self {
             Self::Local(error) => matches!(error, LocalServiceError::UnknownInstance { .. }),
@@ -96,12 +95,11 @@ impl LocalServices {
         match change {
             InstanceChange::Weight(weight) => self.set_weight(id, weight).await?,
             InstanceChange::Maintenance(maintenance) => self.set_maintenance(id, maintenance).await?,
-            InstanceChange::Edit { status, meta } => {
-                let edit = |instance: &mut Instance| {
-                    instance.status = status;
-                    instance.meta.extend(meta);
-                };
-                self.update(id, edit).await?;
+            InstanceChange::Edit(edit) => drop(self.update(id, |instance| edit.apply(instance)).await?),
+            InstanceChange::CloseSession => {
+                let record = record()?;
+                self.close_session_of(&record).await?;
+                return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
                 return Ok(ChangedInstance::withdrawn(record()?, Some(self.drain(id, timeout).await?)));
@@ -126,7 +124,8 @@ impl From<InstanceChange> for OperatorChange {
                 Self::Drain { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX) }
             }
             InstanceChange::Deregister => Self::Deregister,
-            InstanceChange::Edit { status, meta } => Self::Edit { status, meta },
+            InstanceChange::CloseSession => Self::CloseSession,
+            InstanceChange::Edit(edit) => Self::Edit(Box::new(edit)),
         }
     }
 }
@@ -144,7 +143,8 @@ impl TryFrom<OperatorChange> for InstanceChange {
             OperatorChange::EndMaintenance => Self::Maintenance(None),
             OperatorChange::Drain { timeout_ms } => Self::Drain(Duration::from_millis(timeout_ms)),
             OperatorChange::Deregister => Self::Deregister,
-            OperatorChange::Edit { status, meta } => Self::Edit { status, meta },
+            OperatorChange::CloseSession => Self::CloseSession,
+            OperatorChange::Edit(edit) => Self::Edit(*edit),
             _ => return Err(OwnerRefusal::new(OwnerRefusalKind::Invalid, "this agent does not know the change")),
         })
     }

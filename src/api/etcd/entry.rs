@@ -77,7 +77,8 @@ impl<'a> EtcdEntry<'a> {
     }
 }
 
-fn service_of(key: &str) -> Option<&str> {
+/// The service that a key names; `None` if it is no key of an instance.
+pub(super) fn service_of(key: &str) -> Option<&str> {
     let mut parts = key.rsplit('/');
     let (instance, service) = (parts.next()?, parts.next()?);
     (!instance.is_empty() && tidings_core::records::check_name("service", service).is_ok()).then_some(service)

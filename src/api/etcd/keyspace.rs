@@ -79,8 +79,7 @@ pub(super) struct StoredKey {
     pub(super) kv: KeyValue,
     /// What the last change replaced.
     pub(super) previous: Option<KeyValue>,
-    /// The instance behind the key; `None` if the key is deleted.
-    pub(super) source: Option<ServiceInstance>,
+    pub(super) is_deleted: bool,
 }
 
 #[derive(Default)]
@@ -113,7 +112,7 @@ impl Keyspace {
 
     /// The keys of a range that exist, in order.
     pub(super) fn range<'k>(&'k self, range: &KeyRange) -> impl Iterator<Item = &'k StoredKey> + use<'k> {
-        self.keys.range(range.0.clone()).map(|(_, stored)| stored).filter(|stored| stored.source.is_some())
+        self.keys.range(range.0.clone()).map(|(_, stored)| stored).filter(|stored| !stored.is_deleted)
     }
 
     /// The keys of a range that were changed or deleted after a revision, the oldest change first.
@@ -163,12 +162,11 @@ impl Keyspace {
         let entry = source.and_then(read);
         let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
         if let Some(stored) = self.keys.get_mut(key)
-            && stored.source.is_some().then_some((&stored.kv.value[..], stored.kv.lease)) == content
+            && (!stored.is_deleted).then_some((&stored.kv.value[..], stored.kv.lease)) == content
         {
-            stored.source = source.cloned();
             return;
         }
-        let previous = self.remove(key).filter(|stored| stored.source.is_some()).map(|stored| stored.kv);
+        let previous = self.remove(key).filter(|stored| !stored.is_deleted).map(|stored| stored.kv);
         let revision = self.next_revision();
         let mut kv = KeyValue { key: key.to_vec(), mod_revision: revision, ..KeyValue::default() };
         if let Some((value, lease)) = content {
@@ -179,7 +177,7 @@ impl Keyspace {
             self.note_deletion(revision);
         }
         self.by_revision.insert(revision, key.to_vec());
-        self.keys.insert(key.to_vec(), StoredKey { kv, previous, source: source.cloned() });
+        self.keys.insert(key.to_vec(), StoredKey { kv, previous, is_deleted: content.is_none() });
     }
 
     fn note_deletion(&mut self, revision: i64) {

@@ -1,17 +1,22 @@
 //! The calls that read and write keys.
 
+use std::sync::Arc;
+
 use axum::http::HeaderMap;
 use prost::Message as _;
+use tokio::time::Instant;
 use tonic::Status;
 
-use super::entry::EtcdEntry;
-use super::keyspace::{KeyRange, StoredKey};
+use super::entry::{EtcdEntry, service_of};
+use super::keyspace::KeyRange;
 use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
     ResponseOp, TxnRequest, TxnResponse,
 };
 use super::{EtcdApi, lease, needs_consensus, not_joined};
+use crate::catalog::listing::listed;
 use crate::http::auth::TokenScope;
+use crate::http::error_response::ErrorResponse;
 use crate::services::LocalServiceError;
 use tidings_core::records::{Instance, InstanceStatus};
 
@@ -97,39 +102,47 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
     Ok((instance, previous))
 }
 
-pub(super) async fn delete_range(api: &EtcdApi, request: &DeleteRangeRequest) -> Result<DeleteRangeResponse, Status> {
-    let mut prev_kvs = check_delete(api, request)?;
-    // The keyspace lacks instances that are expired or in maintenance. They must not come back either.
-    let range = KeyRange::new(&request.key, &request.range_end);
-    for local in api.http.services.instances() {
-        if EtcdEntry::of(&local.instance).is_some_and(|entry| range.contains(entry.key.as_bytes())) {
-            match api.http.services.deregister(&local.instance.id).await {
-                Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => {}
-                Err(error) => return Err(lease::failed(api, error.into())),
-            }
-        }
+/// Deletes keys at all agents that have them. `asked_at` is when the request arrived.
+pub(super) async fn delete_range(
+    api: &EtcdApi,
+    request: &DeleteRangeRequest,
+    asked_at: Instant,
+) -> Result<DeleteRangeResponse, Status> {
+    let mut instances = instances_to_delete(api, request);
+    if instances.is_empty() {
+        // The client may have put the key at another agent just now.
+        api.http.services.wait_for_gossip(asked_at).await;
+        instances = instances_to_delete(api, request);
     }
+    if instances.is_empty() && api.http.knows_nothing() {
+        return Err(not_joined());
+    }
+    let range = KeyRange::new(&request.key, &request.range_end);
+    let mut prev_kvs: Vec<_> = api.keyspace.read().range(&range).map(|stored| stored.kv.clone()).collect();
+    api.http.services.withdraw_everywhere(instances, api.http.asker()).await.map_err(ErrorResponse::from)?;
     let deleted = prev_kvs.len() as i64;
     prev_kvs.retain(|_| request.prev_kv);
     Ok(DeleteRangeResponse { header: api.keyspace.read().header(), deleted, prev_kvs })
 }
 
-/// Returns the keys that a request deletes.
-fn check_delete(api: &EtcdApi, request: &DeleteRangeRequest) -> Result<Vec<KeyValue>, Status> {
+/// The keyspace lacks the instances that are expired or in maintenance. They must not come back either.
+fn instances_to_delete(api: &EtcdApi, request: &DeleteRangeRequest) -> Vec<Arc<Instance>> {
+    let reader = &api.http.reader;
+    let services = if request.range_end.is_empty() {
+        str::from_utf8(&request.key)
+            .ok()
+            .and_then(service_of)
+            .and_then(|name| reader.service(name))
+            .into_iter()
+            .collect()
+    } else {
+        reader.services()
+    };
     let range = KeyRange::new(&request.key, &request.range_end);
-    api.keyspace.read().range(&range).map(|stored| check_owner(api, stored).cloned()).collect()
-}
-
-/// Refuses a change of a key that only another agent has.
-fn check_owner<'k>(api: &EtcdApi, stored: &'k StoredKey) -> Result<&'k KeyValue, Status> {
-    match &stored.source {
-        Some(source) if api.http.services.instance(&source.instance.id).is_none() => {
-            let (key, owner) = (quoted(&stored.kv.key), &source.member.name);
-            let text = format!("the key {key} belongs to the agent {owner}; change it there, or after its lease ends");
-            Err(Status::failed_precondition(text))
-        }
-        _ => Ok(&stored.kv),
-    }
+    let is_meant =
+        |instance: &Instance| EtcdEntry::of(instance).is_some_and(|entry| range.contains(entry.key.as_bytes()));
+    let meant = services.iter().flat_map(listed).filter(|one| is_meant(&one.instance));
+    meant.map(|one| Arc::clone(&one.instance)).collect()
 }
 
 /// Checks all operations of a transaction, and then runs one after the other.
@@ -141,6 +154,7 @@ pub(super) async fn txn(api: &EtcdApi, request: &TxnRequest, headers: &HeaderMap
         let count = request.success.len();
         return Err(Status::invalid_argument(format!("{count} operations, the limit is {TXN_OPERATIONS_MAX}")));
     }
+    let asked_at = Instant::now();
     let checked = request.success.iter().map(|bytes| check_operation(api, bytes, headers));
     let mut responses = Vec::new();
     for operation in checked.collect::<Result<Vec<_>, _>>()? {
@@ -154,7 +168,7 @@ pub(super) async fn txn(api: &EtcdApi, request: &TxnRequest, headers: &HeaderMap
         } else if let Some(request) = &operation.put {
             response.put = Some(put(api, request).await?);
         } else if let Some(request) = &operation.delete_range {
-            response.delete_range = Some(delete_range(api, request).await?);
+            response.delete_range = Some(delete_range(api, request, asked_at).await?);
         }
         responses.push(response);
     }
@@ -167,9 +181,8 @@ fn check_operation(api: &EtcdApi, bytes: &[u8], headers: &HeaderMap) -> Result<R
         api.authorize(headers, TokenScope::Write)?;
     }
     match (&operation.range, &operation.put, &operation.delete_range) {
-        (Some(_), None, None) => {}
+        (Some(_), None, None) | (None, None, Some(_)) => {}
         (None, Some(request), None) => drop(check_put(api, request)?),
-        (None, None, Some(request)) => drop(check_delete(api, request)?),
         _ => return Err(Status::unimplemented("an operation of a transaction must be a get, a put or a delete")),
     }
     Ok(operation)

@@ -57,11 +57,18 @@ pub(super) fn ttl_s(api: &EtcdApi, id: i64) -> Result<u32, Status> {
 }
 
 pub(super) async fn revoke(api: &EtcdApi, request: IdMessage) -> Result<LeaseResponse, Status> {
-    if let Some(owner) = api.sessions.other_owner(request.id) {
-        let text = format!("the keys of this lease belong to the agent {owner}; revoke it there");
-        return Err(Status::failed_precondition(text));
+    let id = request.id;
+    // A lease without keys is known only at other agents. Its client must not get an error for that.
+    if api.sessions.ttl(id).is_none()
+        && let Ok(ttl_s) = ttl_s(api, id)
+    {
+        if api.http.knows_nothing() {
+            return Err(not_joined());
+        }
+        let terms = SessionTerms { id, ttl: Duration::from_secs(ttl_s.into()) };
+        api.sessions.open(terms).map_err(|error| failed(api, error))?;
     }
-    api.sessions.close(request.id).await.map_err(|error| failed(api, error))?;
+    api.sessions.close(id, api.http.asker()).await.map_err(|error| failed(api, error))?;
     Ok(response(api, 0, 0))
 }
 

@@ -18,6 +18,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Uri};
 use axum::response::Response;
 use axum::routing::post;
+use tokio::time::Instant;
 use tonic::Status;
 
 use self::keyspace::SharedKeyspace;
@@ -72,7 +73,9 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
     Ok(match method {
         "KV/Range" => reply(&kv::range(&api, &request(&http.counters, body).await?)?),
         "KV/Put" => reply(&kv::put(&api, &request(&http.counters, body).await?).await?),
-        "KV/DeleteRange" => reply(&kv::delete_range(&api, &request(&http.counters, body).await?).await?),
+        "KV/DeleteRange" => {
+            reply(&kv::delete_range(&api, &request(&http.counters, body).await?, Instant::now()).await?)
+        }
         "KV/Txn" => reply(&kv::txn(&api, &request(&http.counters, body).await?, &head.headers).await?),
         "Watch/Watch" => {
             grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| watch::serve(api, stream))

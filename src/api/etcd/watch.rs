@@ -144,9 +144,9 @@ impl KeyWatch {
     fn next_response(&mut self, id: i64, keyspace: &Keyspace) -> Option<WatchResponse> {
         let (mut events, mut bytes, mut revision) = (Vec::new(), 0, keyspace.revision());
         let changed = keyspace.changed_after(self.sent_until, &self.range);
-        for stored in changed.filter(|stored| self.wants_kind[usize::from(stored.source.is_none())]) {
+        for stored in changed.filter(|stored| self.wants_kind[usize::from(stored.is_deleted)]) {
             let prev_kv = stored.previous.as_ref().filter(|_| self.wants_previous).cloned();
-            let event = KeyEvent { kind: stored.source.is_none().into(), kv: Some(stored.kv.clone()), prev_kv };
+            let event = KeyEvent { kind: stored.is_deleted.into(), kv: Some(stored.kv.clone()), prev_kv };
             bytes += event.encoded_len();
             events.push(event);
             if bytes >= RESPONSE_BYTES {

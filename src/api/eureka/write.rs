@@ -6,16 +6,18 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
+use tokio::time::Instant;
 
 use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration, set_metadata};
 use super::{EurekaApi, EurekaPath};
 use crate::api::state::HttpState;
-use crate::catalog::listing::has_lost_its_lease;
+use crate::catalog::listing::{has_lost_its_lease, listed};
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
 use crate::services::{Lease, LocalServiceError};
-use tidings_core::records::{Instance, Key};
+use tidings::net::operator::InstanceEdit;
+use tidings_core::records::Instance;
 
 pub(super) async fn register(
     State(api): State<Arc<EurekaApi>>,
@@ -56,7 +58,10 @@ pub(super) async fn heartbeat(
     Path(named): Path<EurekaPath>,
     query: QueryString,
 ) -> Result<(), ErrorResponse> {
-    let (id, details) = registered_here(&api.http, &named).map_err(|error| ErrorResponse::not_found(error.text))?;
+    let id = local_id(&named.app, &named.id);
+    let details = api.http.services.instance(&id).and_then(|local| EurekaDetails::of(&local.instance));
+    let details = details
+        .ok_or_else(|| ErrorResponse::not_found(format!("no client of Eureka has registered {:?} here", named.id)))?;
     let dirty_ms = query.text("lastDirtyTimestamp").and_then(|text| text.parse::<u64>().ok());
     if details.dirty_ms > 0 && dirty_ms > Some(details.dirty_ms) {
         return Err(ErrorResponse::not_found("the instance has changed since it was registered; register it again"));
@@ -68,9 +73,8 @@ pub(super) async fn cancel(
     State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
 ) -> Result<(), ErrorResponse> {
-    let (id, _) = registered_here(&api.http, &named)?;
-    api.http.services.deregister(&id).await?;
-    Ok(())
+    let instance = named_instance(&api.http, &named).await?;
+    Ok(api.http.services.withdraw_everywhere([instance], api.http.asker()).await?)
 }
 
 pub(super) async fn set_override(
@@ -97,13 +101,14 @@ async fn change_status(
     overridden: EurekaStatus,
     stated: Option<EurekaStatus>,
 ) -> Result<(), ErrorResponse> {
-    let change = move |instance: &mut Instance| {
-        if let Some(details) = EurekaDetails::of(instance) {
-            EurekaDetails { overridden, status: stated.unwrap_or(details.status), ..details }.write(instance);
-        }
+    let edit = move |before: &Instance| {
+        let details = EurekaDetails::of(before).unwrap_or_default();
+        let mut after = before.clone();
+        EurekaDetails { overridden, status: stated.unwrap_or(details.status), ..details }.write(&mut after);
+        InstanceEdit { status: Some(after.status.clone()), ..difference(before, after) }
     };
-    http.services.update(&registered_here(http, named)?.0, change).await?;
-    Ok(())
+    let instance = named_instance(http, named).await?;
+    Ok(http.services.edit_everywhere(&instance, edit, http.asker()).await?)
 }
 
 pub(super) async fn change_metadata(
@@ -111,28 +116,51 @@ pub(super) async fn change_metadata(
     Path(named): Path<EurekaPath>,
     query: QueryString,
 ) -> Result<(), ErrorResponse> {
-    let change = move |instance: &mut Instance| {
-        // The token of this request must not be published.
-        for key in query.names().filter(|key| *key != "token") {
-            set_metadata(instance, key, query.value(key).unwrap_or_default());
-        }
+    // The token of this request must not be published.
+    let keys = query.names().filter(|key| *key != "token");
+    let entries: Vec<_> = keys.map(|key| (key.to_owned(), query.value(key).unwrap_or_default().to_owned())).collect();
+    let edit = move |before: &Instance| {
+        let mut after = before.clone();
+        entries.iter().for_each(|(key, value)| set_metadata(&mut after, key, value));
+        difference(before, after)
     };
-    api.http.services.update(&registered_here(&api.http, &named)?.0, change).await?;
-    Ok(())
+    let instance = named_instance(&api.http, &named).await?;
+    Ok(api.http.services.edit_everywhere(&instance, edit, api.http.asker()).await?)
 }
 
-/// The instance that a path names, if a client of Eureka has registered it at this agent.
-fn registered_here(http: &HttpState, named: &EurekaPath) -> Result<(Key, EurekaDetails), ErrorResponse> {
-    let id = local_id(&named.app, &named.id);
-    if let Some(details) = http.services.instance(&id).and_then(|local| EurekaDetails::of(&local.instance)) {
-        return Ok((id, details));
+/// The metadata that a change has set, and the fields that follow from it.
+fn difference(before: &Instance, after: Instance) -> InstanceEdit {
+    InstanceEdit {
+        status: None,
+        meta: after.meta.into_iter().filter(|(key, value)| before.meta.get(key) != Some(value)).collect(),
+        weight: Some(after.weight).filter(|weight| *weight != before.weight),
+        zone: after.zone.filter(|zone| Some(zone) != before.zone.as_ref()),
+        version: after.version.filter(|version| Some(version) != before.version.as_ref()),
     }
-    let service = http.reader.service(&named.app.to_lowercase());
-    Err(match service.iter().flat_map(|service| service.all()).find(|one| one.instance.id == id) {
-        Some(other) => {
-            let text = format!("instance {:?} belongs to the agent {}; change it there", named.id, other.member.name);
-            ErrorResponse::new(StatusCode::CONFLICT, text)
+}
+
+/// The instance that a path names, if a client of Eureka has registered it at any agent.
+async fn named_instance(http: &HttpState, named: &EurekaPath) -> Result<Arc<Instance>, ErrorResponse> {
+    let id = local_id(&named.app, &named.id);
+    let is_of_eureka = |instance: &Arc<Instance>| instance.id == id && EurekaDetails::of(instance).is_some();
+    if let Some(here) = http.services.instance(&id).map(|local| Arc::clone(&local.instance)).filter(is_of_eureka) {
+        return Ok(here);
+    }
+    let elsewhere = || -> Vec<Arc<Instance>> {
+        let service = http.reader.service(&named.app.to_lowercase());
+        service.iter().flat_map(listed).map(|one| Arc::clone(&one.instance)).filter(is_of_eureka).collect()
+    };
+    if elsewhere().is_empty() {
+        // The client may have registered at another agent just now.
+        http.services.wait_for_gossip(Instant::now()).await;
+    }
+    match &elsewhere()[..] {
+        [instance] => Ok(Arc::clone(instance)),
+        [] if http.knows_nothing() => Err(http.cannot_tell()),
+        [] => Err(ErrorResponse::not_found(format!("no client of Eureka has registered {:?}", named.id))),
+        _ => {
+            let text = format!("{:?} is registered in several namespaces or groups; change it at its agent", named.id);
+            Err(ErrorResponse::new(StatusCode::CONFLICT, text))
         }
-        None => ErrorResponse::not_found(format!("no client of Eureka has registered {:?} here", named.id)),
-    })
+    }
 }

@@ -73,11 +73,7 @@ impl LocalServices {
         let mut instance = Instance::clone(&copy.instance).with_status(InstanceStatus::Passing);
         instance.meta.insert(TAKEN_OVER.into(), RegistrationId::of(copy).origin);
         instance.weight = changes.weight.map_or(instance.weight, |set| set.instead_of);
-        match self.start_lease(instance, lease).await {
-            // The copy was replaced or withdrawn in the meantime.
-            Err(LocalServiceError::UnknownInstance { .. }) => Ok(()),
-            result => result,
-        }
+        self.start_lease(instance, lease).await
     }
 
     /// Whether this is a copy of a registration that was withdrawn through this agent.
@@ -119,8 +115,8 @@ impl LocalServicesInner {
         }
     }
 
-    /// From now on, withdraws the instances that a later registration at another agent replaces. An agent without
-    /// leases is spared that work.
+    /// From now on, withdraws the instances that a later registration at another agent replaces, and copies
+    /// that come back after their withdrawal. An agent without leases is spared that work.
     pub(in crate::services) fn follow_copies(&self) {
         self.copies_followed.call_once(|| {
             let _runtime = self.runtime.enter();
@@ -135,7 +131,7 @@ impl LocalServicesInner {
     }
 
     /// The copies of an instance at all members. The one that counts is the first.
-    fn copies(&self, instance: &Instance) -> Vec<ServiceInstance> {
+    pub(super) fn copies(&self, instance: &Instance) -> Vec<ServiceInstance> {
         let service = self.reader().service(&instance.service);
         service.iter().flat_map(|service| copies(service, instance)).cloned().collect()
     }
@@ -165,11 +161,11 @@ impl LocalServicesInner {
         let _ = self.save().await;
     }
 
-    fn reader(&self) -> ViewReader {
+    pub(super) fn reader(&self) -> ViewReader {
         self.registry.reader().scoped(LookupScope::all())
     }
 
-    fn ended(&self) -> MutexGuard<'_, EndedRegistrations> {
+    pub(super) fn ended(&self) -> MutexGuard<'_, EndedRegistrations> {
         self.ended.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -187,7 +183,9 @@ async fn follow(shared: Weak<LocalServicesInner>, changes: Arc<Changes>) {
             let withdrawal = Arc::clone(&shared).withdraw_replaced(own);
             tokio::spawn(shared.registry.panics().clone().contained("withdraws replaced instances", withdrawal));
         }
-        drop(shared);
+        let local = LocalServices { shared };
+        services.iter().for_each(|service| local.withdraw_returned(service));
+        drop(local);
         if wakes.changed().await.is_err() {
             return;
         }

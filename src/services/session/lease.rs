@@ -62,10 +62,15 @@ impl LocalServices {
         check.is_lease = true;
         check.deregister_critical_after = Some(lease.deregister_after);
         let definition = ServiceDefinition::new(instance, Origin::Client).with_check(check);
-        match self.register(definition, ExistingInstance::KeepChecks).await {
+        let result = match self.register(definition, ExistingInstance::KeepChecks).await {
             // A client that got an error would not renew the instance, although it is registered.
             Ok(_) | Err(LocalServiceError::NotSaved(_)) => self.renew_lease(&id).await,
             Err(error) => Err(error),
+        };
+        match result {
+            // Another request has withdrawn or replaced the instance in the meantime, and counts as the later one.
+            Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. }) => Ok(()),
+            result => result,
         }
     }
 }

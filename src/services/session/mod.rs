@@ -4,22 +4,25 @@
 //! after a restart.
 //!
 //! - [`lease`] is the lease of one instance. That is all that a protocol without session ids needs.
-//! - [`copies`] moves an instance between agents, and [`ended`] keeps a withdrawn one from coming back.
+//! - [`copies`] moves an instance between agents.
+//! - [`holders`] changes or withdraws it at all of them, and [`ended`] keeps a withdrawn one from coming back.
 //! - [`index`] finds the instances of a session in the view.
 
 pub(super) mod copies;
 pub(super) mod ended;
+mod holders;
 mod index;
 pub(super) mod lease;
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use self::copies::GOSSIP_WAIT;
+use self::holders::UnwantedCopy;
 use self::index::{SessionIndex, SessionInstance};
+use super::owner::{Asker, ChangeError};
 use super::{Lease, LocalServiceError, LocalServices};
 use crate::catalog::changes::{Changes, Topic};
 use tidings_core::records::{Instance, Key};
@@ -57,7 +60,13 @@ pub(crate) enum SessionError {
     #[error("the limit of {SESSIONS_MAX} sessions is reached")]
     TooMany,
     #[error(transparent)]
-    Instance(#[from] LocalServiceError),
+    Instance(#[from] ChangeError),
+}
+
+impl From<LocalServiceError> for SessionError {
+    fn from(error: LocalServiceError) -> Self {
+        Self::Instance(error.into())
+    }
 }
 
 /// The sessions of one protocol at this agent.
@@ -85,6 +94,10 @@ impl Sessions {
         let panics = services.registry().panics().clone();
         let sessions = Arc::new(Self { services, terms_of, deregister_after, table: Mutex::new(table) });
         let following = Arc::downgrade(&sessions);
+        let mut all = lock(&sessions.services.shared.sessions);
+        all.retain(|others| others.strong_count() > 0);
+        all.push(Weak::clone(&following));
+        drop(all);
         let wakes = changes.subscribe([Topic::Any].into());
         tokio::spawn(panics.fatal("follows the sessions of clients", async move {
             while wakes.changed().await.is_ok()
@@ -152,7 +165,7 @@ impl Sessions {
     pub(crate) async fn renew(&self, id: SessionId) -> Result<Renewal, SessionError> {
         if self.ttl(id).is_none() && !self.has_ended(id) {
             // Its first instance may have been registered at another agent just now.
-            tokio::time::sleep(GOSSIP_WAIT).await;
+            self.services.wait_for_gossip(Instant::now()).await;
         }
         let terms = SessionTerms { id, ttl: self.ttl(id).ok_or(SessionError::Unknown)? };
         self.table().entry(terms)?;
@@ -185,18 +198,32 @@ impl Sessions {
         }
     }
 
-    /// Ends a session for good, and withdraws its instances.
-    pub(crate) async fn close(&self, id: SessionId) -> Result<(), SessionError> {
-        let terms = SessionTerms { id, ttl: self.ttl(id).ok_or(SessionError::Unknown)? };
-        self.table().entry(terms)?.is_closed = true;
-        self.withdraw_here(id).await
+    /// Ends a session for good, here and at all agents that have instances of it, and withdraws those. After a holder
+    /// has failed, the call can be repeated.
+    pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
+        if self.instance_ids(id).is_empty() && !self.has_ended(id) {
+            self.services.wait_for_gossip(Instant::now()).await;
+        }
+        let instances: Vec<_> = self.table().index.of(id).cloned().collect();
+        let unwanted: Vec<_> = instances.iter().flat_map(|one| self.ending_with(one, asker)).collect();
+        match self.ttl(id) {
+            Some(ttl) => self.table().entry(SessionTerms { id, ttl })?.is_closed = true,
+            None if unwanted.iter().any(UnwantedCopy::needs_answer) => {}
+            None => return Err(SessionError::Unknown),
+        }
+        self.services.withdraw_copies(unwanted).await?;
+        Ok(self.withdraw_here(id).await?)
     }
 
-    /// The name of another agent that has instances of this session, if this one has none.
-    pub(crate) fn other_owner(&self, id: SessionId) -> Option<Arc<str>> {
-        let is_here = !self.ids_here(id).is_empty();
-        let table = self.table();
-        table.index.of(id).find(|one| !is_here && one.is_renewed()).map(|one| Arc::clone(&one.copy.member.name))
+    /// The copies that end with an instance of a session: itself, and those of other sessions that it has replaced.
+    fn ending_with(&self, one: &SessionInstance, asker: Asker) -> Vec<UnwantedCopy> {
+        let mut copies = self.services.unwanted_copies(&one.copy.instance, asker);
+        copies.retain_mut(|other| {
+            let is_same_session = (self.terms_of)(&other.copy.instance).is_some_and(|terms| terms.id == one.terms.id);
+            other.withdrawal.closes_session = is_same_session;
+            other.copy.member.peer.id == one.copy.member.peer.id || (!one.is_replaced && !is_same_session)
+        });
+        copies
     }
 
     /// Follows a registration: in the meantime, the session may have been closed, or taken to have moved away.
@@ -208,12 +235,9 @@ impl Sessions {
         Err(SessionError::Unknown)
     }
 
-    async fn withdraw_here(&self, id: SessionId) -> Result<(), SessionError> {
+    async fn withdraw_here(&self, id: SessionId) -> Result<(), LocalServiceError> {
         for key in self.ids_here(id) {
-            match self.services.deregister(&key).await {
-                Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => {}
-                Err(error) => return Err(error.into()),
-            }
+            self.services.withdraw_if_there(&key).await?;
         }
         Ok(())
     }
@@ -233,7 +257,7 @@ impl Sessions {
 
     /// The table, with all changes of the view so far.
     fn table(&self) -> MutexGuard<'_, SessionTable> {
-        let mut table = self.table.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut table = lock(&self.table);
         for id in table.index.update() {
             if self.has_moved_away(&table, id) {
                 table.here.remove(&id);
@@ -246,8 +270,31 @@ impl Sessions {
     /// not go on renewing it on its own.
     fn has_moved_away(&self, table: &SessionTable, id: SessionId) -> bool {
         table.here.get(&id).is_some_and(|session| !session.is_closed)
-            && !table.has_instances_here(id)
+            && !self.current(table, id).any(|one| one.is_here)
             && self.current(table, id).any(SessionInstance::is_renewed)
+    }
+}
+
+impl LocalServices {
+    /// Withdraws an instance of this agent, and closes its session here, because its client has closed that.
+    pub(super) async fn close_session_of(&self, instance: &Instance) -> Result<(), LocalServiceError> {
+        // The instance goes first. An agent that is still starting would otherwise resume the session from it.
+        self.withdraw_if_there(&instance.id).await?;
+        let all: Vec<_> = lock(&self.shared.sessions).iter().filter_map(Weak::upgrade).collect();
+        for sessions in all {
+            let Some(terms) = (sessions.terms_of)(instance) else { continue };
+            // This fails only if the table lacks the session, which then cannot be renewed either.
+            let _ = sessions.table().entry(terms).map(|session| session.is_closed = true);
+            sessions.withdraw_here(terms.id).await?;
+        }
+        Ok(())
+    }
+
+    async fn withdraw_if_there(&self, id: &Key) -> Result<(), LocalServiceError> {
+        match self.deregister(id).await {
+            Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => Ok(()),
+            Err(error) => Err(error),
+        }
     }
 }
 
@@ -260,18 +307,12 @@ impl SessionTable {
     /// The session, which is opened if it is new here. Sessions that have ended are removed only to make room.
     fn entry(&mut self, terms: SessionTerms) -> Result<&mut LocalSession, SessionError> {
         if self.here.len() >= SESSIONS_MAX && !self.here.contains_key(&terms.id) {
-            let mut here = std::mem::take(&mut self.here);
-            here.retain(|id, session| session.remaining().is_some() || self.has_instances_here(*id));
-            self.here = here;
+            self.here.retain(|id, session| session.remaining().is_some() || self.index.of(*id).any(|one| one.is_here));
             if self.here.len() >= SESSIONS_MAX {
                 return Err(SessionError::TooMany);
             }
         }
         Ok(self.here.entry(terms.id).or_insert_with(|| LocalSession::new(terms.ttl)))
-    }
-
-    fn has_instances_here(&self, id: SessionId) -> bool {
-        self.index.of(id).any(|one| one.is_here)
     }
 }
 
@@ -291,4 +332,8 @@ impl LocalSession {
     fn remaining(&self) -> Option<Duration> {
         self.ttl.checked_sub(self.renewed_at?.elapsed()).filter(|_| !self.is_closed)
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -210,12 +210,8 @@ impl InstanceOwners {
             }
             OperatorChange::EndMaintenance => set.maintenance = None,
             OperatorChange::Drain { .. } => own.removal = OperatorRemoval::Draining,
-            OperatorChange::Edit { status, meta } => {
-                let given = Arc::make_mut(&mut own.given);
-                given.status = status;
-                given.meta.extend(meta);
-            }
-            OperatorChange::Deregister => {
+            OperatorChange::Edit(edit) => edit.apply(Arc::make_mut(&mut own.given)),
+            OperatorChange::Deregister | OperatorChange::CloseSession => {
                 effects.handle_input(Input::Withdraw(key.clone())).map_err(refusal_of_node)?;
                 own.removal = OperatorRemoval::Withdrawn;
                 self.overrides.set(key, InstanceOverride::default());

@@ -43,13 +43,43 @@ pub enum OperatorChange {
     },
     /// Withdraw the instance.
     Deregister,
+    /// Withdraw the instance, and end the session of the client that has registered it.
+    CloseSession,
     /// Change what the registration states.
-    Edit {
-        /// The new status.
-        status: InstanceStatus,
-        /// The metadata entries to set. The others stay.
-        meta: Vec<(Arc<str>, Arc<str>)>,
-    },
+    Edit(Box<InstanceEdit>),
+}
+
+/// New values for what a registration states. All else stays.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub struct InstanceEdit {
+    /// The status, before checks and maintenance are applied.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<InstanceStatus>,
+    /// The metadata entries to set.
+    pub meta: Vec<(Arc<str>, Arc<str>)>,
+    /// The weight. Unlike an operator's, it ends with the next registration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub weight: Option<u32>,
+    /// The zone.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<Arc<str>>,
+    /// The version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub version: Option<Arc<str>>,
+}
+
+impl InstanceEdit {
+    /// Sets the new values.
+    pub fn apply(self, instance: &mut Instance) {
+        if let Some(status) = self.status {
+            instance.status = status;
+        }
+        instance.meta.extend(self.meta);
+        instance.weight = self.weight.unwrap_or(instance.weight);
+        instance.zone = self.zone.or(instance.zone.take());
+        instance.version = self.version.or(instance.version.take());
+    }
 }
 
 /// The result of a change.
@@ -160,7 +190,7 @@ mod tests {
     use super::*;
 
     /// Lines are only added to these lists.
-    const SUBJECTS: [&str; 8] = [
+    const SUBJECTS: [&str; 10] = [
         r#"{"change":{"id":"a","change":{"weight":3}}}"#,
         r#"{"change":{"id":"a","change":{"maintenance":{"reason":"disk","for_ms":7}}}}"#,
         r#"{"change":{"id":"a","change":"end_maintenance"}}"#,
@@ -169,6 +199,8 @@ mod tests {
         r#"{"change":{"id":"a","change":{"edit":{"status":{"state":"critical"},"meta":[["k","v"]]}}}}"#,
         r#""stats""#,
         r#""settings""#,
+        r#"{"change":{"id":"a","change":"close_session"}}"#,
+        r#"{"change":{"id":"a","change":{"edit":{"meta":[],"weight":3,"zone":"z","version":"v"}}}}"#,
     ];
     const ANSWERS: [&str; 4] = [
         concat!(
@@ -181,7 +213,7 @@ mod tests {
         r#"o{"refused":{"kind":"forbidden","text":"a"}}"#,
     ];
 
-    fn requests() -> [String; 8] {
+    fn requests() -> [String; 10] {
         SUBJECTS.map(|subject| format!(r#"o{{"from":1,"to":2,"serial":3,"has_token":true,"subject":{subject}}}"#))
     }
 
