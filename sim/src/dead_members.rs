@@ -7,7 +7,7 @@ use tidings_core::node::Node;
 use tidings_core::swim::NOTICED_WITHIN;
 use tidings_core::time::Time;
 
-use crate::check::is_sampled;
+use crate::world::check::is_sampled;
 use crate::world::{HostIndex, World};
 
 /// So many members must run freely: one that suspects, and a quorum of helpers.

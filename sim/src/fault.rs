@@ -362,7 +362,7 @@ mod tests {
             lasting.end(&mut world);
             assert_eq!(lasting.had_effect(&world), Ok(()), "{}", fault.name());
             let settled = world.run_until_settled(Duration::from_secs(60));
-            assert!(settled.is_some(), "{}: {:?}", fault.name(), crate::check::settled(&world));
+            assert!(settled.is_some(), "{}: {:?}", fault.name(), crate::world::check::settled(&world));
         }
     }
 

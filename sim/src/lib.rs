@@ -35,12 +35,10 @@
 //! | [`report`] | the results of an experiment over many seeds |
 //! | [`compare`] | comparison with measurements of real processes |
 
-pub mod check;
 pub mod compare;
 #[doc(hidden)]
 pub mod compat;
 mod dead_members;
-pub mod event_view;
 pub mod experiment;
 pub mod fault;
 pub mod foca_node;
@@ -55,10 +53,8 @@ pub mod oracle;
 pub mod playground;
 pub mod process;
 pub mod queue;
-pub mod reachability_log;
 pub mod replay;
 pub mod report;
-pub mod report_log;
 pub mod run;
 pub mod scenario;
 pub mod sweep;
@@ -68,6 +64,8 @@ pub mod trace;
 pub mod tune;
 pub mod units;
 pub mod world;
+
+pub use self::world::{check, event_view, reachability_log, report_log};
 
 pub use link::LinkConfig;
 pub use world::{HostIndex, HostSoftware, World, WorldConfig};

@@ -12,8 +12,8 @@ use rand::seq::SliceRandom;
 use tidings_core::records::{Endpoint, Instance, Key};
 use tidings_core::time::Time;
 
-use crate::check;
 use crate::link::Preset;
+use crate::world::check;
 use crate::world::{HostIndex, HostTraffic, World, WorldConfig};
 pub(crate) use estimates::estimate_accuracy;
 use start::start_nodes;

@@ -2,6 +2,7 @@
 //! numbers only, and knows nothing about nodes or the contents of messages.
 
 mod delay;
+pub(crate) mod machine;
 mod preset;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::machine::Machine;
 use super::{Burst, Delay, LinkConfig, Network};
 use crate::units::{Rate, Share, Size, Span};
-use crate::world::Machine;
 
 /// A well-known kind of network, by name.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]

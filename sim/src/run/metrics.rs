@@ -6,10 +6,10 @@ use std::time::Duration;
 use tidings_core::counters::Counters;
 use tidings_core::time::Time;
 
-use crate::check;
 use crate::glossary;
 use crate::report::quantile;
-use crate::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
+use crate::world::check;
+use crate::world::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
 use crate::world::{HostIndex, World};
 
 /// The metrics of a run by name. A name ends in its unit, if there is one.

@@ -22,12 +22,13 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
+use crate::glossary;
 use crate::report::panic_message;
 use crate::scenario::Scenario;
 use crate::timeline::Step;
 use crate::units::Span;
 use crate::world::World;
-use crate::{check, glossary};
+use crate::world::check;
 use cluster::{PlannedAction, ScenarioCluster};
 use healing::HealingWatch;
 use metrics::{RunMetrics, ms};

@@ -6,8 +6,8 @@ use tidings_core::membership::MemberState;
 use tidings_core::records::{Endpoint, Instance, Key};
 
 use super::metrics::RunMetrics;
-use crate::report_log::FOLLOWED_TAG_PREFIX;
 use crate::scenario::Workload;
+use crate::world::report_log::FOLLOWED_TAG_PREFIX;
 use crate::world::{HostIndex, World};
 
 /// Something that a program does during the timeline.

@@ -12,8 +12,8 @@ use super::cluster::PlannedAction;
 use super::{RunOptions, Runner};
 use crate::fault::WorldFault;
 use crate::report::panic_message;
-use crate::report_log::ProcessCrash;
 use crate::scenario::Scenario;
+use crate::world::report_log::ProcessCrash;
 
 /// The first crash comes this long after the beginning of the timeline, when the members have measured their links.
 pub(crate) const FIRST_CRASH_AFTER: Duration = Duration::from_secs(5);

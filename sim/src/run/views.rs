@@ -5,10 +5,10 @@ use std::time::Duration;
 use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
-use crate::check;
 use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
 use crate::world::World;
+use crate::world::check;
 
 /// Only its owner can correct a forged record. The owner has this time for it after the end of a cut.
 const FORGERY_CORRECTED_WITHIN: Duration = Duration::from_secs(60);

@@ -11,9 +11,9 @@ use tidings_core::records::{Key, Owner};
 use tidings_core::time::Time;
 use tidings_core::view::View;
 
+use super::check::{HighestVersions, WithdrawnVersions};
+use super::event_view::EventView;
 use super::{HostIndex, HostTraffic, WorldEvent};
-use crate::check::{HighestVersions, WithdrawnVersions};
-use crate::event_view::EventView;
 use crate::process::Process;
 
 /// Maximum number of hosts in a world: the address scheme has no room for more.

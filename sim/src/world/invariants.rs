@@ -7,8 +7,8 @@ use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
+use super::check::{self, PublishedVersions};
 use super::host::SimulatedHost;
-use crate::check::{self, PublishedVersions};
 
 /// A view with n records is checked after every n / 8 changes, because a check reads all of its records.
 const CHECKED_PER_CHANGE: usize = 8;

@@ -9,9 +9,9 @@ use tidings_core::node::{Config, Node};
 use tidings_core::time::Time;
 use tidings_core::view::View;
 
+use super::event_view::EventView;
 use super::host::ProcessPause;
 use super::{HostIndex, HostSoftware, World, WorldEvent};
-use crate::event_view::EventView;
 use crate::foca_node::FocaNode;
 use crate::process::Process;
 

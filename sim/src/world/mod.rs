@@ -14,16 +14,19 @@
 //! | `invariants` | the checks after each change of a node's view |
 //! | `counters` | traffic counters, and what became of each datagram |
 
+pub mod check;
 mod config;
 mod counters;
 mod event;
+pub mod event_view;
 mod faults;
 mod ground_truth;
 mod host;
 mod host_table;
 mod invariants;
 mod lifecycle;
-mod machine;
+pub mod reachability_log;
+pub mod report_log;
 mod transport;
 
 use std::fmt;
@@ -40,22 +43,21 @@ use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view::{View, ViewReader};
 
-use crate::check;
-use crate::event_view::EventView;
 use crate::process::Process;
-use crate::report_log::ReportLog;
 use crate::trace::{DisplayTime, Trace};
+use crate::world::event_view::EventView;
+use crate::world::report_log::ReportLog;
 use event::WorldEvent;
 use ground_truth::ANOMALOUS_AFTER_FAULT;
 use host_table::HostTable;
 use invariants::InvariantChecker;
 use transport::Transport;
 
+pub use crate::link::machine::Machine;
 pub use config::{HostSoftware, WorldConfig};
 pub use counters::{HostTraffic, WorldCounters};
 pub use ground_truth::GroundTruth;
 pub use host::HOSTS_MAX;
-pub use machine::Machine;
 
 #[doc(hidden)]
 pub use crate::compat::paths::world::*;

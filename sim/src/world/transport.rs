@@ -13,8 +13,8 @@ use tidings_core::time::Time;
 use super::event::WorldEvent;
 use super::host::ProcessPause;
 use super::host_table::HostTable;
-use super::machine::Processors;
 use super::{HostIndex, Machine, WorldConfig, WorldCounters};
+use crate::link::machine::Processors;
 use crate::link::{self, NetworkLinks};
 use crate::queue::Queue;
 

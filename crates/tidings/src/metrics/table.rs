@@ -51,7 +51,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_probes_sent", "Probes sent: direct, indirect and recovery probes."),
     counter("tidings_probes_answered", "Probes that were answered."),
     counter("tidings_probes_failed", "Times that a member answered neither a probe nor its repeats."),
-    counter("tidings_ports_closed", "Answers of hosts that no process has the port of a member (ICMP)."),
+    counter("tidings_ports_closed", "Answers that the port of a member is closed (ICMP), or has another process."),
     counter("tidings_doubts", "Connections to members that were closed or refused; each causes a probe at most."),
     counter("tidings_swim_messages_received", "Messages of SWIM received: probes, their answers and gossip."),
     counter("tidings_swim_messages_dropped", "Messages of SWIM dropped, because they name a wrong sender or receiver."),

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::NODE_LOG;
-use super::driver::{DriverStartError, MemberClock, unix_ms};
+use super::clock::{MemberClock, unix_ms};
 use super::hello_probe::{HelloProbe, HelloSize};
-use super::random::random;
+use super::random::{NoRandomBytes, random};
 use super::rotate::Trust;
 use tidings_core::membership::NodeId;
 use tidings_core::node::Config;
@@ -19,13 +19,13 @@ const ANSWERS_WITHIN: Duration = Duration::from_millis(100);
 /// Gives the member a new id if a member with its id still runs at `last`, the address of its last start.
 ///
 /// # Errors
-/// [`DriverStartError::Random`].
+/// [`NoRandomBytes`].
 pub(super) async fn replace_copied_id(
     config: &mut Config,
     last: SocketAddr,
     trust: &Trust,
     clock: MemberClock,
-) -> Result<(), DriverStartError> {
+) -> Result<(), NoRandomBytes> {
     let mut probe = HelloProbe::new(&config.cluster, trust, clock.now(), last)?;
     if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok_and(|id| id == config.id) {
         let copied = std::mem::replace(&mut config.id, NodeId(random()?));

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use super::driver::MemberClock;
+use super::clock::MemberClock;
 use tidings_core::time::Time;
 
 /// A write that takes longer than this hangs.

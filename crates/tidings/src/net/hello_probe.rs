@@ -8,8 +8,7 @@ use quinn::udp::UdpSocketState;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
-use super::driver::DriverStartError;
-use super::random::{random, salt};
+use super::random::{NoRandomBytes, random, salt};
 use super::rotate::Trust;
 use super::seal::Seal;
 use tidings_core::membership::{Generation, NodeId, Peer};
@@ -39,8 +38,8 @@ pub(super) struct HelloProbe<'a> {
 
 impl<'a> HelloProbe<'a> {
     /// # Errors
-    /// [`DriverStartError::Random`].
-    pub(super) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, DriverStartError> {
+    /// [`NoRandomBytes`].
+    pub(super) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, NoRandomBytes> {
         let me = Peer { id: NodeId(random()?), addr: to, generation: Generation::first(0), nonce: random()? };
         let seal = Seal::new(cluster, &me, trust.ring.as_ref(), trust.plaintext, now);
         Ok(Self { cluster, me, to, seal, sent: 0 })

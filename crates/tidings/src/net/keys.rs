@@ -10,7 +10,11 @@ use ring::{digest, hkdf};
 use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
 
-use super::tls::DEVELOPMENT_KEY;
+/// The cluster key of members that are started without one.
+///
+/// It is public and protects nothing: every process that reaches the port of such a member can become a member. That is
+/// why such members listen on loopback only. With this key, development needs no second, unauthenticated protocol.
+pub const DEVELOPMENT_KEY: [u8; 32] = *b"tidings development key, public!";
 
 /// Length of a key in bytes.
 pub const KEY_BYTES: usize = 32;

@@ -2,6 +2,7 @@
 
 pub mod advertise;
 mod bind_error;
+mod clock;
 pub mod command;
 mod copy_check;
 mod counter;
@@ -15,14 +16,12 @@ pub mod gate;
 mod hello_probe;
 mod hub;
 mod icmp;
-mod join_diagnosis;
 pub mod key_file;
 pub mod keys;
 #[cfg(feature = "test-cluster")]
 mod link_faults;
 pub mod machine;
 pub mod name_counters;
-mod neighbours;
 pub mod operator;
 pub mod panics;
 mod places;

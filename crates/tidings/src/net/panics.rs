@@ -2,29 +2,35 @@
 //! member would go on without the task.
 
 use std::any::Any;
+use std::fmt;
 use std::future::{Future, poll_fn};
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, RefUnwindSafe, catch_unwind};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Poll;
 
-use tokio::sync::mpsc;
-
 use super::NODE_LOG;
-use super::driver::DriverCommand;
 
 /// Catches and counts the panics in the tasks of one member. Clones belong to the same member.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Panics {
-    /// The command queue of the member. It is weak, because a task must not keep the member running.
-    member: mpsc::WeakUnboundedSender<DriverCommand>,
+    stop_member: Arc<StopMember>,
     count: Arc<AtomicU64>,
 }
 
+/// Stops the member, given what the task does and the message of its panic. It must not keep the member running.
+type StopMember = dyn Fn(&'static str, Arc<str>) + Send + Sync + RefUnwindSafe;
+
+impl fmt::Debug for Panics {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Panics").field("count", &self.count).finish_non_exhaustive()
+    }
+}
+
 impl Panics {
-    pub(crate) fn new(member: mpsc::WeakUnboundedSender<DriverCommand>) -> Self {
-        Self { member, count: Arc::default() }
+    pub(crate) fn new(stop_member: Arc<StopMember>) -> Self {
+        Self { stop_member, count: Arc::default() }
     }
 
     /// Runs a task that the member cannot do without. If it panics, the member stops with an error that names the task,
@@ -51,11 +57,7 @@ impl Panics {
 
     fn stop_on_panic(&self, does: &'static str, result: std::thread::Result<()>) {
         let Err(panic) = result else { return };
-        let error = self.note(does, &*panic);
-        if let Some(member) = self.member.upgrade() {
-            // Sending fails only if the member has stopped already.
-            let _ = member.send(DriverCommand::TaskPanicked { does, error });
-        }
+        (self.stop_member)(does, self.note(does, &*panic));
     }
 
     fn note(&self, does: &'static str, panic: &(dyn Any + Send)) -> Arc<str> {
@@ -67,7 +69,7 @@ impl Panics {
 
     /// A value that belongs to no member, for tests.
     pub fn without_member() -> Self {
-        Self::new(mpsc::unbounded_channel().0.downgrade())
+        Self::new(Arc::new(|_, _| {}))
     }
 }
 

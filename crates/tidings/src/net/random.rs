@@ -4,15 +4,15 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::driver::DriverStartError;
+/// The operating system gives no random bytes.
+#[derive(Debug, thiserror::Error)]
+#[error("the operating system gives no random bytes")]
+pub(crate) struct NoRandomBytes;
 
 /// Returns 64 random bits.
-///
-/// # Errors
-/// [`DriverStartError::Random`].
-pub(crate) fn random() -> Result<u64, DriverStartError> {
+pub(crate) fn random() -> Result<u64, NoRandomBytes> {
     let mut bytes = [0; 8];
-    SystemRandom::new().fill(&mut bytes).map_err(|_| DriverStartError::Random)?;
+    SystemRandom::new().fill(&mut bytes).map_err(|_| NoRandomBytes)?;
     Ok(u64::from_le_bytes(bytes))
 }
 

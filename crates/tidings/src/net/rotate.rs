@@ -8,12 +8,12 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use super::keys::{ClusterKey, KeyId, KeyInfo, Keyring, KeyringError};
 use super::seal::Plaintext;
+pub use super::tls::PemFiles;
 use super::tls::{ClusterTls, DEVELOPMENT_KEY, PemError, TlsError};
 use tidings_core::effect::StreamFailure;
 use tidings_core::membership::NodeId;
@@ -33,17 +33,6 @@ const EXCHANGE_AGAIN_AFTER: Duration = Duration::from_secs(10);
 
 /// Limit on addresses with which the keyring is exchanged within [`EXCHANGE_AGAIN_AFTER`].
 const EXCHANGES_MAX: usize = 64;
-
-/// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PemFiles {
-    /// The certificates of the trusted authorities. No other authority is trusted.
-    pub authority: PathBuf,
-    /// This member's certificate, followed by the intermediate certificates.
-    pub certificate: PathBuf,
-    /// The certificate's private key.
-    pub key: PathBuf,
-}
 
 /// The keys and certificates with which members prove to each other that they belong to the cluster.
 #[derive(Clone, Default, Debug)]

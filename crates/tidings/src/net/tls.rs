@@ -31,13 +31,18 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 
 use super::keys::ClusterKey;
-use super::rotate::PemFiles;
+pub use super::keys::DEVELOPMENT_KEY;
 
-/// The cluster key of members that are started without one.
-///
-/// It is public and protects nothing: every process that reaches the port of such a member can become a member. That is
-/// why such members listen on loopback only. With this key, development needs no second, unauthenticated protocol.
-pub const DEVELOPMENT_KEY: [u8; 32] = *b"tidings development key, public!";
+/// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct PemFiles {
+    /// The certificates of the trusted authorities. No other authority is trusted.
+    pub authority: PathBuf,
+    /// This member's certificate, followed by the intermediate certificates.
+    pub certificate: PathBuf,
+    /// The certificate's private key.
+    pub key: PathBuf,
+}
 
 /// The DNS name in the certificate of every member. The name means "a member of this cluster", not a certain member.
 pub const MEMBER_NAME: &str = "member.tidings.internal";

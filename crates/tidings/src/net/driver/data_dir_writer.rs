@@ -9,9 +9,9 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use super::clock::unix_ms;
 use super::effect_runner::EffectRunner;
 use super::saved_members::{MemberAddresses, UnmetMembers};
+use crate::net::clock::unix_ms;
 use crate::net::data_dir::{DataDir, DataDirError, SavedStart};
 use crate::net::keys::Keyring;
 use crate::net::panics::Panics;

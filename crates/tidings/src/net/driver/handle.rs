@@ -126,7 +126,7 @@ fn run_thread(
     let end = catch_unwind(AssertUnwindSafe(|| {
         runtime.block_on(async {
             let (canary_every, watched) = (config.canary_every, config.watched.clone());
-            let panics = Panics::new(to_ourselves.clone());
+            let panics = panics_of(to_ourselves.clone());
             let mut driver = Driver::open(config, commands, to_ourselves.clone(), panics.clone()).await?;
             if let Some(program) = watched {
                 let watch = watchdog::watch(program, to_ourselves.clone());
@@ -179,4 +179,14 @@ fn log_end(reason: &StopReason) {
         StopReason::Left | StopReason::Dropped => tracing::debug!(target: NODE_LOG, "stopped: {reason}"),
         _ => tracing::error!(target: NODE_LOG, "stopped: {reason}"),
     }
+}
+
+/// Lets a task that panics stop the member with this command queue.
+fn panics_of(member: mpsc::WeakUnboundedSender<DriverCommand>) -> Panics {
+    Panics::new(Arc::new(move |does, error| {
+        if let Some(member) = member.upgrade() {
+            // Sending fails only if the member has stopped already.
+            let _ = member.send(DriverCommand::TaskPanicked { does, error });
+        }
+    }))
 }

@@ -3,15 +3,16 @@
 
 mod check_runner;
 mod check_status;
-mod clock;
 mod command;
 mod data_dir_writer;
 mod effect_runner;
 mod event_publisher;
 mod handle;
 mod instance_owners;
+mod join_diagnosis;
 mod key_exchange;
 mod measurer;
+mod neighbours;
 mod overrides;
 mod pulse;
 mod saved_members;
@@ -31,7 +32,6 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
 
 pub(crate) use self::check_runner::{CheckFn, CheckRunner};
-pub use self::clock::{MemberClock, unix_ms};
 pub(crate) use self::command::{DriverCommand, Registrant, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
@@ -49,16 +49,17 @@ pub use self::stall_log::{StallClass, StallSummary};
 pub(crate) use self::watchdog::RuntimeProgress;
 pub use self::watchdog::STALLED_META;
 use super::advertise::{Advertise, AdvertiseError};
+pub use super::clock::{MemberClock, unix_ms};
 use super::data_dir::DataDirError;
+use super::driver::join_diagnosis::diagnose_while_joining;
+use super::driver::neighbours::{NeighbourConnections, NeighbourCounts};
 use super::explanation::Stories;
 use super::gate::{CALL_IN_FLIGHT_MAX, Gate};
 use super::hub::Hub;
-use super::join_diagnosis::diagnose_while_joining;
 use super::name_counters::ServiceCounters;
-use super::neighbours::{NeighbourConnections, NeighbourCounts};
 use super::operator::{OperatorDesk, OperatorServer, is_operator_request};
 use super::panics::Panics;
-use super::random::random;
+use super::random::{NoRandomBytes, random};
 use super::recorder::{RecordError, RecordPlan, Recorder};
 use super::rotate::{Rotation, Trust, TrustError};
 use super::seal::Seal;
@@ -156,6 +157,12 @@ pub enum DriverStartError {
     /// The member stopped while it was starting.
     #[error(transparent)]
     Stopped(StopReason),
+}
+
+impl From<NoRandomBytes> for DriverStartError {
+    fn from(NoRandomBytes: NoRandomBytes) -> Self {
+        Self::Random
+    }
 }
 
 /// What ended a wait of the driver's loop.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::clock::MemberClock;
+use crate::net::clock::MemberClock;
 use tidings_core::time::Time;
 
 /// A loop that is this late stands still. The other members have long dropped the member's instances by then.

@@ -7,14 +7,14 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
 
-use super::clock::MemberClock;
+use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
+use crate::net::clock::MemberClock;
 use crate::net::explanation::Stories;
 use crate::net::gate::Gate;
 use crate::net::hub::Hub;
 use crate::net::keys::Keyring;
 use crate::net::name_counters::ServiceCounters;
-use crate::net::neighbours::NeighbourCounts;
 use crate::net::operator::OperatorDesk;
 use crate::net::panics::Panics;
 use crate::net::saved_view::SavedView;
@@ -52,11 +52,11 @@ pub(crate) struct SharedDriverState {
     /// is a key but plaintext is accepted too.
     pub(crate) is_insecure: bool,
     pub(crate) panics: Panics,
-    /// Whom this member is connected to; see [`neighbours`](crate::net::neighbours).
+    /// Whom this member is connected to; see [`neighbours`](super::neighbours).
     pub(crate) neighbours: NeighbourCounts,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
-    /// What keeps this member from joining; see [`join_diagnosis`](crate::net::join_diagnosis).
+    /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
     pub(crate) join_diagnosis: ArcSwapOption<String>,
     pub(super) peer: ArcSwap<Peer>,
     /// The last warning about a process that has another cluster, wire version or key.

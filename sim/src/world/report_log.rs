@@ -10,7 +10,7 @@ use tidings_core::membership::{Epoch, Member, MemberState, NodeId};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
-use crate::reachability_log::ReachabilityLog;
+use super::reachability_log::ReachabilityLog;
 use crate::world::{GroundTruth, HostIndex};
 
 /// First character of a tag that marks a change of an instance, so that the log can measure how long the change takes

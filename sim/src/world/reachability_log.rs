@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tidings_core::time::Time;
 
-use crate::report_log::StartKey;
+use super::report_log::StartKey;
 use crate::world::HostIndex;
 
 /// Maximum number of changes and reports that the log stores. Further ones are ignored.

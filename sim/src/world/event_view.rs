@@ -8,7 +8,7 @@ use tidings_core::effect::{Event, GoneReason};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::records::{Instance, Key, Owner};
 
-use crate::check::fail_if_any;
+use super::check::fail_if_any;
 
 /// Every host with a number below this has an [`EventView`]. Of the other hosts only every 16th has one, because each
 /// `EventView` holds every record.

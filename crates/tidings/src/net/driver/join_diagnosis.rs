@@ -10,10 +10,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::NODE_LOG;
-use super::driver::SharedDriverState;
-use super::hello_probe::{HelloProbe, HelloSize};
-use super::rotate::Trust;
+use super::SharedDriverState;
+use crate::net::NODE_LOG;
+use crate::net::hello_probe::{HelloProbe, HelloSize};
+use crate::net::rotate::Trust;
 use tidings_core::view::Status;
 
 /// How long a member is joining before its seeds are first examined. The wait doubles for each further time.

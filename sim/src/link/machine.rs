@@ -36,10 +36,10 @@ pub struct Machine {
 
 /// The processors of a [`Machine`] while a world runs.
 #[derive(Debug)]
-pub(super) struct Processors {
-    pub(super) machine: Machine,
+pub(crate) struct Processors {
+    pub(crate) machine: Machine,
     /// Share of the processor time that other programs take, from 0 to 1.
-    pub(super) busy: f64,
+    pub(crate) busy: f64,
     /// When each processor will have finished its work.
     free_at: Vec<Time>,
 }
@@ -49,20 +49,20 @@ impl Processors {
     ///
     /// # Panics
     /// If the machine has no processor.
-    pub(super) fn new(machine: Machine) -> Self {
+    pub(crate) fn new(machine: Machine) -> Self {
         assert!(machine.processors > 0, "a machine needs a processor");
         Self { free_at: vec![Time::ZERO; machine.processors], busy: 0.0, machine }
     }
 
     /// Queues `work` that arrives now on the first free processor, and returns when it will be done.
-    pub(super) fn occupy(&mut self, now: Time, work: Duration) -> Time {
+    pub(crate) fn occupy(&mut self, now: Time, work: Duration) -> Time {
         let first = self.free_at.iter_mut().min().expect("`new` panics without a processor");
         *first = (*first).max(now) + work.div_f64(1.0 - self.busy);
         *first
     }
 
     /// A random delay for the next timer.
-    pub(super) fn lateness(&self, rng: &mut impl Rng) -> Duration {
+    pub(crate) fn lateness(&self, rng: &mut impl Rng) -> Duration {
         rng.random_range(Duration::ZERO..=self.machine.lateness)
     }
 }

@@ -24,11 +24,11 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::counter::AtomicCounter;
-use super::driver::SharedDriverState;
-use super::keys::{ClusterKey, Keyring};
-use super::places::Places;
-use super::random::salt;
+use super::SharedDriverState;
+use crate::net::counter::AtomicCounter;
+use crate::net::keys::{ClusterKey, Keyring};
+use crate::net::places::Places;
+use crate::net::random::salt;
 
 /// Limit on connections that other members have opened to this one. Usually there are two.
 const NEIGHBOURS_ACCEPTED_MAX: usize = 6;
@@ -92,7 +92,7 @@ impl NeighbourConnections {
     pub(super) async fn run(mut self) {
         let listener = TcpListener::bind(self.shared.local).await;
         if let Err(error) = &listener {
-            tracing::debug!(target: super::NODE_LOG, %error, "no connections from neighbours: cannot listen on TCP");
+            tracing::debug!(target: crate::net::NODE_LOG, %error, "no connections from neighbours: cannot listen on TCP");
         }
         let (mut introductions, mut awaited) = (JoinSet::new(), Places::new(INTRODUCTIONS_AWAITED_MAX));
         let (mut inbound, mut members) = (JoinSet::new(), Places::new(NEIGHBOURS_ACCEPTED_MAX));
