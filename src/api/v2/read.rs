@@ -223,7 +223,7 @@ fn whole_view(http: &HttpState, members: &Members, services: &[Arc<Service>]) ->
         (&one.instance.service, &one.member.name, &one.instance.id, one.member.peer.id)
     });
     let members: Vec<_> = members.iter().map(|member| MemberJson::of(http, member)).collect();
-    let instances: Vec<_> = all.iter().map(|listed| InstanceJson::of(http, *listed)).collect();
+    let instances: Vec<_> = all.iter().map(|listed| in_whole_view(http, *listed)).collect();
     let mut hasher = Xxh3::new();
     for member in &members {
         hash_without(&mut hasher, member, UNHASHED_MEMBER_KEYS);
@@ -236,6 +236,13 @@ fn whole_view(http: &HttpState, members: &Members, services: &[Arc<Service>]) ->
     }
     let fingerprint = format!("{:016x}", hasher.finish());
     ViewJson { stale: http.why_outdated().is_some(), fingerprint, members, instances }
+}
+
+/// Leaves `gets_calls` out where it adds nothing, because `tidings diff` of f32790b would show it as a difference.
+fn in_whole_view(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
+    let mut shown = InstanceJson::of(http, listed);
+    shown.gets_calls.take_if(|gets_calls| *gets_calls == shown.healthy && !shown.kept);
+    shown
 }
 
 /// Hashes an object with its keys sorted, as every release does.

@@ -43,7 +43,9 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
     let (a, b) = (api.at(args.a), api.at(args.b));
     let (of_a, of_b) = tokio::join!(a.get("/v2/view"), b.get("/v2/view"));
     let (of_a, of_b) = (of_a?, of_b?);
-    let found = differences(&of_a, &of_b);
+    // Releases show the same view in different ways, but give it the same fingerprint.
+    let is_same = of_a["fingerprint"].is_string() && of_a["fingerprint"] == of_b["fingerprint"];
+    let found = if is_same { Vec::new() } else { differences(&of_a, &of_b) };
     let whole = json!({
         "a": { "agent": a.address().to_string(), "fingerprint": of_a["fingerprint"], "stale": of_a["stale"] },
         "b": { "agent": b.address().to_string(), "fingerprint": of_b["fingerprint"], "stale": of_b["stale"] },

@@ -38,9 +38,9 @@ pub struct InstanceJson {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
     /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. False if a later
-    /// registration has replaced it.
-    // `None` only from an agent of f32790b.
-    #[schemars(with = "bool")]
+    /// registration has replaced it. In `/v2/view` it is absent if it equals `healthy` and the instance is not kept.
+    // An agent of f32790b never has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
     #[schemars(with = "RecordJson")]
     pub record: Arc<Instance>,
