@@ -140,7 +140,7 @@ impl LocalServicesInner {
         copy.member.peer.id != self.registry.id() && self.ended().contains(&RegistrationId::of(copy))
     }
 
-    /// Withdraws copies that were replaced, unless their client has come back to them since.
+    /// Withdraws copies that were replaced, unless their client has come back to them, or has left the other copy.
     async fn withdraw_replaced(self: Arc<Self>, copies: Vec<Arc<Instance>>) {
         // A member that heard of the withdrawal before the new copy would have no instance for a moment.
         tokio::time::sleep(GOSSIP_WAIT).await;
@@ -150,8 +150,8 @@ impl LocalServicesInner {
                 entry.stated.registered_at != copy.registered_at
                     || (has_lost_its_lease(&copy) && !entry.is_lease_expired())
             };
-            if self.state().registered(&copy.id).is_some_and(|entry| !is_back(entry)) {
-                tracing::debug!(target: SERVICES_LOG, id = %copy.id, "withdrawn: it has moved to another agent");
+            if self.state().registered(&copy.id).is_some_and(|entry| !is_back(entry)) && !self.has_won_back(&copy) {
+                tracing::info!(target: SERVICES_LOG, id = %copy.id, "withdrawn: it has moved to another agent");
                 // A withdrawal does not fail.
                 let _ = self.withdraw(&mut guards, &copy.id).await;
             }
@@ -159,6 +159,11 @@ impl LocalServicesInner {
         drop(guards);
         // A failure is logged, and saving is tried again.
         let _ = self.save().await;
+    }
+
+    /// Whether this agent's copy outranks the others again. Their agents then withdraw them, so this one must stay.
+    fn has_won_back(&self, own: &Instance) -> bool {
+        matches!(&self.copies(own)[..], [first, _, ..] if first.member.peer.id == self.registry.id())
     }
 
     pub(super) fn reader(&self) -> ViewReader {
