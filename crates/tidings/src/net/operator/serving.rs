@@ -221,8 +221,15 @@ mod tests {
     async fn the_library_edits_the_instances_of_a_program_but_not_those_of_an_agent() {
         let a = member("a", &[]).await;
         let mut server = OperatorServer::new(a.driver().downgrade());
-        let edit =
-            |key: &str| OperatorChange::Edit { status: InstanceStatus::Warning, meta: vec![(key.into(), "v".into())] };
+        let edit = |key: &str| {
+            let meta = vec![(key.into(), "v".into())];
+            let edit = crate::net::operator::InstanceEdit {
+                status: Some(InstanceStatus::Warning),
+                meta,
+                ..Default::default()
+            };
+            OperatorChange::Edit(Box::new(edit))
+        };
         soon(a.register_for_agent(web(80).with_id("w"))).await.unwrap().keep();
         assert_eq!(send(&mut server, &request(&a, 1, edit("k"))).await, Err(OwnerRefusalKind::NoSuchInstance));
         let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
