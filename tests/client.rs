@@ -546,8 +546,9 @@ fn explain_rtt_and_stats_print_readable_text() {
 #[test]
 fn two_agents_are_compared_and_differ_with_code_1() {
     let view = |weight| {
+        let fingerprint = format!("of {weight}");
         json!({
-            "schema_version": 1, "stale": false, "fingerprint": "x", "members": [member("a", "reachable")],
+            "schema_version": 1, "stale": false, "fingerprint": fingerprint, "members": [member("a", "reachable")],
             "instances": [instance("w1", weight, true)],
         })
     };
@@ -556,6 +557,10 @@ fn two_agents_are_compared_and_differ_with_code_1() {
     let (code, stdout, _) = a.run(&["diff", &a.addr, &b.addr]);
     assert_eq!(code, Some(1));
     assert!(stdout.contains("instance  w1    record.weight  1  2"));
+    let mut of_old_release = view(1);
+    of_old_release["instances"][0]["record"]["meta"] = json!({ "tidings-eureka": "{}" });
+    let old = Agent::new(&[("GET /v2/view", 200, of_old_release)]);
+    assert_eq!(a.shows(&["diff", &a.addr, &old.addr]), "both views are equal\n");
 }
 
 #[test]
