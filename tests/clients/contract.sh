@@ -15,6 +15,17 @@ work=$(mktemp -d)
 kept=${1:-$work/installed}
 mkdir -p "$kept"
 kept=$(cd "$kept" && pwd)
+[ -d "$kept/schemathesis" ] || { python3 -m venv "$kept/schemathesis" && "$kept/schemathesis/bin/pip" -q install schemathesis==4.32.5; }
+# The requests make the agent join and check invented addresses, so it runs in a network of its own.
+if [ -z "${IS_ISOLATED:-}" ]; then
+    trap 'rm -rf "$work"' EXIT INT TERM
+    . "$here/../need.sh"
+    need ip iproute2 unshare util-linux
+    unshare --net true 2>/dev/null || lack "network namespaces are not allowed here"
+    IS_ISOLATED=1 unshare --net "$0" "$kept"
+    exit
+fi
+ip link set lo up
 port=${TIDINGS_TEST_PORT:-18500}
 node=
 
@@ -27,7 +38,6 @@ trap cleanup EXIT INT TERM
 "$tidings" node --name contract --cluster contract --bind "127.0.0.1:$((port + 100))" --http "127.0.0.1:$port" \
     --service name=web,addr=127.0.0.1:8080 --output jsonl >"$work/node.jsonl" 2>"$work/node.log" </dev/null &
 node=$!
-[ -d "$kept/schemathesis" ] || { python3 -m venv "$kept/schemathesis" && "$kept/schemathesis/bin/pip" -q install schemathesis==4.32.5; }
 kill -0 "$node" 2>/dev/null || { echo "the agent has ended:" >&2; cat "$work/node.log" >&2; exit 1; }
 # schemathesis writes files to the current directory, and reads its settings there. The status 431, for headers that are
 # too large, is an allowed refusal.
