@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use support::cluster;
 use support::members::{builder, member, soon, until};
 use support::polling::{eventually, poll};
+use tidings::net::operator::{CopyWithdrawal, OperatorChange};
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings::{InstanceStatus, MemberState};
 use tidings_agent::fallback::Fallback;
@@ -492,6 +493,42 @@ async fn a_holder_that_refuses_is_an_error_and_the_call_can_be_repeated() {
         assert_refused(a.revoke(7).await, "refusing: ");
     }
     assert_eq!(a.keys().await, ["web/1=old:1"]);
+    assert_eq!(a.keep_alive(7).await, 60, "a refused revocation has ended the lease");
+}
+
+#[tokio::test]
+async fn a_key_does_not_move_from_an_agent_with_tokens_to_one_without() {
+    let mut guarded = agent_with(|config| config.tokens = Tokens::parse("writer-0123456789 write").ok()).await;
+    guarded.token = "writer-0123456789";
+    let open = agent("open", &[&guarded.registry]).await;
+    let lease = guarded.grant(60).await;
+    guarded.put("web/1", "h:1", lease).await.unwrap();
+    open.until_web_at(&["a"]).await;
+    let refusal = open.put("web/1", "other:1", open.grant(60).await).await.unwrap_err();
+    assert!(refusal.code() == Code::PermissionDenied && refusal.message().contains("requires a token"), "{refusal}");
+    assert_eq!(open.keys().await, ["web/1=h:1"]);
+    guarded.services.expire_lease(&"web/1".into()).await.unwrap();
+    open.until_web(|web| web.healthy().is_empty()).await;
+    open.put("web/1", "other:1", open.grant(60).await).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_withdrawal_of_a_copy_spares_a_registration_of_another_time() {
+    let a = agent("a", &[]).await;
+    let embedded = member("embedded", &[&a.registry]).await;
+    let asker = member("asker", &[&a.registry, &embedded]).await;
+    a.put("web/2", "h:1", a.grant(60).await).await.unwrap();
+    hold_key(&embedded, 7, 1).await;
+    let mut watch = asker.watch("web");
+    until(&mut watch, |web| web.all().len() == 2).await;
+    for one in watch.current().all() {
+        for (later, is_withdrawn) in [(1, false), (0, true)] {
+            let registered_at = Some(one.instance.registered_at + later);
+            let change = OperatorChange::WithdrawCopy(CopyWithdrawal { closes_session: false, registered_at });
+            let result = asker.change_at(one.member.peer.id, &one.instance.id, change, false).await;
+            assert_eq!(result.is_ok(), is_withdrawn, "{result:?}");
+        }
+    }
 }
 
 #[tokio::test]

@@ -10,9 +10,12 @@ pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
 /// The key that says when and where a client has registered an instance that another agent has taken over since.
 pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
 
+/// The key that marks a leased instance whose agent requires a token for changes.
+pub(crate) const GUARDED: &str = "tidings-guarded";
+
 /// The keys of private metadata. Members of f32790b write and read the first three.
-const PRIVATE_KEYS: [&str; 5] =
-    ["tidings-etcd-value", "tidings-etcd-lease", "tidings-eureka", OPERATOR_CHANGES, TAKEN_OVER];
+const PRIVATE_KEYS: [&str; 6] =
+    ["tidings-etcd-value", "tidings-etcd-lease", "tidings-eureka", OPERATOR_CHANGES, TAKEN_OVER, GUARDED];
 
 /// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
 const ID_SPACES: [&str; 2] = ["tidings-etcd-lease", "tidings-eureka"];

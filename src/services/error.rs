@@ -110,6 +110,14 @@ pub enum LocalServiceError {
         /// The id.
         id: Key,
     },
+    /// The instance is renewed at an agent that requires a token, and this agent requires none.
+    #[error("instance {id} is registered at {owner}, which requires a token; ask at an agent that requires one too")]
+    GuardedElsewhere {
+        /// The id of the instance.
+        id: Key,
+        /// The name of the other agent.
+        owner: String,
+    },
 }
 
 /// Why several instances were not registered together.
@@ -160,6 +168,7 @@ impl LocalServiceError {
             Self::TooMany { .. } | Self::Refused(_) | Self::MemberStopped(_) | Self::Stopped => {
                 OwnerRefusalKind::Unavailable
             }
+            Self::GuardedElsewhere { .. } => OwnerRefusalKind::Forbidden,
             Self::NotSaved(_) | Self::SavedFileUnreadable(_) => OwnerRefusalKind::Failed,
         }
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{LocalServiceError, LocalServices, Maintenance};
 use tidings::net::driver::unix_ms;
 use tidings::net::operator::{
-    ChangedInstance, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
+    ChangedInstance, CopyWithdrawal, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
 };
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
@@ -21,8 +21,7 @@ pub(crate) enum InstanceChange {
     /// Drain the instance within this time, and withdraw it.
     Drain(Duration),
     Deregister,
-    /// Withdraw the instance, and end the session of its client.
-    CloseSession,
+    WithdrawCopy(CopyWithdrawal),
     Edit(InstanceEdit),
 }
 
@@ -52,6 +51,11 @@ impl ChangeError {
             Self::Remote(OwnerError::Refused { refusal, .. }) => refusal.kind == OwnerRefusalKind::NoSuchInstance,
             Self::Remote(_) => false,
         }
+    }
+
+    /// Whether the rights of the owner forbid the change, so that asking again is of no use.
+    pub(crate) fn is_forbidden(&self) -> bool {
+        matches!(self, Self::Remote(OwnerError::Refused { refusal, .. }) if refusal.kind == OwnerRefusalKind::Forbidden)
     }
 }
 
@@ -96,9 +100,15 @@ impl LocalServices {
             InstanceChange::Weight(weight) => self.set_weight(id, weight).await?,
             InstanceChange::Maintenance(maintenance) => self.set_maintenance(id, maintenance).await?,
             InstanceChange::Edit(edit) => drop(self.update(id, |instance| edit.apply(instance)).await?),
-            InstanceChange::CloseSession => {
+            InstanceChange::WithdrawCopy(which) => {
                 let record = record()?;
-                self.close_session_of(&record).await?;
+                if !which.applies_to(&record) {
+                    return Err(LocalServiceError::unknown(id));
+                } else if which.closes_session {
+                    self.close_session_of(&record).await?;
+                } else {
+                    self.deregister(id).await?;
+                }
                 return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
@@ -124,7 +134,7 @@ impl From<InstanceChange> for OperatorChange {
                 Self::Drain { timeout_ms: u64::try_from(timeout.as_millis()).unwrap_or(u64::MAX) }
             }
             InstanceChange::Deregister => Self::Deregister,
-            InstanceChange::CloseSession => Self::CloseSession,
+            InstanceChange::WithdrawCopy(which) => Self::WithdrawCopy(which),
             InstanceChange::Edit(edit) => Self::Edit(Box::new(edit)),
         }
     }
@@ -143,7 +153,7 @@ impl TryFrom<OperatorChange> for InstanceChange {
             OperatorChange::EndMaintenance => Self::Maintenance(None),
             OperatorChange::Drain { timeout_ms } => Self::Drain(Duration::from_millis(timeout_ms)),
             OperatorChange::Deregister => Self::Deregister,
-            OperatorChange::CloseSession => Self::CloseSession,
+            OperatorChange::WithdrawCopy(which) => Self::WithdrawCopy(which),
             OperatorChange::Edit(edit) => Self::Edit(*edit),
             _ => return Err(OwnerRefusal::new(OwnerRefusalKind::Invalid, "this agent does not know the change")),
         })

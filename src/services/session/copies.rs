@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use super::ended::{EndedRegistrations, RegistrationId};
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::{copies, has_lost_its_lease, replaced};
-use crate::catalog::metadata::{OPERATOR_CHANGES, TAKEN_OVER};
+use crate::catalog::listing::{copies, has_lost_its_lease, is_renewed, replaced};
+use crate::catalog::metadata::{GUARDED, OPERATOR_CHANGES, TAKEN_OVER};
 use crate::fallback::Fallback;
 use crate::services::inner::LocalServicesInner;
 use crate::services::registered_instance::RegisteredInstance;
@@ -86,10 +86,17 @@ impl LocalServicesInner {
     /// Ranks a registration after all copies that this agent sees, whatever the clocks of their agents say.
     ///
     /// # Errors
-    /// [`LocalServiceError::UnknownInstance`] for a take-over of a copy that no longer counts.
+    /// [`LocalServiceError::UnknownInstance`] for a take-over of a copy that no longer counts, and
+    /// [`LocalServiceError::GuardedElsewhere`].
     pub(in crate::services) fn succession(&self, new: &Instance, now_ms: u64) -> Result<Succession, LocalServiceError> {
         let seen = self.copies(new).iter().map(|copy| copy.instance.registered_at).max().unwrap_or(0);
         let elsewhere = self.latest_copy(new).filter(|copy| copy.member.peer.id != self.registry.id());
+        if let Some(copy) = elsewhere.as_ref().filter(|copy| is_guarded_against(copy, new)) {
+            return Err(LocalServiceError::GuardedElsewhere {
+                id: new.id.clone(),
+                owner: copy.member.name.to_string(),
+            });
+        }
         // A take-over brings no news. It gets the least time that wins, so that it loses to a registration that this
         // agent has not seen yet.
         let of_take_over = seen.saturating_add(1);
@@ -175,6 +182,11 @@ impl LocalServicesInner {
     }
 }
 
+/// A move ends the earlier copy, so it needs the token that a deregistration of that copy would need.
+fn is_guarded_against(copy: &ServiceInstance, new: &Instance) -> bool {
+    is_renewed(copy) && copy.instance.meta.contains_key(GUARDED) && !new.meta.contains_key(GUARDED)
+}
+
 /// Looks at each service that changes, until the last handle of the services is dropped.
 async fn follow(shared: Weak<LocalServicesInner>, changes: Arc<Changes>) {
     let wakes = changes.subscribe([Topic::Any].into());
@@ -194,5 +206,26 @@ async fn follow(shared: Weak<LocalServicesInner>, changes: Arc<Changes>) {
         if wakes.changed().await.is_err() {
             return;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixture::members::{PATIENCE, member, soon, until, web};
+
+    #[tokio::test]
+    async fn a_replaced_copy_stays_if_the_later_one_has_lost_its_lease_since() {
+        let a = member("a", &[]).await;
+        let b = member("b", &[&a]).await;
+        let services = soon(LocalServices::start(a.clone(), None)).await.unwrap();
+        let instance = web(80).with_id("i").with_meta("tidings-eureka", "{}");
+        let lease = Lease { ttl: PATIENCE, deregister_after: PATIENCE };
+        services.register_leased(instance.clone(), lease).await.unwrap();
+        let _later = soon(b.register(instance.with_meta(Instance::LEASE_EXPIRED, ""))).await.unwrap();
+        until(&mut a.watch("web"), |web| web.all().len() == 2).await;
+        let own = Arc::clone(&services.instances()[0].instance);
+        Arc::clone(&services.shared).withdraw_replaced(vec![own]).await;
+        assert_eq!(services.instances().len(), 1);
     }
 }

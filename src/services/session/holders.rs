@@ -11,7 +11,7 @@ use super::ended::{RegistrationId, Withdrawal};
 use crate::catalog::listing::owner_answers;
 use crate::services::owner::{Asker, ChangeError, InstanceChange};
 use crate::services::{LocalServiceError, LocalServices, SERVICES_LOG};
-use tidings::net::operator::InstanceEdit;
+use tidings::net::operator::{CopyWithdrawal, InstanceEdit};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 use tidings_core::view::{Service, ServiceInstance};
@@ -108,7 +108,9 @@ impl LocalServices {
             let services = self.clone();
             let copy = copy.clone();
             tokio::spawn(self.registry().panics().clone().contained("withdraws a copy that came back", async move {
-                if let Err(error) = services.withdraw_copy(&copy, withdrawal).await {
+                // The holder may have a later registration that this agent has not seen yet.
+                let only_at = Some(copy.instance.registered_at);
+                if let Err(error) = services.withdraw_copy(&copy, withdrawal, only_at).await {
                     let id = &copy.instance.id;
                     tracing::warn!(target: SERVICES_LOG, %id, %error, "a withdrawn instance is back until its lease ends");
                 }
@@ -121,7 +123,7 @@ impl LocalServices {
         let mut ended = Vec::new();
         for one in copies {
             if one.needs_answer()
-                && let Err(error) = self.withdraw_copy(&one.copy, one.withdrawal).await
+                && let Err(error) = self.withdraw_copy(&one.copy, one.withdrawal, None).await
             {
                 return (ended, Err(error));
             }
@@ -130,8 +132,14 @@ impl LocalServices {
         (ended, Ok(()))
     }
 
-    async fn withdraw_copy(&self, copy: &ServiceInstance, withdrawal: Withdrawal) -> Result<(), ChangeError> {
-        let change = if withdrawal.closes_session { InstanceChange::CloseSession } else { InstanceChange::Deregister };
+    async fn withdraw_copy(
+        &self,
+        copy: &ServiceInstance,
+        withdrawal: Withdrawal,
+        registered_at: Option<u64>,
+    ) -> Result<(), ChangeError> {
+        let change =
+            InstanceChange::WithdrawCopy(CopyWithdrawal { closes_session: withdrawal.closes_session, registered_at });
         match self.change_at(copy.member.peer.id, &copy.instance.id, change, withdrawal.asker).await {
             Ok(_) | Err(ChangeError::Local(LocalServiceError::NotSaved(_))) => Ok(()),
             Err(error) if error.is_no_such_instance() => Ok(()),

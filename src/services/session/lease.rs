@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::catalog::metadata::{OPERATOR_CHANGES, TAKEN_OVER};
+use crate::catalog::metadata::{GUARDED, OPERATOR_CHANGES, TAKEN_OVER};
 use crate::checks::{Check, CheckOutcome, Level};
 use crate::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use tidings_core::records::{Instance, Key};
@@ -12,7 +12,7 @@ use tidings_core::records::{Instance, Key};
 pub const LEASED_META_BYTES_MAX: usize = 32 * 1024;
 
 /// The metadata that an agent adds to an instance with a lease.
-const ADDED_KEYS: [&str; 3] = [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, TAKEN_OVER];
+const ADDED_KEYS: [&str; 4] = [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, TAKEN_OVER, GUARDED];
 
 /// The terms of a lease.
 ///
@@ -55,6 +55,10 @@ impl LocalServices {
     pub(super) async fn start_lease(&self, mut instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
         instance.meta.remove(Instance::LEASE_EXPIRED);
         instance.meta.remove(OPERATOR_CHANGES);
+        instance.meta.remove(GUARDED);
+        if self.registry().operator_desk().guards_changes() {
+            instance = instance.with_meta(GUARDED, "");
+        }
         check_room(&instance)?;
         self.shared.follow_copies();
         let id = instance.id.clone();

@@ -199,19 +199,24 @@ impl Sessions {
     }
 
     /// Ends a session for good, here and at all agents that have instances of it, and withdraws those. After a holder
-    /// has failed, the call can be repeated.
+    /// has failed, the call can be repeated. If a holder forbids it, the session goes on.
     pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
         if self.instance_ids(id).is_empty() && !self.has_ended(id) {
             self.services.wait_for_gossip(Instant::now()).await;
         }
         let instances: Vec<_> = self.table().index.of(id).cloned().collect();
         let unwanted: Vec<_> = instances.iter().flat_map(|one| self.ending_with(one, asker)).collect();
+        let before = self.table().here.get(&id).cloned();
         match self.ttl(id) {
             Some(ttl) => self.table().entry(SessionTerms { id, ttl })?.is_closed = true,
             None if unwanted.iter().any(UnwantedCopy::needs_answer) => {}
             None => return Err(SessionError::Unknown),
         }
-        self.services.withdraw_copies(unwanted).await?;
+        let withdrawn = self.services.withdraw_copies(unwanted).await;
+        if withdrawn.as_ref().is_err_and(ChangeError::is_forbidden) {
+            self.table().restore(id, before);
+        }
+        withdrawn?;
         Ok(self.withdraw_here(id).await?)
     }
 
@@ -314,9 +319,15 @@ impl SessionTable {
         }
         Ok(self.here.entry(terms.id).or_insert_with(|| LocalSession::new(terms.ttl)))
     }
+
+    fn restore(&mut self, id: SessionId, before: Option<LocalSession>) {
+        self.here.remove(&id);
+        self.here.extend(before.map(|session| (id, session)));
+    }
 }
 
 /// What only this agent knows of a session.
+#[derive(Clone)]
 struct LocalSession {
     ttl: Duration,
     /// `None` if the session has ended with its connection.

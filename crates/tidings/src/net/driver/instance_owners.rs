@@ -211,7 +211,10 @@ impl InstanceOwners {
             OperatorChange::EndMaintenance => set.maintenance = None,
             OperatorChange::Drain { .. } => own.removal = OperatorRemoval::Draining,
             OperatorChange::Edit(edit) => edit.apply(Arc::make_mut(&mut own.given)),
-            OperatorChange::Deregister | OperatorChange::CloseSession => {
+            OperatorChange::WithdrawCopy(which) if !which.applies_to(&own.published) => {
+                return Err(OwnerRefusal::no_such_instance(key));
+            }
+            OperatorChange::Deregister | OperatorChange::WithdrawCopy(_) => {
                 effects.handle_input(Input::Withdraw(key.clone())).map_err(refusal_of_node)?;
                 own.removal = OperatorRemoval::Withdrawn;
                 self.overrides.set(key, InstanceOverride::default());

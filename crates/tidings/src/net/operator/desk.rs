@@ -88,6 +88,11 @@ impl OperatorDesk {
         self.parts().tokens = rule;
     }
 
+    /// Whether this member refuses the changes for which no token was checked.
+    pub fn guards_changes(&self) -> bool {
+        self.parts().tokens >= TokenRule::ForChanges
+    }
+
     /// Lets `change` make the changes. The library makes only those of instances that `change` does not know. The
     /// function and its future run on the member's thread, and must not block.
     pub fn serve_changes(&self, change: impl Fn(Key, OperatorChange) -> ChangeFuture + Send + Sync + 'static) {

@@ -43,10 +43,27 @@ pub enum OperatorChange {
     },
     /// Withdraw the instance.
     Deregister,
-    /// Withdraw the instance, and end the session of the client that has registered it.
-    CloseSession,
+    /// Withdraw a copy of an instance that moves between agents.
+    WithdrawCopy(CopyWithdrawal),
     /// Change what the registration states.
     Edit(Box<InstanceEdit>),
+}
+
+/// Which copy is to be withdrawn, and what ends with it.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CopyWithdrawal {
+    /// Whether the session of the client that has registered the instance ends too.
+    pub closes_session: bool,
+    /// If set, a registration of another time stays.
+    pub registered_at: Option<u64>,
+}
+
+impl CopyWithdrawal {
+    /// Whether this registration is meant.
+    pub fn applies_to(&self, instance: &Instance) -> bool {
+        self.registered_at.is_none_or(|time| time == instance.registered_at)
+    }
 }
 
 /// New values for what a registration states. All else stays.
@@ -199,7 +216,7 @@ mod tests {
         r#"{"change":{"id":"a","change":{"edit":{"status":{"state":"critical"},"meta":[["k","v"]]}}}}"#,
         r#""stats""#,
         r#""settings""#,
-        r#"{"change":{"id":"a","change":"close_session"}}"#,
+        r#"{"change":{"id":"a","change":{"withdraw_copy":{"closes_session":true,"registered_at":7}}}}"#,
         r#"{"change":{"id":"a","change":{"edit":{"meta":[],"weight":3,"zone":"z","version":"v"}}}}"#,
     ];
     const ANSWERS: [&str; 4] = [

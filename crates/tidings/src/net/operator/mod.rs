@@ -10,7 +10,8 @@ mod serving;
 pub use self::desk::{ChangeFuture, OperatorDesk, TokenRule};
 pub use self::error::{OwnerError, OwnerRefusal, OwnerRefusalKind};
 pub use self::message::{
-    ChangedInstance, DrainConfirmations, InstanceEdit, MemberSettings, OperatorChange, ShownSetting, can_decode,
+    ChangedInstance, CopyWithdrawal, DrainConfirmations, InstanceEdit, MemberSettings, OperatorChange, ShownSetting,
+    can_decode,
 };
 
 pub(crate) use self::asking::exchange;
