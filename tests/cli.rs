@@ -61,7 +61,7 @@ fn a_wrong_argument_ends_with_code_2_and_says_what_is_wrong() {
     let base = ["node", "--name", "a", "--cluster", cluster()];
     let cases: &[(&[&str], &[&str])] = &[
         (&["--bind", "localhost"], &["--bind", "localhost"]),
-        (&["--join", "nowhere"], &["--join", "\"nowhere\"", "HOST:PORT"]),
+        (&["--join", "7901"], &["--join", "\"7901\"", "HOST:PORT"]),
         (&["--join", "127.0.0.1:0"], &["--join", "HOST:PORT"]),
         (&["--join-timeout", "30"], &["--join-timeout", "\"30\"", "ms, s or m"]),
         (&["--join-policy", "maybe"], &["maybe", "require", "warn", "background"]),

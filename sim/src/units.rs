@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::de::{self, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use tidings_core::duration::{DurationSyntax, parse_duration};
+use tidings_core::grammar::parse_span;
 
 /// A length of time: a number and one of `ns`, `us`, `ms`, `s`, `m`, `h`, `d`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -52,7 +52,6 @@ pub enum UnitError {
 }
 
 const SPANS: &str = "ns, us, ms, s, m, h, d";
-const SPAN_UNITS: &[&str] = &["ns", "us", "ms", "s", "m", "h", "d"];
 const RATES: &str = "bit/s, kbit/s, Mbit/s, Gbit/s";
 const SIZES: &str = "B, KiB, MiB";
 
@@ -94,15 +93,16 @@ impl FromStr for Span {
     type Err = UnitError;
 
     fn from_str(text: &str) -> Result<Self, UnitError> {
-        let (number, unit) = split(text)?;
-        if number == 0.0 && unit.is_empty() {
-            return Ok(Self::default());
+        if let Some(span) = parse_span(text).ok().filter(|span| *span <= SPAN_MAX) {
+            return Ok(Self(span));
         }
-        if !SPAN_UNITS.contains(&unit) {
-            return Err(UnitError::Unit { text: text.to_owned(), known: SPANS });
+        match split(text)? {
+            (0.0, "") => Ok(Self::default()),
+            (_, unit) if parse_span(&format!("0{unit}")).is_ok() && !unit.is_empty() => {
+                Err(UnitError::Range { text: text.to_owned(), range: "0 to 36500d" })
+            }
+            _ => Err(UnitError::Unit { text: text.to_owned(), known: SPANS }),
         }
-        let span = parse_duration(text.trim(), DurationSyntax::Decimal, SPAN_UNITS).filter(|span| *span <= SPAN_MAX);
-        span.map(Self).ok_or_else(|| UnitError::Range { text: text.to_owned(), range: "0 to 36500d" })
     }
 }
 

@@ -17,7 +17,7 @@ use clap::{CommandFactory as _, FromArgMatches as _};
 use tidings_agent::compat;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::log::{LogThread, LogWriter};
-use tidings_core::duration::parse_span;
+use tidings_core::grammar::parse_span;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload as reload_layer;
@@ -324,15 +324,5 @@ mod tests {
         };
         assert!(!logs("warn") && !logs("info,tidings=debug"));
         assert!(logs("error,hickory_proto=warn"));
-    }
-
-    #[test]
-    fn a_span_needs_a_unit() {
-        assert_eq!(parse_span("30s"), Ok(Duration::from_secs(30)));
-        assert_eq!(parse_span("250ms"), Ok(Duration::from_millis(250)));
-        assert_eq!(parse_span("2m"), Ok(Duration::from_secs(120)));
-        for wrong in ["", "30", "s", "1h", "-1s", "1.5s", "99999999999999999999s", "9999999999999999999m"] {
-            assert!(parse_span(wrong).unwrap_err().contains(wrong));
-        }
     }
 }

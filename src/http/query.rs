@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 
-use tidings_core::duration::{self, DurationSyntax};
+use tidings_core::grammar::parse_go_span;
 use tidings_core::view::scope::LookupScope;
 
 /// Maximum number of parameters in a query string. A request with more is refused.
@@ -143,11 +143,7 @@ pub fn parse_bool(text: &str) -> Option<bool> {
 /// Parses a duration as Go's `ParseDuration` does: numbers with units, such as `1m30s`, `1.5h` or `120000ms`; `0` needs
 /// no unit. `None` for negative durations and for those above 292 years.
 pub fn parse_duration(text: &str) -> Option<Duration> {
-    const UNITS: &[&str] = &["ns", "us", "µs", "μs", "ms", "s", "m", "h"];
-    match text.strip_prefix('+').unwrap_or(text) {
-        "0" => Some(Duration::ZERO),
-        text => duration::parse_duration(text, DurationSyntax::Compound, UNITS),
-    }
+    parse_go_span(text)
 }
 
 #[cfg(test)]

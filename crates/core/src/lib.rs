@@ -38,8 +38,8 @@
 pub mod compat;
 pub mod counters;
 pub mod detector;
-pub mod duration;
 pub mod effect;
+pub mod grammar;
 pub mod histogram;
 mod id_map;
 pub mod membership;
@@ -51,6 +51,7 @@ pub mod recording;
 pub mod records;
 pub mod settings;
 pub mod swim;
+pub mod text_file;
 pub mod time;
 pub mod view;
 pub mod wire;

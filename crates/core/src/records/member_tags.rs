@@ -94,7 +94,8 @@ impl FromStr for MemberTags {
 
     /// Parses `KEY=VALUE,KEY=VALUE`. An empty text means no tags.
     fn from_str(text: &str) -> Result<Self, TagError> {
-        let pairs = text.split_terminator(',');
+        // A value may end with a space, so only the keys are trimmed.
+        let pairs = text.split([',', '\n', '\r']).map(str::trim_start).filter(|pair| !pair.is_empty());
         let pairs = pairs.map(|pair| pair.split_once('=').ok_or_else(|| TagError::NotAPair { text: truncated(pair) }));
         Self::new(pairs.collect::<Result<Vec<_>, _>>()?)
     }
@@ -192,6 +193,7 @@ mod tests {
         assert_eq!(parsed.to_string(), "canary=,k8s.io/query=a=b c,role=db");
         assert_eq!(["canary", "k8s.io/query", "rol"].map(|key| parsed.get(key)), [Some(""), Some("a=b c"), None]);
         assert_eq!(tags(""), MemberTags::default());
+        assert_eq!(tags("a=1, b=2,\n"), tags("a=1,b=2"));
     }
 
     #[test]
@@ -201,7 +203,7 @@ mod tests {
         for (text, part) in [
             ("a=1,2", "\"2\" is not KEY=VALUE"),
             ("=1", "not \"\""),
-            ("a=1, b=2", "not \" b\""),
+            ("a=1,b c=2", "not \"b c\""),
             ("a=\u{1b}", "\"a\" contains '\\u{1b}'"),
             ("a=1,a=1", "\"a\" is given twice"),
             (&format!("{longest}x"), "301 bytes as KEY=VALUE,KEY=VALUE, the limit is 300"),

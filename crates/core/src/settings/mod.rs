@@ -8,7 +8,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::detector::PROBE_INTERVAL_MIN;
-use crate::duration::{DurationSyntax, parse_duration};
+use crate::grammar;
 use crate::node::Tuning;
 
 /// One setting of [`Tuning`].
@@ -226,7 +226,7 @@ impl fmt::Display for SettingValue {
 }
 
 fn parse_span(text: &str) -> Option<Duration> {
-    let span = parse_duration(text, DurationSyntax::Decimal, &["us", "ms", "s", "m", "min", "h", "d"])?;
+    let span = grammar::parse_span(text).ok()?;
     // Round to whole microseconds, the smallest unit that `Display` writes. So a written value is read back unchanged.
     Some(Duration::from_micros((span.as_nanos() as u64 + 500) / 1_000))
 }

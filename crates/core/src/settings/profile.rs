@@ -203,7 +203,7 @@ impl FromStr for Profile {
             expected: "lan, wan or local",
             found: name.chars().take(64).collect(),
         };
-        Self::ALL.into_iter().find(|profile| profile.as_str() == name).ok_or_else(unknown)
+        Self::ALL.into_iter().find(|profile| profile.as_str().eq_ignore_ascii_case(name.trim())).ok_or_else(unknown)
     }
 }
 

@@ -77,7 +77,8 @@ impl FromStr for Advertise {
 
     fn from_str(text: &str) -> Result<Self, AdvertiseError> {
         let wrong = || AdvertiseError::Malformed(text.chars().take(128).collect());
-        if text == "auto" {
+        let text = text.trim();
+        if text.eq_ignore_ascii_case("auto") {
             return Ok(Self::Auto);
         }
         if let Some(addr) = address(text) {
@@ -230,8 +231,7 @@ fn is_gone(ip: IpAddr) -> bool {
 
 /// Parses an address with or without a port. Without one, the port is 0.
 fn address(text: &str) -> Option<SocketAddr> {
-    let alone = || text.parse::<IpAddr>().ok().map(|ip| SocketAddr::new(ip, 0));
-    let addr: SocketAddr = text.parse().ok().or_else(alone)?;
+    let addr = tidings_core::grammar::parse_socket_addr(text, Some(0)).ok()?;
     // Datagrams cannot be sent to an unspecified address.
     (!addr.ip().is_unspecified()).then_some(addr)
 }

@@ -1,12 +1,13 @@
 //! Reads files with cluster keys: one key per line, and `#` begins a comment.
 
 use std::fs::{File, Metadata};
-use std::io::{self, Read as _};
+use std::io;
 use std::path::Path;
 
 use zeroize::Zeroizing;
 
 use super::keys::{ClusterKey, KEY_PREFIX, KeyError};
+use tidings_core::text_file::read_text;
 
 /// Largest size of a key file in bytes. A file with eight keys and comments is far smaller.
 const KEY_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -46,10 +47,9 @@ pub fn read_key_file(path: &Path, allow_readable: bool) -> Result<Vec<ClusterKey
     if metadata.len() > KEY_FILE_BYTES_MAX {
         return Err(KeyFileError::TooLarge(metadata.len()));
     }
-    let mut text = Zeroizing::new(String::new());
-    file.take(KEY_FILE_BYTES_MAX).read_to_string(&mut text)?;
+    let text = Zeroizing::new(read_text(file, KEY_FILE_BYTES_MAX).map_err(io::Error::from)?);
     let mut keys = Vec::new();
-    for (index, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
+    for (index, line) in text.lines().enumerate() {
         let line = line.split('#').next().unwrap_or_default().trim();
         if !line.is_empty() {
             keys.push(line.parse().map_err(|error| KeyFileError::Line(index + 1, error))?);

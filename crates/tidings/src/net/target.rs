@@ -12,7 +12,10 @@ use tokio::time::timeout;
 
 use super::NODE_LOG;
 use super::command;
+use super::machine::DEFAULT_GOSSIP;
+use tidings_core::grammar::{split_words, with_default_port};
 use tidings_core::records::Endpoint;
+use tidings_core::text_file::read_text;
 
 /// Limit on the bytes that are read from a file of targets, or from the output of a command.
 pub const TARGETS_BYTES_MAX: usize = 64 * 1024;
@@ -26,7 +29,7 @@ pub const TARGET_ADDRS_MAX: usize = 256;
 /// A join target: a member, or a source from which addresses of members can be read.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Target {
-    /// `HOST:PORT` or `dns:NAME:PORT`: an address, or a name with any number of addresses.
+    /// `HOST:PORT` or `dns:NAME:PORT`: an address, or a name with any number of addresses. The default port is 7900.
     Host(String),
     /// `srv:NAME`: a DNS SRV record, which has hosts and ports.
     Service(String),
@@ -51,9 +54,12 @@ impl FromStr for Target {
 
     fn from_str(text: &str) -> Result<Self, TargetError> {
         let wrong = |why| TargetError { text: text.chars().take(128).collect(), why };
-        let host = |host: &str, why| match host.parse::<Endpoint>() {
-            Ok(endpoint) if endpoint.port != 0 => Ok(Self::Host(host.to_owned())),
-            _ => Err(wrong(why)),
+        let host = |host: &str, why| {
+            let host = with_default_port(host, DEFAULT_GOSSIP.port());
+            match host.parse::<Endpoint>() {
+                Ok(endpoint) if endpoint.port != 0 => Ok(Self::Host(host.into_owned())),
+                _ => Err(wrong(why)),
+            }
         };
         match text.split_once(':') {
             Some(("dns", name)) => host(name, ": dns: wants NAME:PORT"),
@@ -84,22 +90,24 @@ impl fmt::Display for Target {
 }
 
 impl Target {
-    /// Splits a list of targets at its commas, and checks each. An `exec:` target extends to the end, because a command
-    /// may contain commas.
+    /// Splits a list of targets at its commas, spaces and line ends, and checks each. The path of a `file:` target may
+    /// contain spaces. An `exec:` target extends to the end, because a command may contain commas too.
     ///
     /// # Errors
     /// The first part that is no target.
     pub fn split_list(text: &str) -> Result<Vec<String>, TargetError> {
         let mut targets = Vec::new();
-        let mut rest = Some(text);
-        while let Some(text) = rest {
-            let (one, more) = match text.split_once(',') {
-                Some((one, more)) if !text.starts_with("exec:") => (one, Some(more.trim_start())),
-                _ => (text, None),
+        let mut rest = text;
+        while let Some(word) = split_words(rest).next() {
+            rest = rest.trim_start_matches(|c: char| c == ',' || c.is_whitespace());
+            let one = match word.split_once(':') {
+                Some(("exec", _)) => rest.trim_end(),
+                Some(("file", _)) => tidings_core::grammar::split_list(rest).next().unwrap_or(word),
+                _ => word,
             };
             one.parse::<Self>()?;
             targets.push(one.to_owned());
-            rest = more;
+            rest = &rest[one.len()..];
         }
         Ok(targets)
     }
@@ -203,10 +211,7 @@ async fn read_some(from: impl AsyncRead + Unpin) -> Result<String, String> {
     let mut bytes = Vec::new();
     let read = from.take(TARGETS_BYTES_MAX as u64 + 1).read_to_end(&mut bytes).await;
     read.map_err(|error| error.to_string())?;
-    if bytes.len() > TARGETS_BYTES_MAX {
-        return Err(format!("more than {TARGETS_BYTES_MAX} bytes"));
-    }
-    String::from_utf8(bytes).map_err(|_| "not UTF-8".to_owned())
+    read_text(&bytes[..], TARGETS_BYTES_MAX as u64).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -225,22 +230,30 @@ mod tests {
         }
         assert_eq!(target("dns:seed.example:3"), Target::Host("seed.example:3".into()));
         assert_eq!(target("exec:list 'a b'"), Target::Command(vec!["list".into(), "a b".into()]));
-        for wrong in ["", "nowhere", "127.0.0.1:0", "dns:name", "srv:", "file:", "exec:", "exec:'", "dns:a:b"] {
+        for wrong in ["", "7901", "127.0.0.1:0", "dns:", "srv:", "file:", "exec:", "exec:'", "dns:a:b"] {
             let error = wrong.parse::<Target>().unwrap_err().to_string();
             assert!(error.contains(&format!("{wrong:?}")), "{error}");
         }
+    }
+
+    #[test]
+    fn targets_are_separated_by_commas_spaces_or_line_ends() {
+        let split = Target::split_list("a:1 b, file:/my seeds\n[::1],\n exec:list a,b\n").expect("all are targets");
+        assert_eq!(split, ["a:1", "b", "file:/my seeds", "[::1]", "exec:list a,b"]);
+        assert_eq!(target("b"), Target::Host("b:7900".into()));
     }
 
     #[tokio::test]
     async fn a_list_may_have_comments_and_a_wrong_line_costs_only_itself() {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let path = dir.path().join("seeds");
-        std::fs::write(&path, "# all\n127.0.0.1:1 # one\n\nnowhere\nfile:/other\n[::1]:2\n").expect("it is written");
+        std::fs::write(&path, "\u{feff}127.0.0.1\n# all\n127.0.0.1:1 # one\r\n\r\nno where\nfile:/other\n[::1]:2\n")
+            .expect("it is written");
         let found = target(&format!("file:{}", path.display())).resolve().await.expect("it can be read");
-        assert_eq!(found, ["127.0.0.1:1".parse().unwrap(), "[::1]:2".parse().unwrap()]);
+        assert_eq!(found, ["127.0.0.1:7900", "127.0.0.1:1", "[::1]:2"].map(|addr| addr.parse().unwrap()));
         std::fs::write(&path, vec![b'#'; TARGETS_BYTES_MAX + 1]).expect("it is written");
         let error = Target::File(path.clone()).resolve().await.unwrap_err();
-        assert!(error.contains("65536"), "{error}");
+        assert!(error.contains("64 KiB"), "{error}");
         assert!(Target::File(dir.path().join("none")).resolve().await.is_err());
     }
 
@@ -251,7 +264,7 @@ mod tests {
         let error = target("exec:sh -c 'echo broken >&2; exit 3'").resolve().await.unwrap_err();
         assert!(error.contains("broken") && error.contains('3'), "{error}");
         let error = target("exec:head -c 70000 /dev/zero").resolve().await.unwrap_err();
-        assert!(error.contains("65536"), "{error}");
+        assert!(error.contains("64 KiB"), "{error}");
         assert!(target("exec:/no/such/command").resolve().await.is_err());
     }
 

@@ -29,9 +29,11 @@ use rustls::server::{
 };
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
+use zeroize::Zeroizing;
 
 use super::keys::ClusterKey;
 pub use super::keys::DEVELOPMENT_KEY;
+use tidings_core::text_file::read_text_file;
 
 /// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -145,8 +147,7 @@ impl ClusterTls {
             roots.add(authority).map_err(|error| file_error(&files.authority, "authority")(&error))?;
         }
         let chain = certificates(&files.certificate, "certificate")?;
-        let key =
-            PrivateKeyDer::from_pem_file(&files.key).map_err(|error| file_error(&files.key, "private key")(&error))?;
+        let key = private_key(&files.key)?;
         let reset = derive_from(key.secret_der(), b"stateless reset")?;
         let certified = CertifiedKey::from_der(chain.clone(), key, &provider)
             .map_err(|error| file_error(&files.key, "private key")(&error))?;
@@ -386,8 +387,25 @@ fn file_error(path: &Path, what: &'static str) -> impl Fn(&dyn fmt::Display) -> 
     move |error| PemError::File { what, path: path.clone(), cause: error.to_string() }
 }
 
-fn certificates(path: &Path, what: &'static str) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+/// Largest size of a file with certificates or a key. A bundle of all public authorities has some 200 KiB.
+const PEM_FILE_BYTES_MAX: u64 = 4 << 20;
+
+fn pem_text(path: &Path, what: &'static str) -> Result<Zeroizing<String>, PemError> {
+    read_text_file(path, PEM_FILE_BYTES_MAX).map(Zeroizing::new).map_err(|error| file_error(path, what)(&error))
+}
+
+fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
+    let text = pem_text(path, "private key")?;
+    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| file_error(path, "private key")(&error))
+}
+
+/// Reads the certificates of a PEM file. `what` names their use in an error.
+///
+/// # Errors
+/// The file cannot be read, or holds no certificate.
+#[doc(hidden)]
+pub fn certificates(path: &Path, what: &'static str) -> Result<Vec<CertificateDer<'static>>, PemError> {
+    let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem_text(path, what)?.as_bytes()).collect();
     let found = read.map_err(|error| file_error(path, what)(&error))?;
     if found.is_empty() { Err(file_error(path, what)(&"it holds no certificate")) } else { Ok(found) }
 }
@@ -408,7 +426,7 @@ pub struct Https {
 /// See [`PemError`], which names the file.
 pub fn https(certificate: &Path, key: &Path, client_authority: Option<&Path>) -> Result<Https, PemError> {
     let chain = certificates(certificate, "certificate")?;
-    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| file_error(key, "private key")(&error))?;
+    let private = private_key(key)?;
     let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_provider::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsError::from)?

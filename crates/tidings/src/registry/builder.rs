@@ -459,7 +459,7 @@ mod tests {
         assert!(error(free().bind(a.local_addr())).await.contains(&a.local_addr().to_string()));
         assert!(error(free().bind("0.0.0.0:0".parse().unwrap())).await.contains("0.0.0.0:0"));
         assert!(error(free().advertise("192.0.2.1:7".parse().unwrap())).await.contains("192.0.2.1:7"));
-        assert!(error(free().join(["nowhere"])).await.contains("nowhere"));
+        assert!(error(free().join(["7901"])).await.contains("7901"));
         assert!(error(free().join(vec!["127.0.0.1:1"; JOIN_MAX + 1])).await.contains("257"));
         assert!(error(Registry::builder("", "b")).await.contains("cluster name"));
         assert!(error(Registry::builder(cluster(), "b\n")).await.contains("member name"));

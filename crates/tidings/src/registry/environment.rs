@@ -16,7 +16,7 @@ use crate::net::NODE_LOG;
 use crate::net::key_file::{read_key_file, shown_path};
 use crate::net::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
 use crate::net::random::salt;
-use tidings_core::duration::parse_span;
+use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
 use tidings_core::records::check_name;
 
 /// How long a start waits for a member at [`DEFAULT_GOSSIP`], which answers within milliseconds if it runs.
@@ -97,10 +97,10 @@ impl Variables<'_> {
         if let Some(every) = self.read("TIDINGS_CANARY_EVERY", parse_span)? {
             builder = builder.canary_every(every);
         }
-        if let Some(are_kept) = self.parsed("TIDINGS_NEIGHBOUR_CONNECTIONS", "true or false")? {
+        if let Some(are_kept) = self.read("TIDINGS_NEIGHBOUR_CONNECTIONS", parse_bool)? {
             builder = builder.neighbour_connections(are_kept);
         }
-        if let Some(are_allowed) = self.parsed("TIDINGS_REMOTE_CHANGES", "true or false")? {
+        if let Some(are_allowed) = self.read("TIDINGS_REMOTE_CHANGES", parse_bool)? {
             builder = builder.remote_changes(are_allowed);
         }
         if let Some(path) = self.path("TIDINGS_RECORD") {
@@ -114,7 +114,7 @@ impl Variables<'_> {
     fn protocol(&self) -> Result<ProtocolChoice, EnvError> {
         let profile = self.read("TIDINGS_PROFILE", str::parse)?;
         let detect_within = self.read("TIDINGS_DETECT_WITHIN", parse_span)?;
-        let parse = |text: &str| tidings_core::compat::settings::parse(&text.split(',').collect::<Vec<_>>());
+        let parse = |text: &str| tidings_core::compat::settings::parse(&split_list(text).collect::<Vec<_>>());
         let explicit = self.read("TIDINGS_TUNING", parse)?.unwrap_or_default();
         explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
         let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };
@@ -126,7 +126,7 @@ impl Variables<'_> {
 
     fn with_addresses(&self, mut builder: Builder) -> Result<Builder, EnvError> {
         let advertise: Advertise = self.read("TIDINGS_ADVERTISE", str::parse)?.unwrap_or_default();
-        let bind: Option<SocketAddr> = self.parsed("TIDINGS_BIND", "an address with a port, such as 0.0.0.0:7900")?;
+        let bind = self.read("TIDINGS_BIND", |text| parse_socket_addr(text, Some(DEFAULT_GOSSIP.port())))?;
         let seeds = self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default();
         builder.chooses_bind = true;
         let builder = bind.into_iter().fold(builder, Builder::bind).advertise_as(advertise);
@@ -140,12 +140,12 @@ impl Variables<'_> {
     /// `None` if neither of its two variables is set.
     fn join_policy(&self) -> Result<Option<JoinPolicy>, EnvError> {
         let timeout = self.read("TIDINGS_JOIN_TIMEOUT", parse_span)?;
-        let policy = self.read("TIDINGS_JOIN_POLICY", |text| match text {
-            "require" => Ok(JoinPolicy::Require(timeout.unwrap_or(JOIN_WAIT))),
-            "warn" => Ok(JoinPolicy::Warn(timeout.unwrap_or(ALONE_AFTER))),
-            "background" => Ok(JoinPolicy::Background),
-            _ => Err(format!("must be require, warn or background, not {text:?}")),
-        })?;
+        let policies = [
+            ("require", JoinPolicy::Require(timeout.unwrap_or(JOIN_WAIT))),
+            ("warn", JoinPolicy::Warn(timeout.unwrap_or(ALONE_AFTER))),
+            ("background", JoinPolicy::Background),
+        ];
+        let policy = self.read("TIDINGS_JOIN_POLICY", |text| parse_word(text, &policies))?;
         Ok(policy.or(timeout.map(JoinPolicy::Require)))
     }
 
@@ -160,11 +160,9 @@ impl Variables<'_> {
     }
 
     fn with_security(&self, mut builder: Builder, keys: Vec<ClusterKey>) -> Result<Builder, EnvError> {
-        let plaintext = self.read("TIDINGS_ACCEPT_PLAINTEXT", |text| match text {
-            _ if keys.is_empty() => Err("needs a key: without one, nothing is encrypted".to_owned()),
-            "sending" => Ok(Plaintext::AcceptAndSend),
-            "sealing" => Ok(Plaintext::Accept),
-            _ => Err(format!("must be sending or sealing, not {text:?}")),
+        let plaintext = self.read("TIDINGS_ACCEPT_PLAINTEXT", |text| match keys.is_empty() {
+            true => Err("needs a key: without one, nothing is encrypted".to_owned()),
+            false => parse_word(text, &[("sending", Plaintext::AcceptAndSend), ("sealing", Plaintext::Accept)]),
         })?;
         builder = keys.into_iter().fold(builder, Builder::key).accept_plaintext(plaintext.unwrap_or_default());
         let parts = ["TIDINGS_TLS_CA", "TIDINGS_TLS_CERT", "TIDINGS_TLS_KEY"];
@@ -177,7 +175,7 @@ impl Variables<'_> {
     }
 
     fn path(&self, variable: &str) -> Option<PathBuf> {
-        self.0(variable).filter(|value| !value.is_empty()).map(PathBuf::from)
+        self.0(variable).filter(|value| !value.as_encoded_bytes().trim_ascii().is_empty()).map(PathBuf::from)
     }
 
     fn read<T, E: Display>(
@@ -192,11 +190,11 @@ impl Variables<'_> {
 
     /// For types whose own errors name neither the value nor what is `expected`.
     fn parsed<T: FromStr>(&self, variable: &'static str, expected: &str) -> Result<Option<T>, EnvError> {
-        self.read(variable, |text| text.parse().map_err(|_| format!("must be {expected}, not {text:?}")))
+        self.read(variable, |text| text.trim().parse().map_err(|_| format!("must be {expected}, not {text:?}")))
     }
 
     fn switch(&self, variable: &'static str) -> Result<bool, EnvError> {
-        Ok(self.parsed(variable, "true or false")?.unwrap_or(false))
+        Ok(self.read(variable, parse_bool)?.unwrap_or(false))
     }
 
     fn name(&self, variable: &'static str, what: &'static str) -> Result<Option<String>, EnvError> {
@@ -353,7 +351,7 @@ mod tests {
     fn an_error_names_the_variable_and_what_to_do() {
         let cases = [
             ("BIND", "7900", "TIDINGS_BIND: must be an address with a port"),
-            ("JOIN", "127.0.0.1:1,nowhere", "TIDINGS_JOIN: \"nowhere\" is not HOST:PORT"),
+            ("JOIN", "127.0.0.1:1,7901", "TIDINGS_JOIN: \"7901\" is not HOST:PORT"),
             ("KEY_FILE", "/no/such/key", "TIDINGS_KEY_FILE: \"/no/such/key\": "),
             ("KEY_FILE", "tdk1_s3cret", "in place of the path"),
             ("KEY_FILE", "/", "directory"),
