@@ -15,7 +15,7 @@ use super::conversion::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, uuid, worst};
 use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
-use super::{ConsulApi, JSON, empty_ok, owned, register};
+use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
 use crate::api::operations;
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
@@ -352,7 +352,7 @@ pub(super) async fn register_check(
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let body = JsonBody::of(&said)?;
-    let mut check = register::check(body, Origin::Client)?;
+    let mut check = check_definition::check(body, Origin::Client)?;
     if check.id.is_empty() {
         let name = body.text("name")?.ok_or_else(|| ErrorResponse::bad_request("the name of the check is missing"))?;
         check = check.with_id(name);
@@ -423,7 +423,7 @@ pub(super) async fn update(
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let body = JsonBody::of(&said)?;
-    let level = register::reported_level(body)?;
+    let level = check_definition::reported_level(body)?;
     report_check(&http, &id, level, body.text("output")?.unwrap_or_default()).await
 }
 

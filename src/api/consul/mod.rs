@@ -3,6 +3,7 @@
 
 mod agent;
 mod catalog;
+mod check_definition;
 mod conversion;
 mod digest;
 mod filter;
@@ -24,10 +25,11 @@ use bytes::Bytes;
 use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
 use crate::http::error_response::{ErrorResponse, check_service, with_type};
+pub use check_definition::consul_check;
 use conversion::ConsulShapes;
 use digest::digest;
 use query::ConsulQuery;
-pub use register::{consul_check, consul_service};
+pub use register::consul_service;
 use tidings::net::driver::unix_ms;
 
 const JSON: &str = "application/json";
