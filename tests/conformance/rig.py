@@ -1,0 +1,217 @@
+"""Starts tidings, Consul and etcd in a network namespace of their own, and compares their answers.
+
+A table is a file NAME_table.py beside this one, which run.sh finds by its name:
+
+    def cases(servers: Servers, table: Table) -> None:
+        servers.consul(1)
+        servers.tidings(1)
+        table.compare("an unknown service", lambda base: ask(base + 1, "/v1/health/service/none").body)
+
+    if __name__ == "__main__":
+        main(cases, "docs/consul.md", {"the name of a case": "why it differs, in the words of that page"})
+"""
+
+import http.client
+import json
+import os
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+ROOT = Path(__file__).resolve().parents[2]
+
+# The agent nN has its HTTP port at the base plus N, and its DNS port DNS_OFFSET above that.
+CONSUL = 8500
+TIDINGS = 8510
+DNS_OFFSET = 100
+ETCD_PORT = 2379
+
+# Set once the script runs in its own network namespace.
+ISOLATED = "CONFORMANCE_IS_ISOLATED"
+
+
+class Answer(NamedTuple):
+    """An HTTP response. The names of headers are in lower case, and the body is parsed if it is JSON."""
+
+    status: int
+    headers: dict[str, str]
+    body: Any
+
+
+def ask(
+    port: int, path: str, method: str = "GET", body: object = None, headers: Mapping[str, str] | None = None
+) -> Answer:
+    """Sends a request to a port on loopback."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
+    sent = {"Accept": "application/json", "Content-Type": "application/json", **(headers or {})}
+    try:
+        connection.request(method, path, None if body is None else json.dumps(body), sent)
+        response = connection.getresponse()
+        text = response.read().decode(errors="replace")
+    finally:
+        connection.close()
+    received = {name.lower(): value for name, value in response.getheaders()}
+    try:
+        return Answer(response.status, received, json.loads(text))
+    except ValueError:
+        return Answer(response.status, received, text)
+
+
+def register(port: int, **service: object) -> Answer:
+    """Registers a service through Consul's API."""
+    return ask(port, "/v1/agent/service/register", "PUT", service)
+
+
+def until(condition: Callable[[], object], seconds: float = 30) -> bool:
+    """Whether the condition came true in time. A refused connection or a missing field counts as false."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        try:
+            if condition():
+                return True
+        except (OSError, LookupError, TypeError):
+            pass
+        time.sleep(0.05)
+    return False
+
+
+def run(
+    *words: str, stdin: str = "", env: Mapping[str, str] | None = None, cwd: Path | None = None
+) -> tuple[int, str]:
+    """Runs a command with these further variables. Returns its exit code, and all that it printed."""
+    done = subprocess.run(
+        words,
+        input=stdin,
+        env={**os.environ, **(env or {})},
+        cwd=cwd,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+        text=True,
+        timeout=40,
+        check=False,
+    )
+    return done.returncode, done.stdout.strip()
+
+
+class Servers:
+    """The processes of one table. Each has its files and its log, NAME.log, in the directory `work`."""
+
+    def __init__(self, program: Path, work: Path) -> None:
+        self.program = program
+        self.work = work
+        self._started: list[subprocess.Popen[bytes]] = []
+
+    def start(self, name: str, words: list[str], is_ready: Callable[[], object]) -> subprocess.Popen[bytes]:
+        """Starts a process, and waits until it is ready."""
+        log = self.work / f"{name}.log"
+        with log.open("a") as out:
+            process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.work)
+        self._started.append(process)
+        if not until(is_ready, 60):
+            sys.exit(f"{name} did not start:\n{log.read_text()}")
+        return process
+
+    def tidings(self, n: int, *more: str) -> subprocess.Popen[bytes]:
+        """Starts the agent nN, which joins n1. Its HTTP port also serves etcd and Eureka."""
+        words = [str(self.program), "node", "--name", f"n{n}", "--cluster", "demo", "--bind", f"127.0.0.{n}:7900"]
+        words += ["--http", f"127.0.0.1:{TIDINGS + n}", "--dns", f"127.0.0.1:{TIDINGS + DNS_OFFSET + n}"]
+        words += ["--etcd", "--eureka", *more]
+        if n != 1:
+            words += ["--join", "127.0.0.1:7900"]
+        return self.start(f"tidings{n}", words, lambda: ask(TIDINGS + n, "/readyz").status == 200)
+
+    def consul(self, n: int) -> subprocess.Popen[bytes]:
+        """Starts the Consul agent nN. n1 is the server."""
+        config = {
+            "node_name": f"n{n}",
+            "bind_addr": f"127.0.0.{n}",
+            "data_dir": f"consul{n}",
+            "disable_update_check": True,
+            "performance": {"raft_multiplier": 1},
+            "ports": {"http": CONSUL + n, "dns": CONSUL + DNS_OFFSET + n},
+            **({"server": True, "bootstrap": True} if n == 1 else {"retry_join": ["127.0.0.1"]}),
+        }
+        (self.work / f"consul{n}.json").write_text(json.dumps(config))
+        words = ["consul", "agent", "-config-file", f"consul{n}.json"]
+        # A node has tagged addresses once its agent has synchronised with the server.
+        node = f"/v1/catalog/node/n{n}"
+        return self.start(f"consul{n}", words, lambda: ask(CONSUL + n, node).body["Node"]["TaggedAddresses"])
+
+    def etcd(self) -> subprocess.Popen[bytes]:
+        """Starts etcd at ETCD_PORT."""
+        words = ["etcd", "--data-dir", "etcd"]
+        return self.start("etcd", words, lambda: ask(ETCD_PORT, "/health").body["health"] == "true")
+
+    def stop(self) -> None:
+        """Ends all processes."""
+        for process in self._started:
+            process.kill()
+            process.wait()
+
+
+class Table:
+    """The results of comparisons. `intended` has the cases that must differ, each with its reason."""
+
+    def __init__(self, intended: Mapping[str, str]) -> None:
+        self._intended = intended
+        self._is_equal: dict[str, bool] = {}
+
+    def compare(self, name: str, probe: Callable[[int], object]) -> None:
+        """Calls `probe` with the base of Consul's ports and with that of tidings, and compares the results."""
+        self.record(name, probe(CONSUL), probe(TIDINGS))
+
+    def record(self, name: str, original: object, ours: object) -> None:
+        """Compares the answer of the original with that of tidings."""
+        if name in self._is_equal:
+            sys.exit(f"two cases have the name {name!r}")
+        self._is_equal[name] = original == ours
+        if original != ours:
+            verdict = "intended" if name in self._intended else "DIFFERENT"
+            print(f"{verdict}: {name}\n    original {original!s:.400}\n    tidings  {ours!s:.400}")
+
+    def faults(self, page: str) -> list[str]:
+        """Unlisted differences, listed ones that have vanished, and reasons that do not stand in the page."""
+        manual = " ".join((ROOT / page).read_text().split())
+        differing = {name for name, is_equal in self._is_equal.items() if not is_equal}
+        faults = [f"differs, and is not listed: {name}" for name in differing - self._intended.keys()]
+        faults += [f"is listed, and does not differ: {name}" for name in self._intended.keys() - differing]
+        faults += [f"{page} does not say: {why}" for why in set(self._intended.values()) if why not in manual]
+        return sorted(faults) if self._is_equal else ["the table has no case"]
+
+    def summary(self) -> str:
+        """How many cases are equal."""
+        return f"{sum(self._is_equal.values())} of {len(self._is_equal)} equal"
+
+
+def main(cases: Callable[[Servers, Table], None], page: str, intended: Mapping[str, str]) -> None:
+    """Runs a table, and exits with 1 unless exactly the intended cases differ. Each reason must stand in `page`."""
+    isolate()
+    program = Path(os.environ.get("TIDINGS") or ROOT / "target/debug/tidings").resolve()
+    for name in list(os.environ):
+        if name.lower().endswith("_proxy") or name.startswith(("TIDINGS", "CONSUL_", "ETCD")):
+            del os.environ[name]
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))
+    table = Table(intended)
+    with tempfile.TemporaryDirectory() as work:
+        servers = Servers(program, Path(work))
+        try:
+            cases(servers, table)
+        finally:
+            servers.stop()
+    faults = table.faults(page)
+    print(*(f"FAILED: {fault}" for fault in faults), table.summary(), sep="\n")
+    sys.exit(1 if faults else 0)
+
+
+def isolate() -> None:
+    """Starts this script again in a network namespace that has only loopback."""
+    if ISOLATED not in os.environ:
+        os.environ[ISOLATED] = "1"
+        as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
+        os.execvp("unshare", ["unshare", "--net", *as_root, sys.executable, "-B", "-u", *sys.argv])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
