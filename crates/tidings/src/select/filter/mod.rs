@@ -87,6 +87,13 @@ enum Expr {
 pub trait Fields {
     /// The value of the field at this path. The path for `meta.rack` is `["meta", "rack"]`.
     fn field(&self, path: &[Arc<str>]) -> FieldValue<'_>;
+
+    /// If the path leads through a list of objects, the value of the field in each of them. As in Consul, a comparison
+    /// then holds if it holds for one object, also if its operator is negated.
+    #[doc(hidden)]
+    fn field_of_each(&self, _path: &[Arc<str>]) -> Option<Vec<FieldValue<'_>>> {
+        None
+    }
 }
 
 /// The value of a field.

@@ -91,7 +91,11 @@ pub(super) fn regex(text: &str) -> Result<Regex, String> {
 
 impl FieldComparison {
     pub(super) fn holds(&self, document: &dyn Fields) -> bool {
-        self.is_met(&document.field(&self.field)) != self.operator.is_negated()
+        let holds_for = |field: &FieldValue<'_>| self.is_met(field) != self.operator.is_negated();
+        match document.field_of_each(&self.field) {
+            Some(each) => each.iter().any(holds_for),
+            None => holds_for(&document.field(&self.field)),
+        }
     }
 
     /// Whether the comparison holds if a negation of the operator is ignored.
