@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot};
 
 use super::auth::{Tokens, TokensError};
 use crate::dns::DnsCountersHandle;
@@ -180,11 +182,16 @@ impl From<ConfigEntry> for ShownSetting {
     }
 }
 
+/// A client asks for a reload of the configuration. It waits to be told whether that worked.
+pub(crate) type ReloadRequest = oneshot::Sender<bool>;
+
 /// Settings of the HTTP server that can change while it runs.
 #[derive(Debug)]
 pub(crate) struct ReloadableConfig {
     /// No code holds this lock across an `await`.
     now: RwLock<ReloadableValues>,
+    /// Takes requests to read the configuration again, if the program has one.
+    pub(crate) reloader: OnceLock<mpsc::Sender<ReloadRequest>>,
 }
 
 #[derive(Debug)]
@@ -197,7 +204,10 @@ struct ReloadableValues {
 impl ReloadableConfig {
     pub(crate) fn new(tokens: Option<Tokens>, settings: Vec<ConfigEntry>, drain_timeout: Duration) -> Arc<Self> {
         let (tokens, settings) = (tokens.map(Arc::new), Arc::from(settings));
-        Arc::new(Self { now: RwLock::new(ReloadableValues { tokens, settings, drain_timeout }) })
+        Arc::new(Self {
+            now: RwLock::new(ReloadableValues { tokens, settings, drain_timeout }),
+            reloader: OnceLock::new(),
+        })
     }
 
     /// A panic of another thread leaves no half-made change, so a poisoned lock is used as it is.

@@ -4,12 +4,12 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
 use super::auth::Tokens;
 use super::certificate::ServerCertificate;
-use super::config::{ConfigEntry, ReloadableConfig};
+use super::config::{ConfigEntry, ReloadRequest, ReloadableConfig};
 pub use super::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
 use super::counters::HttpCounters;
 use super::listener::{ConnectionHandler, listen};
@@ -123,6 +123,14 @@ impl HttpServer {
             Some(certificate) => Ok(certificate.reload(&self.counters)?),
             None => Ok(false),
         }
+    }
+
+    /// The requests of `/v1/agent/reload`. Only the first caller gets them. Without a caller, they get status 501.
+    #[doc(hidden)]
+    pub fn reload_requests(&self) -> mpsc::Receiver<ReloadRequest> {
+        let (sender, requests) = mpsc::channel(1);
+        let _ = self.rules.reloader.set(sender);
+        requests
     }
 
     /// Changes the timeout of drains whose request does not set one.

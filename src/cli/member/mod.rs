@@ -12,6 +12,7 @@ mod isolation;
 pub(super) mod node;
 pub(super) mod notify;
 pub(super) mod reload;
+mod reload_triggers;
 pub(super) mod restart;
 #[cfg(unix)]
 pub(super) mod run;

@@ -19,6 +19,7 @@ use super::control::{self, AfterCommand, Control};
 use super::isolation;
 use super::notify::{Notify, ProcessLifetime};
 use super::reload::{NodeSettings, ReloadTarget};
+use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::output::changes::ClusterChange;
@@ -94,7 +95,8 @@ async fn run_until_left(
     };
     print_to_stderr(&greeting(&me, &servers));
     let notify = Notify::start(&agent.registry, ProcessLifetime::EndsWithMember);
-    let mut reloading = Reloading { hangup, settings, notify: &notify, http: servers.http.as_ref() };
+    let triggers = ReloadTriggers::new(hangup, servers.http.as_ref());
+    let mut reloading = Reloading { triggers, settings, notify: &notify, http: servers.http.as_ref() };
     let counts = servers.dns.as_ref().map(DnsServer::counts);
     let isolated = isolation::too_long(&agent, args.isolation.exit_after_isolation);
     let ending = tokio::select! {
@@ -147,9 +149,9 @@ async fn leave_within(limit: Duration, leave: impl Future<Output = Result<(), Cl
     })
 }
 
-/// What a reload after SIGHUP needs.
+/// What a reload needs.
 struct Reloading<'a> {
-    hangup: Hangup,
+    triggers: ReloadTriggers,
     settings: NodeSettings,
     notify: &'a Notify,
     http: Option<&'a HttpServer>,
@@ -212,11 +214,14 @@ async fn show(
                     return Ok(result?);
                 }
             }
-            () = reloading.hangup.next() => {
+            client = reloading.triggers.next() => {
                 reloading.notify.reloading();
                 let running = ReloadTarget { args: &mut *args, offers, http: reloading.http };
                 let reloaded = reloading.settings.reload(running).await;
                 reloading.notify.reloaded();
+                if let Some(client) = client {
+                    let _ = client.send(reloaded.as_ref().is_ok_and(|reloaded| reloaded.failed.is_empty()));
+                }
                 printer.reloaded(reloaded).await?;
             }
             () = reloading.settings.wait_for_retry() => {
