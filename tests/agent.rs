@@ -272,6 +272,26 @@ fn write(path: &Path, text: &str) {
 }
 
 #[test]
+fn what_consul_refuses_is_logged_once_and_a_client_cannot_flood_the_log() {
+    let log = tempfile::NamedTempFile::new().expect("a temporary file");
+    let mut command = node("a", &["--http", ANY_PORT]);
+    let node = Process::start(command.stdin(Stdio::piped()).stderr(log.reopen().expect("it opens")));
+    let http = node.ready("http");
+    let register = |service: &Value| put(&http, "/v1/agent/service/register", service);
+    let mut web = serde_json::json!({ "Name": "web", "Prot": 80, "Address": "0.0.0.0" });
+    register(&web);
+    register(&web);
+    (0..200).for_each(|number| web[format!("Field{number}")] = Value::Null);
+    register(&web);
+    node.signal("TERM");
+    node.end();
+    let log = std::fs::read_to_string(log.path()).expect("it is text");
+    let counts =
+        ["Prot", "Address 0.0.0.0", "Consul refuses", "further warnings"].map(|text| log.matches(text).count());
+    assert_eq!(counts, [1, 1, 100, 1], "{log}");
+}
+
+#[test]
 fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     const OLD: &str = "0123456789abcdef-old";
     const NEW: &str = "0123456789abcdef-new";
@@ -305,6 +325,12 @@ fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     write(&tokens, &format!("# the same\n{NEW} write\n"));
     node.signal("HUP");
     assert_eq!(node.until("reloaded", |_| true)["changed"], serde_json::json!([]));
+
+    let consul_reload = |token: &str| ask(&http, "PUT", "/v1/agent/reload", token, &Value::Null).0;
+    write(&tokens, "short write\n");
+    assert_eq!((consul_reload(""), consul_reload(NEW)), (401, 500));
+    write(&tokens, &format!("{OLD} write\n"));
+    assert_eq!((consul_reload(NEW), status(OLD)), (200, 200));
 }
 
 #[test]

@@ -7,6 +7,8 @@ use std::net::SocketAddr;
 use support::members::{builder, member, soon, until, web};
 use support::polling::eventually;
 use tidings_agent::dns::{DnsError, DnsServer, DnsServerConfig, TCP_CONNECTIONS_MAX};
+use tidings_agent::http::body::JsonBody;
+use tidings_agent::http::consul_service;
 use tidings_core::records::Instance;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
@@ -207,6 +209,19 @@ async fn an_address_in_use_is_an_error() {
     let dns = DnsServer::open(&a, plan()).expect("it opens");
     let error = DnsServer::open(&a, DnsServerConfig::new(dns.addr())).expect_err("the address is in use");
     assert!(matches!(error, DnsError::Bind { addr, .. } if addr == dns.addr()), "{error}");
+}
+
+#[tokio::test]
+async fn a_tag_of_a_consul_client_is_found_although_the_record_has_no_room_for_it() {
+    let a = member("a", &[]).await;
+    let dns = DnsServer::open(&a, plan()).expect("it opens");
+    let tags: Vec<_> = (0..300).map(|number| format!("t{number}")).collect();
+    let said = serde_json::json!({ "Name": "web", "Port": 80, "Tags": tags });
+    let web = consul_service(JsonBody::of(&said).expect("an object"), "127.0.0.1").expect("it is right").instance;
+    assert!(!web.tags.contains("t299"));
+    let _offered = a.register(web).await.expect("it is registered");
+    let asked = question(1, "t299.web.service.tidings", A);
+    eventually("it is found", async || Header::of(&over_udp(dns.addr(), &asked).await).answers > 0).await;
 }
 
 #[tokio::test]

@@ -203,7 +203,7 @@ async fn consul_clients_can_register_check_and_deregister_a_service() {
     let entry = &there[0];
     assert_eq!(entry["Node"]["Node"], "a");
     assert_eq!(entry["Service"]["ID"], "web-1");
-    assert_eq!(entry["Service"]["Tags"], json!(["canary", "v1"]));
+    assert_eq!(entry["Service"]["Tags"], json!(["v1", "canary"]));
     assert_eq!((&entry["Service"]["Port"], &entry["Service"]["Meta"]["rack"]), (&json!(8080), &json!("b7")));
     assert_eq!(entry["Service"]["Weights"], json!({"Passing": 1, "Warning": 1}));
     assert_eq!(entry["Node"]["ID"].as_str().unwrap().len(), 36);
@@ -280,6 +280,139 @@ async fn a_change_ends_only_the_polls_that_it_concerns() {
     assert!(!of_db.is_finished());
     soon(b.http.close()).await;
     assert_eq!(soon(of_db).await.unwrap().0.index(), db, "an agent that stops answers its open polls");
+}
+
+/// The ids in a response of `/v1/health/service`, sorted.
+fn service_ids(entries: &Value) -> Vec<&str> {
+    let mut ids: Vec<_> = entries.as_array().unwrap().iter().filter_map(|one| one["Service"]["ID"].as_str()).collect();
+    ids.sort_unstable();
+    ids
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_consul_accepts_is_returned_unchanged_and_the_record_has_the_nearest_values() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a]).await;
+    let long = "e".repeat(306);
+    let registered = json!({
+        "ID": "api/h:80", "Tags": ["z", "", " b", long, "z"], "Address": "http://api.example", "Port": 0,
+        "TaggedAddresses": {"grpc": {"Address": "grpc://127.0.1.6:9000?isSecure=false", "Port": 9000}},
+        "Weights": {"Passing": 10, "Warning": 2}, "EnableTagOverride": true, "Meta": {},
+    });
+    let mut registration = registered.clone();
+    registration["Name"] = json!("team/api");
+    registration["Check"] = json!({"TTL": "10m"});
+    a.put("/v1/agent/service/register", registration).await;
+    let path = "/v1/health/service/team/api";
+    for (report, status, weight) in [("pass", "passing", 10), ("warn", "warning", 2)] {
+        a.put(&format!("/v1/agent/check/{report}/service:api/h:80"), Value::Null).await;
+        for agent in [&a, &b] {
+            let entries = agent.until(path, |entries| entries[0]["Checks"][1]["Status"] == status).await.json();
+            assert_eq!(entries[0]["Service"]["Service"], "team/api");
+            for (field, value) in registered.as_object().unwrap() {
+                assert_eq!(entries[0]["Service"][field], *value, "{field} while {status}");
+            }
+        }
+        let record = || b.registry.reader().service("team%2Fapi").unwrap().all()[0].instance.clone();
+        assert_eq!((record().weight, record().address.to_string().as_str()), (weight, "api.example:80"));
+        assert_eq!(record().addresses["grpc"].to_string(), "127.0.1.6:9000");
+        assert_eq!(record().tags, ["b".into(), "z".into()].into());
+    }
+    for (tag, count) in [(long.as_str(), 1), ("%20b", 1), ("", 1), ("b", 0)] {
+        assert_eq!(service_ids(&b.get(&format!("{path}?tag={tag}")).await.json()).len(), count, "{tag}");
+    }
+    assert_eq!(b.get("/v1/catalog/services").await.json(), json!({"team/api": ["", " b", long, "z"]}));
+    assert!(!b.get("/v2/instances").await.text().contains("tidings-consul"));
+
+    let id = "api/h:80".into();
+    a.offers.update(&id, |instance| instance.tags = ["new".into()].into()).await.unwrap();
+    b.until(path, |entries| entries[0]["Service"]["Tags"] == json!(["new"])).await;
+    assert_eq!(a.get("/v1/agent/service/api/h:80").await.json()["Service"], "team/api");
+    a.put("/v1/agent/service/maintenance/api/h:80?enable=true", Value::Null).await;
+    a.put("/v1/agent/service/deregister/api/h:80", Value::Null).await;
+    b.until(path, |entries| service_ids(entries).is_empty()).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_address_names_a_host_and_an_ordinary_registration_needs_no_private_metadata() {
+    let a = agent("a", &[]).await;
+    for address in ["a; b", "http://h/;x", "http://h/{", "h:80\n", "http://", "/run/socket", "http://-h"] {
+        let tagged = json!({"Name": "web", "TaggedAddresses": {"wan": {"Address": address}}});
+        for body in [json!({"Name": "web", "Address": address}), tagged] {
+            assert_eq!(a.send("PUT", "/v1/agent/service/register", &[], body.to_string()).await.status, 400, "{body}");
+        }
+    }
+    let plain = json!({"Name": "web", "Tags": ["a", "b"], "Port": 80, "Weights": {"Passing": 1, "Warning": 1}});
+    a.put("/v1/agent/service/register", plain).await;
+    assert_eq!(a.offers.instances()[0].instance.meta, BTreeMap::new());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_the_api_of_consul_ignores_the_case_of_names() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a]).await;
+    let path = "/v1/health/service/ORDERS";
+    for (name, ids) in [("Orders", &["Orders"][..]), ("orders", &["Orders", "orders"])] {
+        let waiting = b.poll(&format!("{path}?index={}&wait=10m", b.get(path).await.index()));
+        b.waiting(1).await;
+        a.put("/v1/agent/service/register", json!({"Name": name, "Port": 80})).await;
+        assert_eq!(service_ids(&soon(waiting).await.unwrap().0.json()), ids);
+    }
+    for other in ["/v1/catalog/service/oRDERS", "/v1/health/checks/oRDERS"] {
+        assert_eq!(b.get(other).await.json().as_array().unwrap().len(), 2, "{other}");
+    }
+    assert_eq!(b.get("/v1/catalog/node/A").await.json()["Node"]["Node"], "a");
+    assert!(!b.get("/v2/services/ORDERS").await.text().contains("rders"));
+    let waiting = b.poll(&format!("{path}?index={}&wait=10m", b.get(path).await.index()));
+    b.waiting(1).await;
+    a.put("/v1/agent/service/deregister/Orders", Value::Null).await;
+    assert_eq!(service_ids(&soon(waiting).await.unwrap().0.json()), ["orders"]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_indexes_of_the_lists_grow_with_every_change_of_an_instance() {
+    let a = agent("a", &[]).await;
+    let mut web = json!({"Name": "web", "Port": 80});
+    a.put("/v1/agent/service/register", web.clone()).await;
+    let weights = json!({"Passing": 3, "Warning": 3});
+    for (field, value) in [("Port", json!(81)), ("Meta", json!({"k": "v"})), ("Weights", weights), ("ID", json!("2"))] {
+        let mut waiting = Vec::new();
+        for path in ["/v1/catalog/services", "/v1/health/state/any"] {
+            let index = a.get(path).await.index();
+            waiting.push((index, a.poll(&format!("{path}?index={index}&wait=10m"))));
+        }
+        a.waiting(2).await;
+        web[field] = value;
+        a.put("/v1/agent/service/register", web.clone()).await;
+        for (index, poll) in waiting {
+            assert!(soon(poll).await.unwrap().0.index() > index, "{field}");
+        }
+    }
+    let count = async |state: &str| a.get(&format!("/v1/health/state/{state}")).await.json().as_array().unwrap().len();
+    assert_eq!([count("any").await, count("critical").await], [3, 0], "each state has its own cached response");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn filters_the_version_and_missing_keys_are_those_of_consul() {
+    let a = agent("a", &[]).await;
+    a.put("/v1/agent/service/register", json!({"Name": "web", "Tags": ["v1"], "Check": {"TTL": "10m"}})).await;
+    for (filter, count) in [
+        ("Checks.Status!=critical", 1),
+        ("not+Checks.Status==critical", 0),
+        ("v1+in+Checks.ServiceTags", 1),
+        ("Service.Connect.Native==false", 1),
+        ("Service.Connect.Native==true", 0),
+    ] {
+        let entries = a.get(&format!("/v1/health/service/web?filter={filter}")).await.json();
+        assert_eq!(service_ids(&entries).len(), count, "{filter}");
+    }
+    assert_eq!(a.get("/v1/agent/self").await.json()["Config"]["Version"], "1.7.3");
+    let missing = a.get("/v1/kv/config/web/?recurse").await;
+    assert_eq!((missing.status, missing.text().as_str()), (404, ""));
+    let waiting = a.poll(&format!("/v1/kv/?index={}&wait=10m", missing.index()));
+    a.waiting(1).await;
+    soon(a.http.close()).await;
+    assert_eq!(soon(waiting).await.unwrap().0.status, 404);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -674,7 +807,8 @@ async fn unsupported_requests_get_an_error_with_the_reason() {
     let a = agent("a", &[]).await;
     for (method, path, word) in [
         ("PUT", "/v1/session/create", "locks"),
-        ("GET", "/v1/kv/a", "keys and values"),
+        ("PUT", "/v1/kv/a", "keys and values"),
+        ("PUT", "/v1/agent/reload", "no configuration"),
         ("PUT", "/v1/txn", "consensus"),
         ("PUT", "/v1/event/fire/x", "events"),
         ("GET", "/v1/query", "prepared"),
@@ -701,7 +835,7 @@ async fn external_services_are_registered_through_the_catalog() {
     let a = agent("a", &[]).await;
     let b = agent("b", &[&a]).await;
     let registration = json!({
-        "Node": "rds", "Address": "10.0.0.9", "NodeMeta": {"external-node": "true"},
+        "Node": "rds", "Address": "10.0.0.9", "NodeMeta": {"rack": "r1"}, "TaggedAddresses": {"wan": "10.1.0.9"},
         "Service": {"ID": "db-1", "Service": "db", "Port": 5432},
         "Check": {"CheckID": "db", "Name": "db", "Status": "passing", "ServiceID": "db-1"},
     });
@@ -710,7 +844,9 @@ async fn external_services_are_registered_through_the_catalog() {
         b.until("/v1/health/service/db?passing", |entries| !entries.as_array().unwrap().is_empty()).await.json();
     assert_eq!((&there[0]["Node"]["Node"], &there[0]["Service"]["ID"]), (&json!("rds"), &json!("db-1")));
     assert_eq!(there[0]["Node"]["Address"], "10.0.0.9");
-    let node = b.get("/v1/catalog/node/rds").await.json();
+    assert_eq!(there[0]["Node"]["TaggedAddresses"], json!({"wan": "10.1.0.9"}));
+    assert_eq!(service_ids(&b.get("/v1/health/service/db?node-meta=rack:r1").await.json()), ["db-1"]);
+    let node = b.get("/v1/catalog/node/RDS").await.json();
     assert_eq!(node["Services"]["db-1"]["Port"], 5432);
     assert_eq!(b.get("/v1/catalog/nodes").await.json().as_array().unwrap().len(), 3);
     assert!(a.get("/v1/agent/services").await.json().as_object().unwrap().is_empty(), "it belongs to no agent");
@@ -738,7 +874,7 @@ async fn external_services_are_registered_through_the_catalog() {
     let posing = json!({"Name": "db", "Meta": {"tidings-external-node": "rds"}}).to_string();
     let refused = a.send("PUT", "/v1/agent/service/register", &[], posing).await;
     assert!(refused.status == 400 && refused.text().contains("reserved"), "{}", refused.text());
-    a.put("/v1/catalog/deregister", json!({"Node": "rds", "ServiceID": "db-1"})).await;
+    b.put("/v1/catalog/deregister", json!({"Node": "rds", "ServiceID": "db-1"})).await;
     b.until("/v1/catalog/services", |names| names.as_object().unwrap().is_empty()).await;
 }
 

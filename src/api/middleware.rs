@@ -1,5 +1,6 @@
 //! Middleware that runs before every handler: refuses requests that are not allowed, and counts all of them.
 
+use std::borrow::Cow;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -37,7 +38,7 @@ pub(super) async fn authorize_and_count(
         Err(refusal) => refusal.into_response(),
     };
     let status = response.status();
-    figures.by_route.count(route.as_ref().map_or("", MatchedPath::as_str), status.as_u16());
+    figures.by_route.count(&route_label(route.as_ref().map_or("", MatchedPath::as_str)), status.as_u16());
     match status {
         StatusCode::UNAUTHORIZED => {
             figures.unauthorized.fetch_add(1, Ordering::Relaxed);
@@ -59,6 +60,11 @@ pub(super) async fn authorize_and_count(
         return as_json(response);
     }
     response
+}
+
+/// The label of a route in metrics. It does not show whether a parameter may contain slashes.
+fn route_label(route: &str) -> Cow<'_, str> {
+    if route.contains('*') { Cow::Owned(route.replace('*', "")) } else { Cow::Borrowed(route) }
 }
 
 /// Runs the handler of a gRPC call, which checks the token or certificate itself.

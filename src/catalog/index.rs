@@ -1,6 +1,6 @@
 //! Change indexes for blocking queries: one number for each thing that a client can watch. It grows when, and only
-//! when, the response would differ. This module compares versions and hashes, and does not know what responses look
-//! like.
+//! when, the hash of its subject changes. This module compares versions and hashes, and does not know what responses
+//! look like.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::pace::{Pace, wait_until};
+use super::spellings::{Spellings, lower_case};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{ServiceSlot, ViewReader};
 
@@ -97,15 +98,6 @@ enum IndexKey {
     Service(ScopedServiceName),
 }
 
-impl ScopedSubject<'_> {
-    fn key(self) -> IndexKey {
-        match self.subject {
-            WatchedSubject::Service(name) => IndexKey::Service((Arc::from(name), self.scope.clone())),
-            _ => IndexKey::List(EVERY_LIST.iter().position(|list| *list == self).expect("`within` makes no others")),
-        }
-    }
-}
-
 /// Computes a hash of the current response to a request about a subject.
 pub(crate) type ResponseHash = dyn Fn(ScopedSubject<'_>) -> u64 + Send + Sync;
 
@@ -140,6 +132,8 @@ static ABSENT_SERVICE: ScopedSubject<'static> =
 /// The change indexes of everything that clients can watch.
 pub(crate) struct ChangeIndexes {
     reader: ViewReader,
+    /// `Some` if services whose names differ only in case are one subject.
+    spellings: Option<Arc<Spellings>>,
     digest: Box<ResponseHash>,
     local: LocalDataSource,
     /// The highest change index that was given out so far, for any subject.
@@ -190,10 +184,14 @@ struct CachedResponse {
     printed: Option<u64>,
 }
 
+/// A slot of the view, and the version of its snapshot.
+type SlotVersion = (Arc<ServiceSlot>, u64);
+
 /// The versions of the data for which a hash was computed.
 #[derive(Clone, Debug)]
 struct SourceVersions {
-    slot: Option<(Arc<ServiceSlot>, u64)>,
+    /// The slots of a service with their versions, one for each spelling. Empty if the service is absent.
+    slots: Vec<SlotVersion>,
     published: u64,
     local: u64,
 }
@@ -204,12 +202,11 @@ impl SourceVersions {
     }
 
     fn is_same_view(&self, other: &Self) -> bool {
-        let same_slot = match (&self.slot, &other.slot) {
-            (Some((slot, version)), Some((other, others))) => Arc::ptr_eq(slot, other) && version == others,
-            (None, None) => true,
-            _ => false,
-        };
-        same_slot && self.published == other.published
+        let is_same_slot =
+            |(one, another): (&SlotVersion, &SlotVersion)| Arc::ptr_eq(&one.0, &another.0) && one.1 == another.1;
+        self.published == other.published
+            && self.slots.len() == other.slots.len()
+            && self.slots.iter().zip(&other.slots).all(is_same_slot)
     }
 }
 
@@ -220,6 +217,7 @@ impl ChangeIndexes {
         let first = boot_ms.max(1);
         Self {
             reader,
+            spellings: None,
             digest,
             local,
             last: AtomicU64::new(first),
@@ -227,6 +225,22 @@ impl ChangeIndexes {
             lists: Mutex::new(std::array::from_fn(|_| None)),
             jitter: AtomicU64::new(first),
         }
+    }
+
+    /// Gives one index to services whose names differ only in case.
+    pub(crate) fn ignoring_case(self, spellings: Arc<Spellings>) -> Self {
+        Self { spellings: Some(spellings), ..self }
+    }
+
+    fn key(&self, subject: ScopedSubject<'_>) -> IndexKey {
+        match subject.subject {
+            WatchedSubject::Service(name) => IndexKey::Service((self.stored_name(name), subject.scope.clone())),
+            _ => IndexKey::List(EVERY_LIST.iter().position(|list| *list == subject).expect("`within` makes no others")),
+        }
+    }
+
+    fn stored_name(&self, name: &str) -> Arc<str> {
+        if self.spellings.is_some() { lower_case(name) } else { Arc::from(name) }
     }
 
     /// A panic of another thread leaves no half-made change in the maps, so a poisoned lock is used as it is.
@@ -246,15 +260,21 @@ impl ChangeIndexes {
         let local = (self.local.version)();
         match subject.subject {
             WatchedSubject::Service(name) => {
-                SourceVersions { slot: self.slot(name, subject.scope), published: 0, local }
+                SourceVersions { slots: self.slots(name, subject.scope), published: 0, local }
             }
-            _ => SourceVersions { slot: None, published: self.reader.published(), local },
+            _ => SourceVersions { slots: Vec::new(), published: self.reader.published(), local },
         }
     }
 
-    /// The slot of the view that holds the current snapshot of a service, and the version of that snapshot. `None` if
-    /// no instance in the scope is known.
-    fn slot(&self, name: &str, scope: &LookupScope) -> Option<(Arc<ServiceSlot>, u64)> {
+    fn slots(&self, name: &str, scope: &LookupScope) -> Vec<SlotVersion> {
+        match &self.spellings {
+            Some(spellings) => spellings.of(name).iter().filter_map(|name| self.slot(name, scope)).collect(),
+            None => self.slot(name, scope).into_iter().collect(),
+        }
+    }
+
+    /// The slot that holds the current snapshot of a service. `None` if no instance in the scope is known.
+    fn slot(&self, name: &str, scope: &LookupScope) -> Option<SlotVersion> {
         let slot = self.reader.slot(name)?;
         // The version is read before the snapshot, so that the next comparison notices a change in between.
         let version = slot.version();
@@ -263,7 +283,7 @@ impl ChangeIndexes {
 
     /// The current change index of a subject. Data that is read afterwards is at least as new.
     pub(crate) fn current(&self, subject: ScopedSubject<'_>) -> u64 {
-        let place = match subject.key() {
+        let place = match self.key(subject) {
             IndexKey::List(list) => return self.refresh(&mut self.lists()[list], subject, |_| self.next()).index,
             IndexKey::Service(place) => place,
         };
@@ -272,12 +292,12 @@ impl ChangeIndexes {
         if let Some(entry) = services.known.get_mut(&place) {
             self.update(entry, subject);
             let (index, is_idle) = (entry.index, entry.news.receiver_count() == 0);
-            if is_idle && entry.versions.slot.is_none() {
+            if is_idle && entry.versions.slots.is_empty() {
                 services.forget(&place);
             }
             return index;
         }
-        if self.slot(&place.0, &place.1).is_none() {
+        if self.slots(&place.0, &place.1).is_empty() {
             return services.absent_index(&place);
         }
         let mut entry = None;
@@ -288,15 +308,11 @@ impl ChangeIndexes {
 
     /// The cached response of this kind with its change index. `None` if there is none, or if it is outdated.
     pub(crate) fn cached_response(&self, subject: ScopedSubject<'_>, kind: u8) -> Option<(u64, Bytes)> {
-        let IndexKey::Service(place) = subject.key() else { return None };
         let index = self.current(subject);
-        let services = self.services();
-        let entry = services.known.get(&place)?;
-        let answer = entry
-            .cached_responses
-            .get(&kind)
-            .filter(|answer| entry.index == index && self.has_current_output(answer.printed))?;
-        Some((index, answer.body.clone()))
+        self.with_entry(subject, |entry| {
+            let cached = entry.cached_responses.get(&kind)?;
+            (entry.index == index && self.has_current_output(cached.printed)).then(|| (index, cached.body.clone()))
+        })?
     }
 
     /// Makes a response and caches it until something changes. Returns it with its change index.
@@ -310,19 +326,26 @@ impl ChangeIndexes {
         let before = self.source_versions(subject);
         let printed = (self.local.has_local_data)(subject).then(|| (self.local.output_version)());
         let body = make();
-        let mut services = self.services();
-        // If something changed while the response was made, the response may lack that change. So it is used for this
-        // request, but not cached.
-        if let IndexKey::Service(place) = subject.key()
-            && let Some(entry) = services.known.get_mut(&place)
-            && entry.index == index
-            && entry.versions.is_same(&before)
-            && before.is_same(&self.source_versions(subject))
-            && self.has_current_output(printed)
-        {
-            entry.cached_responses.insert(kind, CachedResponse { body: body.clone(), printed });
-        }
+        self.with_entry(subject, |entry| {
+            // If something changed while the response was made, the response may lack that change. So it is used for
+            // this request, but not cached.
+            if entry.index == index
+                && entry.versions.is_same(&before)
+                && before.is_same(&self.source_versions(subject))
+                && self.has_current_output(printed)
+            {
+                entry.cached_responses.insert(kind, CachedResponse { body: body.clone(), printed });
+            }
+        });
         (index, body)
+    }
+
+    /// Calls `visit` with the entry of a subject, if it has one.
+    fn with_entry<T>(&self, subject: ScopedSubject<'_>, visit: impl FnOnce(&mut SubjectIndex) -> T) -> Option<T> {
+        match self.key(subject) {
+            IndexKey::List(list) => self.lists()[list].as_mut().map(visit),
+            IndexKey::Service(place) => self.services().known.get_mut(&place).map(visit),
+        }
     }
 
     /// Whether a cached response has the current output of checks. `None` stands for a response without output.
@@ -359,7 +382,7 @@ impl ChangeIndexes {
     /// appeared since. Otherwise its entry would have the new hash with the old change index, and its appearance would
     /// wake no client.
     fn hash(&self, subject: ScopedSubject<'_>, seen: &SourceVersions) -> u64 {
-        let is_nobodys = matches!(subject.subject, WatchedSubject::Service(_)) && seen.slot.is_none();
+        let is_nobodys = matches!(subject.subject, WatchedSubject::Service(_)) && seen.slots.is_empty();
         (self.digest)(if is_nobodys { ABSENT_SERVICE } else { subject })
     }
 
@@ -386,9 +409,9 @@ impl ChangeIndexes {
     /// lists. Other indexes are updated when they are requested. Of a vanished service only the change index is kept.
     pub(crate) fn update_watched<'n>(&self, services: impl IntoIterator<Item = &'n str>) {
         for name in services {
-            let scopes = self.services().scopes(name);
+            let scopes = self.services().scopes(&self.stored_name(name));
             for (scope, is_awaited) in scopes {
-                if is_awaited || self.slot(name, &scope).is_none() {
+                if is_awaited || self.slots(name, &scope).is_empty() {
                     self.current(WatchedSubject::Service(name).within(&scope));
                 }
             }
@@ -449,7 +472,7 @@ impl ChangeIndexes {
     }
 
     fn waiter<'a>(&'a self, subject: ScopedSubject<'a>) -> ChangeWaiter<'a> {
-        let news = match subject.key() {
+        let news = match self.key(subject) {
             IndexKey::Service(place) => {
                 let mut services = self.services();
                 if let Some(entry) = services.known.get(&place) {
@@ -457,7 +480,7 @@ impl ChangeIndexes {
                 } else {
                     // While clients wait for an absent service, its entry must have the change index that they were
                     // given.
-                    let index = |seen: &SourceVersions| seen.slot.is_none().then(|| services.absent_index(&place));
+                    let index = |seen: &SourceVersions| seen.slots.is_empty().then(|| services.absent_index(&place));
                     let mut entry = None;
                     let made = self.refresh(&mut entry, subject, |seen| index(seen).unwrap_or_else(|| self.next()));
                     let news = made.news.subscribe();
@@ -521,9 +544,9 @@ struct ChangeWaiter<'a> {
 
 impl Drop for ChangeWaiter<'_> {
     fn drop(&mut self) {
-        let IndexKey::Service(place) = self.subject.key() else { return };
+        let IndexKey::Service(place) = self.index.key(self.subject) else { return };
         let mut services = self.index.services();
-        let is_last = |entry: &SubjectIndex| entry.news.receiver_count() == 1 && entry.versions.slot.is_none();
+        let is_last = |entry: &SubjectIndex| entry.news.receiver_count() == 1 && entry.versions.slots.is_empty();
         if services.known.get(&place).is_some_and(is_last) {
             services.forget(&place);
         }

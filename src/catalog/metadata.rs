@@ -13,9 +13,19 @@ pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
 /// The key that marks a leased instance whose agent requires a token for changes.
 pub(crate) const GUARDED: &str = "tidings-guarded";
 
+/// The key with the parts of a registration through Consul's API that the record cannot hold.
+pub(super) const CONSUL_ORIGINAL: &str = "tidings-consul";
+
 /// The keys of private metadata. Members of f32790b write and read the first three.
-const PRIVATE_KEYS: [&str; 6] =
-    ["tidings-etcd-value", "tidings-etcd-lease", "tidings-eureka", OPERATOR_CHANGES, TAKEN_OVER, GUARDED];
+const PRIVATE_KEYS: [&str; 7] = [
+    "tidings-etcd-value",
+    "tidings-etcd-lease",
+    "tidings-eureka",
+    OPERATOR_CHANGES,
+    TAKEN_OVER,
+    GUARDED,
+    CONSUL_ORIGINAL,
+];
 
 /// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
 const ID_SPACES: [&str; 2] = ["tidings-etcd-lease", "tidings-eureka"];

@@ -2,12 +2,16 @@
 //!
 //! - [`listing`] decides which instances are listed, and which of them get calls.
 //! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
+//! - [`consul_original`] is that of Consul's API, which DNS reads too.
+//! - [`spellings`] finds services by their name in any case.
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 
 pub(crate) mod changes;
+pub(crate) mod consul_original;
 pub(crate) mod index;
 pub(crate) mod index_updater;
 pub(crate) mod listing;
 pub(crate) mod metadata;
 mod pace;
+pub(crate) mod spellings;

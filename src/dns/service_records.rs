@@ -12,6 +12,7 @@ use super::random::RandomNumbers;
 use super::record_data::{address_data, instance_text, is_of_type};
 use super::zone::{MembersByName, is_plain_label, prepend_label};
 use super::zone_ranks::ZoneRanks;
+use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::listing::listed;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Host, InstanceStatus};
@@ -49,7 +50,8 @@ impl<'a> AnswerInstances<'a> {
         // tags, so that groups stay separate.
         let is_asked_for = |offered: &&ServiceInstance| {
             let instance = &offered.instance;
-            let has_tag = |tag: &str| instance.tags.iter().any(|own| own.eq_ignore_ascii_case(tag));
+            let has_tag =
+                |tag: &str| ConsulOriginal::of(instance).tags(instance).iter().any(|own| own.eq_ignore_ascii_case(tag));
             of_group.takes_in_any_case(instance) || (ungrouped.takes_in_any_case(instance) && tag.is_some_and(has_tag))
         };
         let is_passing = |offered: &&ServiceInstance| {

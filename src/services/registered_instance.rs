@@ -7,6 +7,7 @@ use super::check_state::CheckState;
 use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use super::service_definition::Origin;
+use crate::catalog::consul_original::ConsulOriginal;
 use crate::checks::Level;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::time::Time;
@@ -72,8 +73,11 @@ impl RegisteredInstance {
             let otherwise = std::mem::replace(&mut instance.status, InstanceStatus::Critical);
             return instance.with_meta(Instance::LEASE_EXPIRED, otherwise.as_str());
         }
-        if let (InstanceStatus::Warning, Some(weight)) = (&instance.status, self.warning_weight) {
-            instance.weight = weight;
+        if let Some(weight) = self.warning_weight {
+            ConsulOriginal::add_warning_weight(&mut instance, weight);
+            if instance.status == InstanceStatus::Warning {
+                instance.weight = weight;
+            }
         }
         instance
     }

@@ -66,8 +66,9 @@ await agent.agent.service.deregister(id);
 await within("agent.service.deregister", () => last().length === 0);
 await agent.agent.service.deregister("npm-other");
 watch.end();
+expect("no key is found", !(await agent.kv.get("x")), "a value");
 try {
-  await agent.kv.get("x");
+  await agent.kv.set("x", "y");
   fail("kv", "an answer");
 } catch (error) {
   expect("kv is refused", error.statusCode === 501, error.message);

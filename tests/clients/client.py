@@ -115,8 +115,9 @@ expect("agent.service.deregister", agent.agent.service.deregister(ident) is True
 agent.agent.service.deregister(other)
 until("deregistering is seen", health, lambda nodes: nodes == [])
 
+expect("no key is found", agent.kv.get("x")[1] is None, "a value")
 try:
-    agent.kv.get("x")
+    agent.kv.put("x", "y")
 except Exception as error:  # each client has an exception of its own
     expect("kv is refused with a reason", "keys and values" in str(error), error)
 else:

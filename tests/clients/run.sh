@@ -66,7 +66,7 @@ ANSIBLE_LOCALHOST_WARNING=False ANSIBLE_NOCOLOR=1 "$kept/ansible/bin/ansible-pla
 sed -n 's/^TASK \[\(.*\)\].*/ansible: \1/p' "$work/ansible.log"
 
 # Patroni stores the state of a PostgreSQL cluster in the key-value store of Consul, and locks it with sessions. tidings
-# has neither. Patroni must get an error that says so, and no response that looks like an empty cluster.
+# has neither. Patroni finds no keys. It must get an error that says why when it asks for a session.
 { command -v patronictl && /usr/bin/python3 -c 'import consul'; } >/dev/null 2>&1 ||
     { apt-get update -qq && DEBIAN_FRONTEND=noninteractive RUNLEVEL=1 apt-get install -y -qq --no-install-recommends \
         patroni python3-consul; } >"$work/apt.log" 2>&1 || tail -3 "$work/apt.log" >&2
@@ -91,8 +91,6 @@ YAML
             exit 1
         fi
     }
-    ! patronictl -c "$work/patroni.yml" list >"$work/patroni.log" 2>&1 || { cat "$work/patroni.log"; exit 1; }
-    refused keys "501 .*keys and values"
     # Patroni repeats its request for a session, and does nothing before it has one.
     ! timeout 3 patroni "$work/patroni.yml" >"$work/patroni.log" 2>&1 || { cat "$work/patroni.log"; exit 1; }
     refused "a session" "501 .*sessions are locks"

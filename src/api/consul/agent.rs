@@ -18,6 +18,7 @@ use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
 use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
 use crate::api::operations;
 use crate::api::state::HttpState;
+use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
 use crate::checks::{CheckOutcome, Level};
 use crate::http::body::JsonBody;
@@ -27,6 +28,10 @@ use crate::http::request_json::RequestJson;
 use crate::services::{ExistingInstance, LocalServiceError, Maintenance, Origin};
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
+
+/// The version of Consul whose answers this API gives, see `tests/conformance`. Nomad places jobs only where it is high
+/// enough.
+const CONSUL_VERSION: &str = "1.7.3";
 
 pub(super) async fn leader(State(http): State<Arc<HttpState>>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     // There is no leader. Clients that ask for it want to know whether the cluster works, so this agent names itself.
@@ -107,7 +112,7 @@ pub(super) async fn agent_self(State(api): State<ConsulApi>, query: ConsulQuery)
             "NodeName": &**api.http.registry.name(),
             "NodeID": uuid(own),
             "Server": false,
-            "Version": env!("CARGO_PKG_VERSION"),
+            "Version": CONSUL_VERSION,
             "Revision": "",
         },
         "DebugConfig": {},
@@ -181,7 +186,7 @@ pub(super) async fn service(
         let services = api.http.reader.services();
         let found = api.shapes.own_entries(&services).find(|entry| entry.service.id == id);
         let Some(entry) = found else { return Err(ErrorResponse::not_found(format!("unknown service ID: {id}"))) };
-        let name = entry.service.service.to_owned();
+        let name = nearest_name(&entry.service.service).into_owned();
         // The change index is read before the hash is compared. So a change in between ends the wait below at once.
         let subject = WatchedSubject::Service(&name).within(api.http.reader.scope());
         let index = api.indexes.current(subject);
@@ -280,7 +285,7 @@ pub(super) async fn health_by_name(
     Path(name): Path<String>,
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
-    let services: Vec<_> = api.http.within(&query.scope).service(&name).into_iter().collect();
+    let services: Vec<_> = api.http.within(&query.scope).service(&nearest_name(&name)).into_iter().collect();
     let health = AggregatedHealth::of(api.shapes.own_entries(&services).collect());
     Ok(health.answer(&query, false))
 }
@@ -297,7 +302,7 @@ pub(super) async fn health_by_id(
 }
 
 pub(super) async fn register(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<ConsulApi>,
     query: QueryString,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
@@ -305,8 +310,9 @@ pub(super) async fn register(
         true => ExistingInstance::Replace,
         false => ExistingInstance::KeepChecks,
     };
-    let offer = register::service(JsonBody::of(&said)?, query.value("ns"))?;
-    http.services.register(offer, existing).await?;
+    let body = JsonBody::of(&said)?;
+    api.http.services.register(register::service(body, query.value("ns"))?, existing).await?;
+    api.warnings.examine_service(body);
     Ok(empty_ok())
 }
 
@@ -437,6 +443,19 @@ pub(super) async fn join(
         return Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, text));
     }
     Ok(empty_ok())
+}
+
+/// Does what SIGHUP does. The reason of a failure stays in the log, because it may quote a file with secrets.
+pub(super) async fn reload(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    let Some(reloader) = http.config.reloader.get() else {
+        let text = "not implemented: this agent has no configuration to read again";
+        return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
+    };
+    let (request, has_worked) = tokio::sync::oneshot::channel();
+    if reloader.send(request).await.is_ok() && has_worked.await == Ok(true) {
+        return Ok(empty_ok());
+    }
+    Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, "the reload failed; the agent's output says why"))
 }
 
 pub(super) async fn leave(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

@@ -1,6 +1,6 @@
 //! `/v1/catalog`: nodes and the instances on them, healthy or not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
@@ -14,6 +14,7 @@ use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
 use super::{ConsulApi, register};
 use crate::api::state::HttpState;
+use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::listed;
 use crate::checks::{Check, CheckKind, CheckOutcome};
@@ -21,7 +22,9 @@ use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
-use crate::services::{ExistingInstance, LocalInstance, LocalServiceError};
+use crate::services::owner::InstanceChange;
+use crate::services::{ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
+use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Members, Service};
@@ -29,15 +32,13 @@ use tidings_core::view::{Members, Service};
 pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&ROWS)?;
     let index = api.wait_for_change(WatchedSubject::Services, &query).await?;
-    let services = api.http.within(&query.scope).services();
-    if filter.is_absent() && !query.asks_for_node_meta() {
-        return Ok(query.answer(index, &ConsulShapes::tags(&services, |_| true)));
-    }
-    let names = ConsulShapes::tags(&services, |offered| {
-        let entry = api.shapes.entry(offered);
-        query.meets_node_meta(&entry.node) && filter.matches(&CatalogService::from(entry))
-    });
-    Ok(query.answer(index, &names))
+    let takes_all = filter.is_absent() && !query.asks_for_node_meta();
+    let is_wanted =
+        |entry: ServiceEntry<'_>| query.meets_node_meta(&entry.node) && filter.matches(&CatalogService::from(entry));
+    Ok(query.shared_answer(&api, WatchedSubject::Services, 0, index, || {
+        let services = api.http.within(&query.scope).services();
+        query.json(&ConsulShapes::tags(&services, |offered| takes_all || is_wanted(api.shapes.entry(offered))))
+    }))
 }
 
 pub(super) async fn service(
@@ -46,11 +47,12 @@ pub(super) async fn service(
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&ROWS)?;
+    let name = nearest_name(&name);
     let (index, is_stale) = api.wait_for_service(&name, &query).await?;
-    let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
-    let entries = api.shapes.entries_of(service.as_ref());
-    let rows = entries
-        .into_iter()
+    let services = api.services_named(&name, &query);
+    let rows = services
+        .iter()
+        .flat_map(|service| api.shapes.entries(service))
         .filter(|entry| query.meets_node_meta(&entry.node) && has_tags(entry, &query.parameters))
         .map(CatalogService::from)
         .filter(|row| filter.matches(row));
@@ -77,13 +79,18 @@ pub(super) async fn nodes(State(api): State<ConsulApi>, query: ConsulQuery) -> R
 }
 
 /// Finds a node by name or id. Returns it with its instances in the requested scope; `None` if there is no such node.
+/// The case of the name matters only if a member has exactly this name.
 pub(super) fn on_node<'a>(
     shapes: &'a ConsulShapes,
     (services, members): (&'a [Arc<Service>], &'a Members),
     scope: &LookupScope,
     asked: &str,
 ) -> Option<(ConsulNode<'a>, Vec<ServiceEntry<'a>>)> {
-    let is_it = |node: &ConsulNode<'_>| node.node == asked || node.id == asked;
+    let is_exact = members.iter().any(|member| *member.name == *asked);
+    let is_it = |node: &ConsulNode<'_>| match is_exact {
+        true => node.node == asked,
+        false => node.node.eq_ignore_ascii_case(asked) || node.id.eq_ignore_ascii_case(asked),
+    };
     let all = services.iter().flat_map(listed).map(|offered| (offered, shapes.entry(offered)));
     let on: Vec<_> = all.filter(|(_, entry)| is_it(&entry.node)).collect();
     let node = members.iter().map(|member| shapes.member(member)).find(is_it);
@@ -162,8 +169,7 @@ pub(super) async fn register(
     Ok(query.local(&true))
 }
 
-/// Removes one check, one instance, or all instances of an external node. Affects only what was registered at this
-/// agent.
+/// Removes one check of this agent, one instance, or all instances of an external node.
 pub(super) async fn deregister(
     State(http): State<Arc<HttpState>>,
     query: Result<ConsulQuery, ErrorResponse>,
@@ -182,26 +188,41 @@ pub(super) async fn deregister(
             Err(error) => Err(error.into()),
         };
     }
-    let on = http.services.instances();
-    let on: Vec<Key> =
-        on.iter().filter(|local| is_on(&http, local, node)).map(|local| local.instance.id.clone()).collect();
-    let wanted = match body.text("serviceid")? {
-        Some(id) => {
-            let keys = [id.to_owned(), format!("{node}/{id}")];
-            on.into_iter().filter(|key| keys.iter().any(|wanted| wanted == key.as_str())).collect()
-        }
-        // A request to remove this agent's whole node removes nothing. The agent itself leaves the cluster by
-        // `/v1/agent/leave`.
-        None if *node == **http.registry.name() => Vec::new(),
-        None => on,
-    };
-    for key in wanted {
-        match http.services.deregister(&key).await {
-            Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => {}
-            Err(error) => return Err(error.into()),
+    let mut outcome = Ok(());
+    for (owner, id) in removable(&http, node, body.text("serviceid")?) {
+        // An owner that does not answer must not keep the instances of other owners registered.
+        if let Err(error) = http.services.change_at(owner, &id, InstanceChange::Deregister, http.asker()).await
+            && !error.is_no_such_instance()
+        {
+            outcome = Err(error);
         }
     }
+    outcome?;
     Ok(query.local(&true))
+}
+
+/// The instances on a node that a client may remove, each with its owner. `id` selects one instance.
+fn removable(http: &HttpState, node: &str, id: Option<&str>) -> BTreeSet<(NodeId, Key)> {
+    let own = http.registry.id();
+    let is_meant = |external: &ExternalNode| {
+        external.node.eq_ignore_ascii_case(node)
+            && id.is_none_or(|id| *external.id == *id || external.key().as_str() == id)
+    };
+    let mut found = BTreeSet::new();
+    for local in http.services.instances() {
+        let is_wanted = match &local.external {
+            Some(external) => is_meant(external),
+            // A request to remove this agent's whole node removes nothing. The agent leaves by `/v1/agent/leave`.
+            None => node.eq_ignore_ascii_case(http.registry.name()) && id == Some(local.instance.id.as_str()),
+        };
+        found.extend(is_wanted.then(|| (own, local.instance.id.clone())));
+    }
+    for service in http.reader.services() {
+        let present = service.all().iter().filter(|one| one.is_present);
+        let meant = present.filter(|one| ExternalNode::of(&one.instance).as_ref().is_some_and(is_meant));
+        found.extend(meant.map(|one| (one.member.peer.id, one.instance.id.clone())));
+    }
+    found
 }
 
 /// Whether an instance registered at this agent runs on the node with this name.

@@ -2,17 +2,20 @@
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use super::shape::{ConsulAddress, ConsulCheck, ConsulNode, ConsulService, ConsulWeights, ServiceEntry};
+use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
+use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::{ListedInstance, listed, with_replaced};
 use crate::catalog::metadata::public_meta;
+use crate::catalog::spellings::Spellings;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Host, Instance, InstanceStatus};
+use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::view::{KeepReason, Service, ServiceInstance, ViewReader};
 
 /// Id of the check that says whether a member is reachable. Clients of Consul know it.
@@ -33,10 +36,10 @@ pub(super) const META_GROUP: &str = "tidings-group";
 pub(super) const META_PROTOCOL: &str = "tidings-protocol";
 
 /// Converts the current members, instances and checks to Consul's shapes.
-#[derive(Clone, Debug)]
 pub(super) struct ConsulShapes {
     /// Reads the instances of all scopes.
     pub(super) reader: ViewReader,
+    pub(super) spellings: Arc<Spellings>,
     pub(super) offers: LocalServices,
     pub(super) datacenter: Arc<str>,
 }
@@ -50,11 +53,12 @@ impl ConsulShapes {
     pub(super) fn member<'a>(&'a self, member: &'a Member) -> ConsulNode<'a> {
         let ip = member.peer.addr.ip().to_canonical();
         let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
-        let tagged = ["lan", "wan"].into_iter().chain(family).map(|tag| (tag, ip.to_string()));
-        let mut meta: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect();
-        meta.insert("tidings-id", member.peer.id.to_string());
+        let tagged = ["lan", "wan"].into_iter().chain(family).map(|tag| (tag.into(), ip.to_string()));
+        let mut meta: BTreeMap<_, _> =
+            member.tags.iter().map(|(key, value)| (Cow::Borrowed(key), value.to_owned())).collect();
+        meta.insert("tidings-id".into(), member.peer.id.to_string());
         if !member.zone.is_empty() {
-            meta.insert("zone", member.zone.to_string());
+            meta.insert("zone".into(), member.zone.to_string());
         }
         ConsulNode {
             id: uuid(member.peer.id),
@@ -68,18 +72,31 @@ impl ConsulShapes {
         }
     }
 
-    fn external<'a>(&'a self, external: &ExternalNode, offered: &ServiceInstance) -> ConsulNode<'a> {
-        let address = if external.address.is_empty() { host(&offered.instance) } else { external.address.to_string() };
+    fn external<'a>(
+        &'a self,
+        external: &ExternalNode,
+        offered: &ServiceInstance,
+        original: &ConsulOriginal,
+    ) -> ConsulNode<'a> {
+        let address = match &*external.address {
+            "" => offered.instance.address.host.to_string(),
+            address => address.to_owned(),
+        };
+        let owned = |(key, value): (&String, &String)| (Cow::Owned(key.clone()), value.clone());
+        let tagged_addresses = match original.node_addresses.is_empty() {
+            true => ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect(),
+            false => original.node_addresses.iter().map(owned).collect(),
+        };
+        let mut meta = BTreeMap::from([("external-node".into(), "true".to_owned())]);
+        meta.extend(original.node_meta.iter().map(owned));
+        meta.insert("tidings-agent".into(), offered.member.name.to_string());
         ConsulNode {
             id: uuid_of_name(&external.node),
             node: Cow::Owned(external.node.to_string()),
-            tagged_addresses: ["lan", "wan"].into_iter().map(|tag| (tag, address.clone())).collect(),
             address,
             datacenter: Cow::Borrowed(&self.datacenter),
-            meta: BTreeMap::from([
-                ("external-node", "true".to_owned()),
-                ("tidings-agent", offered.member.name.to_string()),
-            ]),
+            tagged_addresses,
+            meta,
             create_index: offered.member.peer.epoch().max(1),
             modify_index: offered.member.peer.epoch().max(1),
         }
@@ -117,10 +134,10 @@ impl ConsulShapes {
         listed(service).map(|offered| self.entry(offered)).collect()
     }
 
-    /// Like [`entries_of`](Self::entries_of), for clients that choose an instance to call. They skip one with a
+    /// Like [`entries`](Self::entries), for clients that choose an instance to call. They skip one with a
     /// critical check, so the checks of a kept instance pass. Other lists show its failures, for alerts.
-    pub(super) fn entries_for_callers<'a>(&'a self, service: Option<&'a Arc<Service>>) -> Vec<ServiceEntry<'a>> {
-        let why = match service.and_then(|service| service.kept()) {
+    pub(super) fn entries_for_callers<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
+        let why = match service.kept() {
             Some(KeepReason::Saved) => "Stale: the agent reaches no other member",
             _ => "Kept as last known good: no healthy instance is left",
         };
@@ -132,24 +149,20 @@ impl ConsulShapes {
             }
             entry
         };
-        service.into_iter().flat_map(listed).map(for_callers).collect()
-    }
-
-    /// All instances of a service, with their nodes and checks. Empty if there is no service.
-    pub(super) fn entries_of<'a>(&'a self, service: Option<&'a Arc<Service>>) -> Vec<ServiceEntry<'a>> {
-        service.map(|service| self.entries(service)).unwrap_or_default()
+        listed(service).map(for_callers).collect()
     }
 
     pub(super) fn entry<'a>(&'a self, listed: ListedInstance<'a>) -> ServiceEntry<'a> {
         let offered = listed.one;
         let external = ExternalNode::of(&offered.instance);
+        let original = ConsulOriginal::of(&offered.instance);
         let node = match &external {
-            Some(external) => self.external(external, offered),
+            Some(external) => self.external(external, offered, &original),
             None => self.member(&offered.member),
         };
         let local =
             if offered.member.peer.id == self.own_id() { self.offers.instance(&offered.instance.id) } else { None };
-        let service = self.instance(offered, external.as_ref(), local.as_deref());
+        let service = service_of(&offered.instance, external.as_ref(), original);
         let mut checks = match &external {
             // An external node has no check of its own. Only if the agent that registered the instance is gone, the
             // check of that agent's member is shown.
@@ -159,7 +172,7 @@ impl ConsulShapes {
         };
         let base = ConsulCheck {
             service_id: service.id.clone(),
-            service_name: Cow::Borrowed(&offered.instance.service),
+            service_name: service.service.clone(),
             service_tags: service.tags.clone(),
             namespace: service.namespace,
             ..ConsulCheck::of_node(&node, "", "", "critical")
@@ -167,58 +180,6 @@ impl ConsulShapes {
         self.instance_checks(&base, offered, local.as_deref(), &mut checks);
         checks.extend(status_check(listed, base, &checks));
         ServiceEntry { node, service, checks }
-    }
-
-    fn instance<'a>(
-        &'a self,
-        offered: &'a ServiceInstance,
-        external: Option<&ExternalNode>,
-        local: Option<&LocalInstance>,
-    ) -> ConsulService<'a> {
-        let instance = &*offered.instance;
-        let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect();
-        for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
-            meta.remove(mark);
-        }
-        for (key, value) in [
-            (META_VERSION, &instance.version),
-            (META_ZONE, &instance.zone),
-            (META_GROUP, &instance.group),
-            (META_PROTOCOL, &instance.protocol),
-        ] {
-            if let Some(value) = value {
-                meta.entry(key).or_insert(value);
-            }
-        }
-        let mut tagged: BTreeMap<Cow<'_, str>, ConsulAddress> = instance
-            .addresses
-            .iter()
-            .map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress { address: at.host.to_string(), port: at.port }))
-            .collect();
-        if let Host::Ip(ip) = &instance.address.host {
-            let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
-            for tag in family {
-                let own = || ConsulAddress { address: ip.to_string(), port: instance.address.port };
-                tagged.entry(Cow::Borrowed(tag)).or_insert_with(own);
-            }
-        }
-        let passing = local.map_or(instance.weight, |local| local.weight);
-        let warning = local.and_then(|local| local.warning_weight).unwrap_or(passing);
-        ConsulService {
-            kind: "",
-            id: external.map_or(Cow::Borrowed(instance.id.as_str()), |external| Cow::Owned(external.id.to_string())),
-            service: &instance.service,
-            namespace: instance.namespace.as_deref(),
-            tags: instance.tags.iter().map(|tag| &**tag).collect(),
-            meta,
-            port: instance.address.port,
-            address: host(instance),
-            tagged_addresses: tagged,
-            weights: ConsulWeights { passing, warning },
-            enable_tag_override: false,
-            create_index: instance.registered_at.max(1),
-            modify_index: instance.registered_at.max(1),
-        }
     }
 
     /// Adds the checks of an instance to `checks`. For an instance of this agent, these are its real checks. For an
@@ -243,7 +204,7 @@ impl ConsulShapes {
         if real.is_empty() {
             checks.push(ConsulCheck {
                 check_id: Cow::Owned(format!("service:{id}")),
-                name: Cow::Owned(format!("Service '{}' check", offered.instance.service)),
+                name: Cow::Owned(format!("Service '{}' check", base.service_name)),
                 status: status_word(hidden),
                 output: Cow::Borrowed(match hidden {
                     InstanceStatus::Starting => "starting",
@@ -276,15 +237,12 @@ impl ConsulShapes {
     pub(super) fn tags(
         services: &[Arc<Service>],
         is_such: impl Fn(ListedInstance<'_>) -> bool,
-    ) -> BTreeMap<&str, Vec<&str>> {
-        let mut names = BTreeMap::new();
-        for service in services {
-            let mut found = listed(service).filter(|offered| is_such(*offered)).peekable();
-            if found.peek().is_some() {
-                let tags: BTreeSet<&str> =
-                    found.flat_map(|offered| offered.one.instance.tags.iter().map(|tag| &**tag)).collect();
-                names.insert(&**service.name(), tags.into_iter().collect());
-            }
+    ) -> BTreeMap<Cow<'_, str>, BTreeSet<Cow<'_, str>>> {
+        let mut names = BTreeMap::<_, BTreeSet<_>>::new();
+        for offered in services.iter().flat_map(listed).filter(|offered| is_such(*offered)) {
+            let instance = &*offered.one.instance;
+            let original = ConsulOriginal::of(instance);
+            names.entry(original.name(instance)).or_default().extend(original.tags(instance));
         }
         names
     }
@@ -302,8 +260,8 @@ impl ConsulShapes {
         match subject {
             WatchedSubject::Service(name) => {
                 let own = self.own_id();
-                let service = self.reader.scoped(scope.clone()).service(name);
-                service.is_some_and(|service| service.all().iter().any(|offered| offered.member.peer.id == own))
+                let services = self.spellings.services(name, scope);
+                services.iter().flat_map(|service| service.all()).any(|offered| offered.member.peer.id == own)
             }
             WatchedSubject::Services | WatchedSubject::Members => false,
             WatchedSubject::Checks | WatchedSubject::All => true,
@@ -318,6 +276,64 @@ impl ConsulShapes {
         let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect();
         by_name.into_values().collect()
     }
+}
+
+/// An instance as its client has registered it.
+fn service_of<'a>(
+    instance: &'a Instance,
+    external: Option<&ExternalNode>,
+    original: ConsulOriginal,
+) -> ConsulService<'a> {
+    let service = original.name(instance);
+    let tags = original.tags(instance);
+    let weights = original.weights(instance);
+    let ConsulAddress { address, port } = original.address.unwrap_or_else(|| ConsulAddress::of(&instance.address));
+    let mut tagged_addresses = tagged_addresses(instance);
+    tagged_addresses.extend(original.addresses.into_iter().map(|(tag, address)| (Cow::Owned(tag), address)));
+    // Consul adds these if the address is an IP address, and so not for a URL that has one.
+    if let Ok(ip) = address.parse::<IpAddr>() {
+        for tag in if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] } {
+            tagged_addresses.entry(tag.into()).or_insert_with(|| ConsulAddress { address: address.clone(), port });
+        }
+    }
+    ConsulService {
+        kind: "",
+        id: external.map_or(Cow::Borrowed(instance.id.as_str()), |external| Cow::Owned(external.id.to_string())),
+        service,
+        namespace: instance.namespace.as_deref(),
+        tags,
+        meta: service_meta(instance),
+        port,
+        address,
+        tagged_addresses,
+        weights,
+        enable_tag_override: original.enable_tag_override,
+        create_index: instance.registered_at.max(1),
+        modify_index: instance.registered_at.max(1),
+    }
+}
+
+fn tagged_addresses(instance: &Instance) -> BTreeMap<Cow<'_, str>, ConsulAddress> {
+    instance.addresses.iter().map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress::of(at))).collect()
+}
+
+/// The metadata of an instance, with the fields that Consul lacks.
+fn service_meta(instance: &Instance) -> BTreeMap<&str, &str> {
+    let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect();
+    for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
+        meta.remove(mark);
+    }
+    for (key, value) in [
+        (META_VERSION, &instance.version),
+        (META_ZONE, &instance.zone),
+        (META_GROUP, &instance.group),
+        (META_PROTOCOL, &instance.protocol),
+    ] {
+        if let Some(value) = value {
+            meta.entry(key).or_insert(value);
+        }
+    }
+    meta
 }
 
 /// A critical check for an instance that gets no calls although none of its `checks` says so.
@@ -381,13 +397,6 @@ const fn status_word(status: &InstanceStatus) -> &'static str {
 /// Whether `/v1` reports a member as alive. A suspected member counts as alive until the suspicion is confirmed.
 pub(super) fn is_alive(state: MemberState) -> bool {
     matches!(state, MemberState::Reachable | MemberState::Suspect)
-}
-
-fn host(instance: &Instance) -> String {
-    match &instance.address.host {
-        Host::Ip(ip) => ip.to_string(),
-        Host::Name(name) => name.to_string(),
-    }
 }
 
 #[cfg(test)]

@@ -1,41 +1,41 @@
 //! Hashes of the responses of `/v1`, for their change indexes.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
-use std::hash::Hasher as _;
+use std::hash::{Hash as _, Hasher as _};
 use std::io;
 use std::sync::Arc;
 
 use serde::Serialize;
-use xxhash_rust::xxh3::Xxh3;
+use xxhash_rust::xxh3::{Xxh3, Xxh3Default};
 
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
+use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::listed;
-use tidings_core::view::{Service, ViewReader};
+use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
 /// A hash of the response about a subject. Leaves out the output of checks, so that a change of the output wakes no
 /// client.
+///
+/// The lists of services and of checks also count every registration, as in Consul. APISIX and fabio watch only these
+/// two, and read the instances again when one changes.
 pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: ScopedSubject<'_>) -> u64 {
     let mut hasher = ResponseHasher { shapes, hash: Xxh3::new() };
     let reader = shapes.reader.scoped(scope.clone());
     match subject {
         WatchedSubject::Service(name) => {
-            if let Some(service) = reader.service(name) {
+            for service in shapes.spellings.services(name, scope) {
                 hasher.add_entries(&service);
                 hasher.add(&listed(&service).map(|listed| listed.is_last_resort()).collect::<Vec<_>>());
             }
         }
-        WatchedSubject::Services => {
-            let services = reader.services();
-            hasher.add(&ConsulShapes::tags(&services, |_| true));
-            services.iter().for_each(|service| hasher.add_member_tags(service));
-        }
+        WatchedSubject::Services => reader.services().iter().for_each(|service| hasher.add_registrations(service)),
         WatchedSubject::Members => hasher.add_nodes(),
         WatchedSubject::Checks => {
             hasher.add_member_checks(&reader);
             for service in reader.services() {
+                hasher.add_registrations(&service);
                 entries_without_output(shapes, &service).for_each(|entry| hasher.add(&entry.checks));
             }
         }
@@ -58,6 +58,16 @@ fn entries_without_output<'a>(
         }
         entry
     })
+}
+
+/// A hash of what was registered for an instance, and where. The status is left out.
+fn registration_hash(ServiceInstance { instance, member, .. }: &ServiceInstance) -> u64 {
+    let mut hash = Xxh3Default::new();
+    (&instance.service, &instance.id, &instance.address, &instance.addresses, &instance.tags).hash(&mut hash);
+    (&instance.meta, &instance.version, &instance.zone, &instance.protocol).hash(&mut hash);
+    (&instance.namespace, &instance.group, ConsulOriginal::of(instance).weights(instance)).hash(&mut hash);
+    (member.peer.id, member.peer.addr, &member.name, &member.zone, &member.tags).hash(&mut hash);
+    hash.finish()
 }
 
 /// Computes a hash of JSON objects.
@@ -90,11 +100,10 @@ impl ResponseHasher<'_> {
         }
     }
 
-    /// Adds the tags of the members that have a service, because the list of services can be filtered by them.
-    fn add_member_tags(&mut self, service: &Service) {
-        let tagged = service.all().iter().filter(|offered| !offered.member.tags.is_empty());
-        let tagged = tagged.map(|offered| (offered.member.tags.to_string(), &offered.instance.tags));
-        self.add(&tagged.collect::<BTreeSet<_>>());
+    fn add_registrations(&mut self, service: &Arc<Service>) {
+        // A sum, because the order of the instances changes with their health.
+        let sum = listed(service).map(|listed| registration_hash(listed.one)).fold(0, u64::wrapping_add);
+        self.hash.write_u64(sum);
     }
 
     fn add_entries(&mut self, service: &Arc<Service>) {

@@ -43,6 +43,8 @@ pub(super) const ENTRIES: FilterSchema = FilterSchema {
         (&["Service", "TaggedAddresses"], FieldKind::Map),
         (&["Service", "TaggedAddresses", "*", "Address"], FieldKind::Text),
         (&["Service", "TaggedAddresses", "*", "Port"], FieldKind::Number),
+        (&["Service", "Connect", "Native"], FieldKind::Bool),
+        (&["Service", "Proxy", "DestinationServiceName"], FieldKind::Text),
         (&["Checks", "Node"], FieldKind::Text),
         (&["Checks", "CheckID"], FieldKind::Text),
         (&["Checks", "Name"], FieldKind::Text),
@@ -51,6 +53,7 @@ pub(super) const ENTRIES: FilterSchema = FilterSchema {
         (&["Checks", "Output"], FieldKind::Text),
         (&["Checks", "ServiceID"], FieldKind::Text),
         (&["Checks", "ServiceName"], FieldKind::Text),
+        (&["Checks", "ServiceTags"], FieldKind::List),
         (&["Checks", "Type"], FieldKind::Text),
     ],
     known: "Node.X, Service.X, Checks.X as in the answer, Node.Meta.KEY and Service.Meta.KEY",
@@ -79,6 +82,11 @@ pub(super) const ROWS: FilterSchema = FilterSchema {
         (&["ServiceWeights", "Passing"], FieldKind::Number),
         (&["ServiceWeights", "Warning"], FieldKind::Number),
         (&["ServiceEnableTagOverride"], FieldKind::Bool),
+        (&["ServiceTaggedAddresses"], FieldKind::Map),
+        (&["ServiceTaggedAddresses", "*", "Address"], FieldKind::Text),
+        (&["ServiceTaggedAddresses", "*", "Port"], FieldKind::Number),
+        (&["ServiceConnect", "Native"], FieldKind::Bool),
+        (&["ServiceProxy", "DestinationServiceName"], FieldKind::Text),
     ],
     known: "ID, Node, Address, Datacenter, TaggedAddresses, NodeMeta.KEY, ServiceID, ServiceName, ServiceTags, \
             Namespace, ServiceAddress, ServiceMeta.KEY, ServicePort, ServiceWeights.X",
@@ -114,6 +122,8 @@ pub(super) const INSTANCES: FilterSchema = FilterSchema {
         (&["Weights", "Passing"], FieldKind::Number),
         (&["Weights", "Warning"], FieldKind::Number),
         (&["EnableTagOverride"], FieldKind::Bool),
+        (&["Connect", "Native"], FieldKind::Bool),
+        (&["Proxy", "DestinationServiceName"], FieldKind::Text),
         (&["TaggedAddresses"], FieldKind::Map),
         (&["TaggedAddresses", "*", "Address"], FieldKind::Text),
         (&["TaggedAddresses", "*", "Port"], FieldKind::Number),
@@ -184,30 +194,34 @@ struct JsonDocument(Value);
 
 impl Fields for JsonDocument {
     fn field(&self, path: &[Arc<str>]) -> FieldValue<'_> {
-        field(&self.0, path)
+        mesh_field(path).unwrap_or_else(|| field(&self.0, path))
+    }
+
+    fn field_of_each(&self, path: &[Arc<str>]) -> Option<Vec<FieldValue<'_>>> {
+        let (first, rest) = path.split_first().filter(|(_, rest)| !rest.is_empty())?;
+        let objects = child(&self.0, first)?.as_array()?;
+        Some(objects.iter().map(|object| field(object, rest)).collect())
+    }
+}
+
+/// The value of a field about the service mesh. Responses leave these out, because no service is part of one.
+fn mesh_field(path: &[Arc<str>]) -> Option<FieldValue<'static>> {
+    let [.., object, name] = path else { return None };
+    match (object.strip_prefix("Service").unwrap_or(object), &**name) {
+        ("Connect", "Native") => Some(FieldValue::Bool(false)),
+        ("Proxy", "DestinationServiceName") => Some(FieldValue::Text(Cow::Borrowed(""))),
+        _ => None,
     }
 }
 
 fn field<'v>(value: &'v Value, path: &[Arc<str>]) -> FieldValue<'v> {
-    let Some((first, rest)) = path.split_first() else { return whole(value) };
-    match value {
-        Value::Object(fields) => {
-            // Keys of metadata must be spelled exactly; names of fields can be in any case.
-            let found = fields
-                .get(&**first)
-                .or_else(|| fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(first)).map(|(_, value)| value));
-            found.map_or(FieldValue::Absent, |value| field(value, rest))
-        }
-        // The field of a list of objects has the values of that field in all of them.
-        Value::Array(all) => {
-            let texts = all.iter().filter_map(|one| match field(one, path) {
-                FieldValue::Text(text) => Some(text),
-                _ => None,
-            });
-            FieldValue::Texts(texts.collect())
-        }
-        _ => FieldValue::Absent,
-    }
+    path.iter().try_fold(value, |value, name| child(value, name)).map_or(FieldValue::Absent, whole)
+}
+
+/// A field of an object: the one with exactly this name, or else with this name in any case.
+fn child<'v>(object: &'v Value, name: &str) -> Option<&'v Value> {
+    let fields = object.as_object()?;
+    fields.get(name).or_else(|| fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value))
 }
 
 fn whole(value: &Value) -> FieldValue<'_> {
@@ -247,6 +261,7 @@ mod tests {
             "Checks.CheckID matches `^serf`",
             "Service.Weights.Passing != 1",
             "not Checks.Status == warning",
+            "Checks.Status != critical and Checks.CheckID contains erf",
         ] {
             assert!(holds(yes, &ENTRIES, &entry), "{yes}");
         }

@@ -2,13 +2,15 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
+use bytes::Bytes;
 
 use super::ConsulApi;
 use super::catalog::{has_tags, on_node};
 use super::conversion::uuid;
-use super::filter::{CHECKS, ENTRIES};
-use super::query::{ConsulQuery, with_index};
+use super::filter::{CHECKS, ENTRIES, RequestFilter};
+use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ServiceEntry};
+use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
 use crate::http::error_response::ErrorResponse;
 
@@ -16,10 +18,8 @@ use crate::http::error_response::ErrorResponse;
 const ALL: u8 = 0;
 const PASSING: u8 = 1;
 
-/// The query parameters with which a response about a service can be cached. All other parameters filter the response
-/// or change its format.
-const CACHEABLE_PARAMETERS: [&str; 9] =
-    ["index", "wait", "stale", "consistent", "cached", "passing", "dc", "token", "merge-central-config"];
+/// The states by which checks are listed. The position of each is the kind of its cached response.
+const STATES: [&str; 4] = ["any", "passing", "warning", "critical"];
 
 pub(super) async fn service(
     State(api): State<ConsulApi>,
@@ -29,16 +29,8 @@ pub(super) async fn service(
     let filter = query.filter(&ENTRIES)?;
     let is_passing = query.parameters.flag("passing")?;
     let kind = if is_passing { PASSING } else { ALL };
-    let is_plain = query.parameters.has_only(&CACHEABLE_PARAMETERS);
-    let subject = WatchedSubject::Service(&name);
+    let name = nearest_name(&name);
     let (index, is_stale) = api.wait_for_service(&name, &query).await?;
-    let subject = subject.within(&query.scope);
-    if is_plain
-        && !is_stale
-        && let Some((index, body)) = api.indexes.cached_response(subject, kind)
-    {
-        return Ok(with_index(index, body));
-    }
     let is_wanted = |entry: &ServiceEntry<'_>| {
         (!is_passing || entry.checks.iter().all(|check| check.status == "passing"))
             && query.meets_node_meta(&entry.node)
@@ -46,17 +38,15 @@ pub(super) async fn service(
             && filter.matches(entry)
     };
     if is_stale {
-        let service = api.http.fallback.service(&api.http.within(&query.scope), &name);
-        let entries: Vec<_> = api.shapes.entries_for_callers(service.as_ref()).into_iter().filter(is_wanted).collect();
-        return query.stale_answer(&api, index, &entries);
+        let services = api.services_named(&name, &query);
+        let entries = services.iter().flat_map(|service| api.shapes.entries_for_callers(service));
+        return query.stale_answer(&api, index, &entries.filter(is_wanted).collect::<Vec<_>>());
     }
-    let body = || {
-        let service = api.http.within(&query.scope).service(&name);
-        let entries = api.shapes.entries_for_callers(service.as_ref());
-        query.json(&entries.into_iter().filter(is_wanted).collect::<Vec<_>>())
-    };
-    let (index, body) = if is_plain { api.indexes.cache_response(subject, kind, body) } else { (index, body()) };
-    Ok(with_index(index, body))
+    Ok(query.shared_answer(&api, WatchedSubject::Service(&name), kind, index, || {
+        let services = api.services_named(&name, &query);
+        let entries = services.iter().flat_map(|service| api.shapes.entries_for_callers(service));
+        query.json(&entries.filter(is_wanted).collect::<Vec<_>>())
+    }))
 }
 
 pub(super) async fn checks(
@@ -65,10 +55,11 @@ pub(super) async fn checks(
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&CHECKS)?;
+    let name = nearest_name(&name);
     let index = api.wait_for_change(WatchedSubject::Service(&name), &query).await?;
-    let service = api.http.within(&query.scope).service(&name);
-    let entries = api.shapes.entries_of(service.as_ref());
-    let entries = entries.into_iter().filter(|entry| query.meets_node_meta(&entry.node));
+    let services = api.services_named(&name, &query);
+    let entries = services.iter().flat_map(|service| api.shapes.entries(service));
+    let entries = entries.filter(|entry| query.meets_node_meta(&entry.node));
     let checks = entries.flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty());
     Ok(query.answer(index, &checks.filter(|check| filter.matches(check)).collect::<Vec<_>>()))
 }
@@ -102,11 +93,16 @@ pub(super) async fn state(
     Path(state): Path<String>,
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
-    if !matches!(state.as_str(), "any" | "passing" | "warning" | "critical") {
+    let Some((kind, _)) = (0..).zip(STATES).find(|(_, known)| *known == state) else {
         return Err(ErrorResponse::bad_request(format!("a state is any, passing, warning or critical, not {state:?}")));
-    }
+    };
     let filter = query.filter(&CHECKS)?;
     let index = api.wait_for_change(WatchedSubject::Checks, &query).await?;
+    Ok(query
+        .shared_answer(&api, WatchedSubject::Checks, kind, index, || checks_in_state(&api, &state, &filter, &query)))
+}
+
+fn checks_in_state(api: &ConsulApi, state: &str, filter: &RequestFilter, query: &ConsulQuery) -> Bytes {
     let (services, members) = (api.http.within(&query.scope).services(), api.http.reader.members());
     let mut checks = Vec::new();
     for member in members.iter() {
@@ -120,5 +116,5 @@ pub(super) async fn state(
         checks.extend(of_services(entries.collect()));
     }
     checks.retain(|check| (state == "any" || check.status == state) && filter.matches(check));
-    Ok(query.answer(index, &checks))
+    query.json(&checks)
 }

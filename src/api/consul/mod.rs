@@ -8,9 +8,11 @@ mod conversion;
 mod digest;
 mod filter;
 mod health;
+mod kv;
 mod query;
 mod register;
 mod shape;
+mod warnings;
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -24,6 +26,7 @@ use bytes::Bytes;
 
 use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
+use crate::catalog::spellings::Spellings;
 use crate::http::error_response::{ErrorResponse, check_service, with_type};
 pub use check_definition::consul_check;
 use conversion::ConsulShapes;
@@ -31,6 +34,8 @@ use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
 use tidings::net::driver::unix_ms;
+use tidings_core::view::Service;
+use warnings::RegistrationWarnings;
 
 const JSON: &str = "application/json";
 
@@ -43,6 +48,7 @@ pub(super) struct ConsulApi {
     http: Arc<HttpState>,
     shapes: Arc<ConsulShapes>,
     indexes: Arc<ChangeIndexes>,
+    warnings: Arc<RegistrationWarnings>,
 }
 
 impl FromRef<ConsulApi> for Arc<HttpState> {
@@ -54,7 +60,9 @@ impl FromRef<ConsulApi> for Arc<HttpState> {
 impl ConsulApi {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         let (reader, services) = (http.reader.clone(), http.services.clone());
-        let shapes = ConsulShapes { reader, offers: services.clone(), datacenter: Arc::clone(&http.datacenter) };
+        let spellings = Arc::new(Spellings::new(&reader, Arc::clone(&http.changes)));
+        let shapes =
+            ConsulShapes { reader, spellings, offers: services.clone(), datacenter: Arc::clone(&http.datacenter) };
         let shapes = Arc::new(shapes);
         let (hashed, local, changes) = (Arc::clone(&shapes), Arc::clone(&shapes), services.changes());
         let local = LocalDataSource {
@@ -63,9 +71,16 @@ impl ConsulApi {
             has_local_data: Box::new(move |subject| local.is_local(subject)),
         };
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&hashed, subject));
-        let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local));
+        let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local);
+        let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
         http.follow(&indexes, http.services.changes());
-        Self { http, shapes, indexes }
+        Self { http, shapes, indexes, warnings: Arc::default() }
+    }
+
+    /// The services that have this name in any case. They come from the fallback while it is active.
+    fn services_named(&self, name: &str, query: &ConsulQuery) -> Vec<Arc<Service>> {
+        let kept = self.http.fallback.services_named(&self.http.within(&query.scope), &name.to_ascii_lowercase());
+        kept.unwrap_or_else(|| self.shapes.spellings.services(name, &query.scope))
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least
@@ -93,21 +108,21 @@ impl ConsulApi {
     }
 }
 
-/// All supported routes under `/v1`.
+/// All supported routes under `/v1`. Names and ids may contain slashes, and clients do not escape them.
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let api = ConsulApi::new(Arc::clone(http));
     Router::new()
         .route("/v1/catalog/services", get(catalog::services))
-        .route("/v1/catalog/service/{service}", get(catalog::service))
+        .route("/v1/catalog/service/{*service}", get(catalog::service))
         .route("/v1/catalog/nodes", get(catalog::nodes))
-        .route("/v1/catalog/node/{node}", get(catalog::node))
-        .route("/v1/catalog/node-services/{node}", get(catalog::node_services))
+        .route("/v1/catalog/node/{*node}", get(catalog::node))
+        .route("/v1/catalog/node-services/{*node}", get(catalog::node_services))
         .route("/v1/catalog/datacenters", get(catalog::datacenters))
         .route("/v1/catalog/register", put(catalog::register))
         .route("/v1/catalog/deregister", put(catalog::deregister))
-        .route("/v1/health/service/{service}", get(health::service))
-        .route("/v1/health/checks/{service}", get(health::checks))
-        .route("/v1/health/node/{node}", get(health::node))
+        .route("/v1/health/service/{*service}", get(health::service))
+        .route("/v1/health/checks/{*service}", get(health::checks))
+        .route("/v1/health/node/{*node}", get(health::node))
         .route("/v1/health/state/{state}", get(health::state))
         .route("/v1/status/leader", get(agent::leader))
         .route("/v1/status/peers", get(agent::peers))
@@ -115,23 +130,26 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         .route("/v1/agent/members", get(agent::members))
         .route("/v1/agent/metrics", get(agent::metrics))
         .route("/v1/agent/services", get(agent::services))
-        .route("/v1/agent/service/{id}", get(agent::service))
+        .route("/v1/agent/service/{*id}", get(agent::service))
         .route("/v1/agent/checks", get(agent::checks))
-        .route("/v1/agent/health/service/name/{name}", get(agent::health_by_name))
-        .route("/v1/agent/health/service/id/{id}", get(agent::health_by_id))
+        .route("/v1/agent/health/service/name/{*name}", get(agent::health_by_name))
+        .route("/v1/agent/health/service/id/{*id}", get(agent::health_by_id))
         .route("/v1/agent/service/register", put(agent::register))
-        .route("/v1/agent/service/deregister/{id}", put(agent::deregister))
-        .route("/v1/agent/service/maintenance/{id}", put(agent::service_maintenance))
+        .route("/v1/agent/service/deregister/{*id}", put(agent::deregister))
+        .route("/v1/agent/service/maintenance/{*id}", put(agent::service_maintenance))
         .route("/v1/agent/maintenance", put(agent::maintenance))
         .route("/v1/agent/check/register", put(agent::register_check))
-        .route("/v1/agent/check/deregister/{id}", put(agent::deregister_check))
-        .route("/v1/agent/check/pass/{id}", put(agent::pass))
-        .route("/v1/agent/check/warn/{id}", put(agent::warn))
-        .route("/v1/agent/check/fail/{id}", put(agent::fail))
-        .route("/v1/agent/check/update/{id}", put(agent::update))
+        .route("/v1/agent/check/deregister/{*id}", put(agent::deregister_check))
+        .route("/v1/agent/check/pass/{*id}", put(agent::pass))
+        .route("/v1/agent/check/warn/{*id}", put(agent::warn))
+        .route("/v1/agent/check/fail/{*id}", put(agent::fail))
+        .route("/v1/agent/check/update/{*id}", put(agent::update))
         .route("/v1/agent/join/{address}", put(agent::join))
+        .route("/v1/agent/reload", put(agent::reload))
         .route("/v1/agent/leave", put(agent::leave))
-        .route("/v1/agent/force-leave/{node}", put(agent::force_leave))
+        .route("/v1/agent/force-leave/{*node}", put(agent::force_leave))
+        .route("/v1/kv/", get(kv::read).fallback(fallback))
+        .route("/v1/kv/{*key}", get(kv::read).fallback(fallback))
         .with_state(api)
 }
 

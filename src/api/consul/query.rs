@@ -10,6 +10,7 @@ use serde::Serialize;
 use super::filter::{FilterSchema, RequestFilter};
 use super::shape::ConsulNode;
 use super::{ConsulApi, JSON, NAMESPACE_DEFAULT};
+use crate::catalog::index::WatchedSubject;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{BlockingQuery, QueryString};
 use tidings_core::view::scope::LookupScope;
@@ -25,6 +26,10 @@ pub(super) struct ConsulQuery {
 
 /// The routes that answer from the fallback, also while the agent is joining.
 const SERVICE_LOOKUPS: [&str; 2] = ["/v1/health/service/", "/v1/catalog/service/"];
+
+/// The parameters that neither filter a response nor change its format, and `passing`, which has a cache of its own.
+const CACHEABLE_PARAMETERS: [&str; 9] =
+    ["index", "wait", "stale", "consistent", "cached", "passing", "dc", "token", "merge-central-config"];
 
 impl FromRequestParts<ConsulApi> for ConsulQuery {
     type Rejection = ErrorResponse;
@@ -70,6 +75,25 @@ impl ConsulQuery {
         with_index(index, self.json(value))
     }
 
+    /// Like [`answer`](Self::answer), but all clients that ask for the plain response of this kind share it. One change
+    /// can wake thousands of them.
+    pub(super) fn shared_answer(
+        &self,
+        api: &ConsulApi,
+        subject: WatchedSubject<'_>,
+        kind: u8,
+        index: u64,
+        body: impl FnOnce() -> Bytes,
+    ) -> Response {
+        if !self.parameters.has_only(&CACHEABLE_PARAMETERS) {
+            return with_index(index, body());
+        }
+        let subject = subject.within(&self.scope);
+        let cached = api.indexes.cached_response(subject, kind);
+        let (index, body) = cached.unwrap_or_else(|| api.indexes.cache_response(subject, kind, body));
+        with_index(index, body)
+    }
+
     /// A response of an agent that knows nothing, marked as Consul marks one of a server without a leader. Fails in
     /// place of an empty list.
     pub(super) fn stale_answer(
@@ -113,6 +137,8 @@ pub(super) fn with_index(index: u64, body: Bytes) -> Response {
     headers.insert("x-consul-index", HeaderValue::from(index));
     headers.insert("x-consul-knownleader", HeaderValue::from_static("true"));
     headers.insert("x-consul-lastcontact", HeaderValue::from_static("0"));
+    // Every agent answers from its own view, as a server of Consul does when it is asked with `stale`.
+    headers.insert("x-consul-effective-consistency", HeaderValue::from_static("stale"));
     headers.insert("x-consul-default-acl-policy", HeaderValue::from_static("allow"));
     headers.insert("x-consul-query-backend", HeaderValue::from_static("blocking-query"));
     response

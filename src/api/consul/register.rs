@@ -1,6 +1,6 @@
 //! Converts registrations in Consul's format to those of this agent. Knows nothing of requests.
 
-use std::net::IpAddr;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
@@ -8,10 +8,11 @@ use axum::http::StatusCode;
 use super::conversion::{META_GROUP, META_PROTOCOL, META_VERSION, META_ZONE};
 use super::{NAMESPACE_DEFAULT, check_definition};
 use crate::api::state::HttpState;
+use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal, nearest_name, nearest_tags};
 use crate::http::body::{BodyError, JsonBody};
 use crate::http::error_response::ErrorResponse;
 use crate::services::{ExternalNode, Origin, ServiceDefinition};
-use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus};
+use tidings_core::records::{Instance, InstanceError, InstanceStatus};
 
 /// The host of instances that are registered without an address. It stands for the address of the member.
 const OWN_HOST: &str = "0.0.0.0";
@@ -40,7 +41,7 @@ fn definition(
     namespace: Option<&str>,
     origin: Origin,
 ) -> Result<ServiceDefinition, ErrorResponse> {
-    let mut offer = ServiceDefinition::new(instance(body, "name", node)?, origin);
+    let mut offer = ServiceDefinition::new(instance(body, "name", node, ConsulOriginal::default())?, origin);
     offer.instance.namespace = self::namespace(&[body], namespace)?;
     (offer.instance.weight, offer.warning_weight) = weights(body)?;
     Ok(offer)
@@ -76,7 +77,9 @@ pub(super) fn catalog(
         (true, _) => None,
         (false, address) => address,
     };
-    let mut offer = ServiceDefinition::new(instance(said, "service", address.unwrap_or(OWN_HOST))?, Origin::Client);
+    let of_node = if is_ours { ConsulOriginal::default() } else { node_original(body)? };
+    let instance = instance(said, "service", address.unwrap_or(OWN_HOST), of_node)?;
+    let mut offer = ServiceDefinition::new(instance, Origin::Client);
     offer.instance.namespace = self::namespace(&[said, body], namespace)?;
     (offer.instance.weight, offer.warning_weight) = weights(said)?;
     if let Some(address) = address {
@@ -88,20 +91,40 @@ pub(super) fn catalog(
     Ok(offer)
 }
 
+/// What a registration in the catalog says about its external node.
+fn node_original(body: JsonBody<'_>) -> Result<ConsulOriginal, BodyError> {
+    let map = |name| {
+        let pairs = body.map(name)?.into_iter();
+        Ok::<_, BodyError>(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
+    };
+    Ok(ConsulOriginal { node_meta: map("nodemeta")?, node_addresses: map("taggedaddresses")?, ..Default::default() })
+}
+
 /// Converts an instance. `name` is the key of the name of the service. `node` is the host if there is no address.
-fn instance(body: JsonBody<'_>, name: &str, node: &str) -> Result<Instance, ErrorResponse> {
+/// Whatever the record cannot hold is added to `original`, which becomes private metadata.
+fn instance(
+    body: JsonBody<'_>,
+    name: &str,
+    node: &str,
+    mut original: ConsulOriginal,
+) -> Result<Instance, ErrorResponse> {
     let service = body.text(name)?.ok_or_else(|| ErrorResponse::bad_request("the name of the service is missing"))?;
     if let Some(kind) = body.text("kind")? {
         let text = format!("not implemented: a service of kind {kind:?}: there is no service mesh here");
         return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
     }
     let port = body.number("port", u16::MAX.into())?.unwrap_or(0) as u16;
-    let address = endpoint(body.text("address")?.unwrap_or(node), port);
-    let invalid = |error: tidings_core::records::InstanceError| ErrorResponse::bad_request(error.to_string());
-    let mut instance = Instance::new(service, address).map_err(invalid)?;
+    let address = ConsulAddress { address: body.text("address")?.unwrap_or(node).to_owned(), port };
+    let invalid = |error: InstanceError| ErrorResponse::bad_request(error.to_string());
+    let mut instance = Instance::new(nearest_name(service), address.nearest()).map_err(invalid)?;
     instance = instance.with_id(body.text("id")?.unwrap_or(service));
-    for tag in body.texts("tags")? {
-        instance = instance.with_tag(tag);
+    original.name = (*instance.service != *service).then(|| service.to_owned());
+    original.address = address.is_lost_in(&instance.address).then_some(address);
+    original.enable_tag_override = body.flag("enabletagoverride")?;
+    let tags = body.texts("tags")?;
+    instance.tags = nearest_tags(&tags);
+    if !instance.tags.iter().map(|tag| &**tag).eq(tags.iter().copied()) {
+        original.tags = Some(tags.into_iter().map(str::to_owned).collect());
     }
     for (key, value) in body.map("meta")? {
         let value = Arc::from(value);
@@ -113,29 +136,34 @@ fn instance(body: JsonBody<'_>, name: &str, node: &str) -> Result<Instance, Erro
             key => instance = instance.with_meta(key, value),
         }
     }
-    for (tag, value) in body.entries("taggedaddresses")? {
-        if let serde_json::Value::String(host) = value {
-            // The client library rs-consul sends an address as plain text.
-            instance = instance.with_address(tag, endpoint(host, port));
-            continue;
+    for (tag, address) in tagged_addresses(body, port)? {
+        let nearest = address.nearest();
+        if address.is_lost_in(&nearest) {
+            original.addresses.insert(tag.to_owned(), address);
         }
-        let value = JsonBody::of(value)?;
-        let port = value.number("port", u16::MAX.into())?.unwrap_or(port.into()) as u16;
-        if let Some(host) = value.text("address")? {
-            instance = instance.with_address(tag, endpoint(host, port));
-        }
+        instance = instance.with_address(tag, nearest);
     }
+    original.write(&mut instance);
     instance.check().map_err(invalid)?;
     // A new instance is passing unless its checks say otherwise.
     Ok(instance.with_status(InstanceStatus::Passing))
 }
 
-fn endpoint(host: &str, port: u16) -> Endpoint {
-    let inner = host.strip_prefix('[').and_then(|host| host.strip_suffix(']')).unwrap_or(host);
-    match inner.parse::<IpAddr>() {
-        Ok(ip) => Endpoint { host: Host::Ip(ip), port },
-        Err(_) => Endpoint::named(host, port),
+/// The tagged addresses of a service. `port` is for those that have none.
+fn tagged_addresses(body: JsonBody<'_>, port: u16) -> Result<BTreeMap<&str, ConsulAddress>, BodyError> {
+    let mut addresses = BTreeMap::new();
+    for (tag, value) in body.entries("taggedaddresses")? {
+        let (address, port) = match value.as_str() {
+            // The client library rs-consul sends an address as plain text.
+            Some(address) => (Some(address), port),
+            None => {
+                let value = JsonBody::of(value)?;
+                (value.text("address")?, value.number("port", u16::MAX.into())?.map_or(port, |port| port as u16))
+            }
+        };
+        addresses.extend(address.map(|address| (tag, ConsulAddress { address: address.to_owned(), port })));
     }
+    Ok(addresses)
 }
 
 fn weights(body: JsonBody<'_>) -> Result<(u32, Option<u32>), ErrorResponse> {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::catalog::consul_original::{ConsulAddress, ConsulWeights};
 use crate::checks::CheckKind;
 use crate::services::LocalCheck;
 
@@ -17,24 +18,10 @@ pub(super) struct ConsulNode<'a> {
     pub(super) node: Cow<'a, str>,
     pub(super) address: String,
     pub(super) datacenter: Cow<'a, str>,
-    pub(super) tagged_addresses: BTreeMap<&'static str, String>,
-    pub(super) meta: BTreeMap<&'a str, String>,
+    pub(super) tagged_addresses: BTreeMap<Cow<'a, str>, String>,
+    pub(super) meta: BTreeMap<Cow<'a, str>, String>,
     pub(super) create_index: u64,
     pub(super) modify_index: u64,
-}
-
-#[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "PascalCase")]
-pub(super) struct ConsulWeights {
-    pub(super) passing: u32,
-    pub(super) warning: u32,
-}
-
-#[derive(Clone, Debug, Serialize)]
-#[serde(rename_all = "PascalCase")]
-pub(super) struct ConsulAddress {
-    pub(super) address: String,
-    pub(super) port: u16,
 }
 
 /// An instance in Consul's shape.
@@ -44,10 +31,10 @@ pub(super) struct ConsulService<'a> {
     pub(super) kind: &'static str,
     #[serde(rename = "ID")]
     pub(super) id: Cow<'a, str>,
-    pub(super) service: &'a str,
+    pub(super) service: Cow<'a, str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) namespace: Option<&'a str>,
-    pub(super) tags: Vec<&'a str>,
+    pub(super) tags: Vec<Cow<'a, str>>,
     pub(super) meta: BTreeMap<&'a str, &'a str>,
     pub(super) port: u16,
     pub(super) address: String,
@@ -72,7 +59,7 @@ pub(super) struct ConsulCheck<'a> {
     #[serde(rename = "ServiceID")]
     pub(super) service_id: Cow<'a, str>,
     pub(super) service_name: Cow<'a, str>,
-    pub(super) service_tags: Vec<&'a str>,
+    pub(super) service_tags: Vec<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) namespace: Option<&'a str>,
     #[serde(rename = "Type")]
@@ -103,13 +90,13 @@ pub(super) struct CatalogService<'a> {
     node: Cow<'a, str>,
     address: String,
     datacenter: Cow<'a, str>,
-    tagged_addresses: BTreeMap<&'static str, String>,
-    node_meta: BTreeMap<&'a str, String>,
+    tagged_addresses: BTreeMap<Cow<'a, str>, String>,
+    node_meta: BTreeMap<Cow<'a, str>, String>,
     service_kind: &'static str,
     #[serde(rename = "ServiceID")]
     service_id: Cow<'a, str>,
-    pub(super) service_name: &'a str,
-    pub(super) service_tags: Vec<&'a str>,
+    pub(super) service_name: Cow<'a, str>,
+    pub(super) service_tags: Vec<Cow<'a, str>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     namespace: Option<&'a str>,
     service_address: String,
