@@ -2,14 +2,15 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use super::unfinished::UnfinishedBodies;
 use crate::counters::{LabeledFamily, counters};
 use tidings::net::name_counters::NameCounters;
 
 counters! {
     /// The live counters of the HTTP server.
     live pub(crate) struct HttpCounters(AtomicU64, |counter| counter.load(Ordering::Relaxed)) {
-        /// Bytes of request bodies that are being read now.
-        pub(crate) bodies_bytes: AtomicU64,
+        /// The request bodies and gRPC messages that are being read now.
+        pub(crate) unfinished: UnfinishedBodies,
         /// Requests by route and status code.
         pub(crate) by_route: NameCounters<u16>,
     }
@@ -27,7 +28,7 @@ counters! {
         forbidden: "http_forbidden" => Hidden,
         /// Request bodies that were too large or too slow.
         bodies_refused: "http_bodies_refused" => Hidden,
-        /// Request bodies refused because too many bytes of others were being read.
+        /// Unfinished request bodies and gRPC messages that were dropped to make room for newer ones.
         bodies_limited: "http_bodies_limited" => Limit("http_bodies"),
         /// Requests for what tidings does not implement.
         unsupported: "http_unsupported" => Hidden,

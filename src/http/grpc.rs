@@ -1,22 +1,23 @@
 //! Serves gRPC calls within limits. Knows nothing of etcd or xDS.
 //!
-//! tonic frames the messages as plain bytes, so that its generic code is compiled once and not for each method.
+//! tonic frames the responses as plain bytes, so that its generic code is compiled once and not for each method.
 
 use std::sync::atomic::Ordering;
 
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::response::Response;
-use bytes::{Buf as _, BufMut as _, Bytes};
+use bytes::BufMut as _;
 use prost::Message;
 use tokio::sync::mpsc;
 use tokio_stream::StreamExt as _;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::codec::{BufferSettings, DecodeBuf, Decoder, EncodeBody, EncodeBuf, Encoder};
-use tonic::{Status, Streaming};
+use tonic::Status;
+use tonic::codec::{BufferSettings, EncodeBody, EncodeBuf, Encoder};
 
 use super::counters::{GaugeGuard, HttpCounters};
 use super::error_response::with_type;
+use super::grpc_framing::MessageReader;
 use super::listener::Transport;
 
 /// Maximum number of open gRPC streams.
@@ -36,15 +37,14 @@ pub(crate) fn reply(message: &impl Message) -> Response {
 #[cfg(feature = "etcd")]
 pub(crate) async fn request<M: Message + Default>(counters: &HttpCounters, body: Body) -> Result<M, Status> {
     let bytes = super::request_json::read_in_time(body, counters).await?;
-    let message = messages(Body::from(bytes), super::BODY_BYTES_MAX).message().await?;
-    decode(message.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
+    decode(super::grpc_framing::first_message(&bytes)?)
 }
 
 /// Reads the only request of a call that needs no token. Such callers must not use up the bytes that all bodies share.
 #[cfg(feature = "etcd")]
 pub(crate) async fn anonymous_request<M: Message + Default>(body: Body) -> Result<M, Status> {
-    let message = tokio::time::timeout(super::request_json::BODY_WAIT_MAX, messages(body, 1_024).message()).await;
-    decode(message.unwrap_or(Ok(None))?.ok_or_else(|| Status::invalid_argument("the call has no message"))?)
+    let bytes = super::request_json::read_at_most(body, 1_024, &HttpCounters::default()).await?;
+    decode(super::grpc_framing::first_message(&bytes)?)
 }
 
 /// Answers a call with streams in both directions. `serve` runs in a task of its own until it returns, or the server
@@ -59,8 +59,8 @@ where
     F: Future<Output = Result<(), Status>> + Send + 'static,
 {
     let (responses, receiver) = mpsc::channel(1);
-    let serving =
-        Box::pin(serve(GrpcStream { requests: messages(body, request_bytes_max), responses: responses.clone() }));
+    let requests = MessageReader::new(body, request_bytes_max, transport.counters.clone());
+    let serving = Box::pin(serve(GrpcStream { requests, responses: responses.clone() }));
     let panics = transport.panics.clone();
     tokio::spawn(panics.contained("serves a gRPC stream", async move {
         if let Err(status) = run_stream(&transport, serving).await {
@@ -94,14 +94,14 @@ pub(crate) fn limited(counters: &HttpCounters, what: &str, limit: usize) -> Stat
 
 /// The server's side of a call with streams in both directions.
 pub(crate) struct GrpcStream {
-    requests: Streaming<Bytes>,
+    requests: MessageReader,
     responses: mpsc::Sender<EncodedResponse>,
 }
 
 impl GrpcStream {
     /// The next request; `None` if the client sends no more. The future can be dropped without losing a request.
     pub(crate) async fn receive<M: Message + Default>(&mut self) -> Result<Option<M>, Status> {
-        self.requests.message().await?.map(decode).transpose()
+        self.requests.next().await?.map(|bytes| decode(&bytes)).transpose()
     }
 
     /// Sends a response. Waits while the client has not read earlier ones.
@@ -120,11 +120,7 @@ impl GrpcStream {
 /// The error is boxed, because each channel reserves room for 32 of these.
 type EncodedResponse = Result<Vec<u8>, Box<Status>>;
 
-fn messages(body: Body, bytes_max: usize) -> Streaming<Bytes> {
-    Streaming::new_request(BytesCodec, body, None, Some(bytes_max))
-}
-
-fn decode<M: Message + Default>(bytes: Bytes) -> Result<M, Status> {
+fn decode<M: Message + Default>(bytes: &[u8]) -> Result<M, Status> {
     M::decode(bytes).map_err(|error| Status::invalid_argument(error.to_string()))
 }
 
@@ -136,13 +132,6 @@ fn response(messages: mpsc::Receiver<EncodedResponse>) -> Response {
 
 struct BytesCodec;
 
-impl BytesCodec {
-    /// Most streams are idle, so their buffers start smaller than tonic's 8 KiB.
-    fn buffers() -> BufferSettings {
-        BufferSettings::new(256, 32 * 1024)
-    }
-}
-
 impl Encoder for BytesCodec {
     type Item = Vec<u8>;
     type Error = Status;
@@ -152,21 +141,9 @@ impl Encoder for BytesCodec {
         Ok(())
     }
 
+    /// Most streams are idle, so their buffers start smaller than tonic's 8 KiB.
     fn buffer_settings(&self) -> BufferSettings {
-        Self::buffers()
-    }
-}
-
-impl Decoder for BytesCodec {
-    type Item = Bytes;
-    type Error = Status;
-
-    fn decode(&mut self, from: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
-        Ok(Some(from.copy_to_bytes(from.remaining())))
-    }
-
-    fn buffer_settings(&self) -> BufferSettings {
-        Self::buffers()
+        BufferSettings::new(256, 32 * 1024)
     }
 }
 

@@ -19,18 +19,22 @@ pub(crate) mod config;
 pub(crate) mod content_negotiation;
 pub(crate) mod counters;
 pub(crate) mod error_response;
-#[cfg(feature = "grpc")]
+#[cfg(any(feature = "etcd", feature = "xds"))]
 pub(crate) mod grpc;
+#[cfg(any(feature = "etcd", feature = "xds"))]
+mod grpc_framing;
 pub(crate) mod listener;
 pub mod query;
 pub(crate) mod request_json;
 pub mod server;
 mod slow_clients;
+mod unfinished;
 mod unsent;
 
 pub use self::config::ConfigEntry;
-pub use self::request_json::{BODIES_BYTES_MAX, BODY_BYTES_MAX};
+pub use self::request_json::BODY_BYTES_MAX;
 pub use self::slow_clients::{WRITE_BYTES_MIN, WRITE_WAIT_MAX};
+pub use self::unfinished::BODIES_BYTES_MAX;
 // These are public under this path.
 pub use crate::api::consul::{consul_check, consul_service};
 #[cfg(feature = "etcd")]

@@ -1,7 +1,6 @@
 //! Reads request bodies within limits, and parses them as JSON.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use axum::body::Body;
@@ -13,15 +12,13 @@ use serde_json::Value;
 use super::body;
 use super::counters::HttpCounters;
 use super::error_response::ErrorResponse;
+use super::unfinished::UnfinishedBody;
 
 /// Maximum size of a request body, in bytes.
 pub const BODY_BYTES_MAX: usize = 512 * 1024;
 
-/// Maximum number of bytes of all request bodies that are being read at the same time.
-pub const BODIES_BYTES_MAX: u64 = 64 * 1024 * 1024;
-
 /// Longest time for receiving a request body.
-pub(crate) const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
+const BODY_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// A request body parsed as JSON, whatever its content type. An empty body counts as an empty object.
 pub(crate) struct RequestJson(pub(crate) Value);
@@ -38,72 +35,67 @@ impl<S: Sync> FromRequest<S> for RequestJson {
 
 /// Reads a request body within the limits of size and time.
 pub(crate) async fn read_in_time(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
-    tokio::time::timeout(BODY_WAIT_MAX, read(body, figures)).await.unwrap_or_else(|_| {
+    read_at_most(body, BODY_BYTES_MAX, figures).await
+}
+
+/// Like [`read_in_time`], with another limit for the size.
+pub(super) async fn read_at_most(
+    body: Body,
+    bytes_max: usize,
+    figures: &HttpCounters,
+) -> Result<Vec<u8>, ErrorResponse> {
+    tokio::time::timeout(BODY_WAIT_MAX, read(body, bytes_max, figures)).await.unwrap_or_else(|_| {
         let text = format!("the body took more than {} s", BODY_WAIT_MAX.as_secs());
         Err(ErrorResponse::new(StatusCode::REQUEST_TIMEOUT, text).closing_connection())
     })
 }
 
-async fn read(body: Body, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
-    let mut body = Limited::new(body, BODY_BYTES_MAX);
-    let (mut bytes, mut held) = (Vec::new(), BodyBytesGuard { bytes: 0, total: &figures.bodies_bytes });
-    while let Some(frame) = body.frame().await {
+async fn read(body: Body, bytes_max: usize, figures: &HttpCounters) -> Result<Vec<u8>, ErrorResponse> {
+    let mut body = Limited::new(body, bytes_max);
+    let mut unfinished = UnfinishedBody::new(figures);
+    loop {
+        let frame = tokio::select! {
+            frame = body.frame() => frame,
+            error = unfinished.dropped() => return Err(error),
+        };
+        let Some(frame) = frame else { return unfinished.finish() };
         let frame = frame.map_err(|error| match error.is::<LengthLimitError>() {
             true => {
-                let text = format!("the body has more than {BODY_BYTES_MAX} bytes");
+                let text = format!("the body has more than {bytes_max} bytes");
                 ErrorResponse::new(StatusCode::PAYLOAD_TOO_LARGE, text).closing_connection()
             }
             false => ErrorResponse::bad_request(format!("cannot read the request body: {error}")),
         })?;
-        let Some(data) = frame.data_ref() else { continue };
-        if !held.add(data.len() as u64) {
-            figures.bodies_limited.fetch_add(1, Ordering::Relaxed);
-            let text =
-                format!("bodies of {BODIES_BYTES_MAX} bytes are being read already, which is the limit; try again");
-            return Err(ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, text).closing_connection());
+        if let Some(data) = frame.data_ref() {
+            unfinished.append(data)?;
         }
-        bytes.extend_from_slice(data);
-    }
-    Ok(bytes)
-}
-
-/// Counts the bytes of one body towards the limit of all bodies, until this is dropped.
-struct BodyBytesGuard<'a> {
-    bytes: u64,
-    total: &'a AtomicU64,
-}
-
-impl BodyBytesGuard<'_> {
-    /// Adds `more` bytes. Returns whether all bodies together are still within the limit.
-    fn add(&mut self, more: u64) -> bool {
-        self.bytes += more;
-        self.total.fetch_add(more, Ordering::Relaxed) + more <= BODIES_BYTES_MAX
-    }
-}
-
-impl Drop for BodyBytesGuard<'_> {
-    fn drop(&mut self) {
-        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::Ordering;
+
     use axum::http::header;
     use axum::response::IntoResponse as _;
 
     use super::*;
+    use crate::http::BODIES_BYTES_MAX;
 
     #[tokio::test]
-    async fn a_body_over_the_limit_of_all_is_refused_and_gives_back_what_it_held() {
+    async fn a_body_over_the_limit_of_all_drops_the_oldest_and_gives_back_what_it_held() {
         let figures = HttpCounters::default();
-        let before = BODIES_BYTES_MAX - 3;
-        figures.bodies_bytes.store(before, Ordering::Relaxed);
-        assert_eq!(read(Body::from("{ }"), &figures).await.expect("there is room"), b"{ }");
-        let refusal = read(Body::from("{  }"), &figures).await.expect_err("one byte too many");
+        let mut oldest = UnfinishedBody::new(&figures);
+        oldest.append(&vec![0; BODIES_BYTES_MAX as usize - 8]).expect("there is room");
+        for _ in 0..2 {
+            assert_eq!(read_in_time(Body::from("12345678"), &figures).await.expect("there is room"), b"12345678");
+        }
+        assert_eq!(figures.bodies_limited.load(Ordering::Relaxed), 0);
+        read_in_time(Body::from("123456789"), &figures).await.expect("the oldest makes room");
+        assert_eq!(figures.bodies_limited.load(Ordering::Relaxed), 1);
+        let refusal = oldest.dropped().await;
         assert_eq!(refusal.status, StatusCode::SERVICE_UNAVAILABLE);
         assert_eq!(refusal.into_response().headers()[header::CONNECTION], "close");
-        assert_eq!(figures.bodies_limited.load(Ordering::Relaxed), 1);
-        assert_eq!(figures.bodies_bytes.load(Ordering::Relaxed), before);
+        assert!(oldest.finish().is_err());
     }
 }
