@@ -57,7 +57,7 @@ pub enum FaultError {
 }
 
 /// The saved state that a stopped host still has when it starts again.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum RestartWith {
     /// The host still has its data directory: its member keeps its id, takes the next epoch, and remembers addresses of
@@ -69,6 +69,12 @@ pub enum RestartWith {
     /// The host has no data directory, but its member keeps its id, because the configuration sets the id. The epoch
     /// comes from the wall clock.
     Id,
+}
+
+impl<'de> Deserialize<'de> for RestartWith {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        crate::words::word(deserializer, &[("data", Self::Data), ("nothing", Self::Nothing), ("id", Self::Id)])
+    }
 }
 
 /// A fault whose hosts have been chosen.

@@ -135,8 +135,9 @@ impl FromStr for FaultKind {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        let names = || Self::ALL.map(Self::name).join(", ");
-        Self::ALL.into_iter().find(|kind| kind.name() == name).ok_or_else(|| format!("must be one of {}", names()))
+        let names = Self::ALL.map(Self::name);
+        let words: Vec<_> = names.iter().map(String::as_str).zip(Self::ALL).collect();
+        tidings_core::grammar::parse_word(name, &words)
     }
 }
 

@@ -280,7 +280,10 @@ impl TryFrom<String> for HostSelector {
     type Error = HostSelectorError;
 
     fn try_from(text: String) -> Result<Self, HostSelectorError> {
-        let terms = text.split(',').map(str::parse).collect::<Result<_, _>>()?;
+        let terms: Vec<_> = tidings_core::grammar::split_list(&text).map(str::parse).collect::<Result<_, _>>()?;
+        if terms.is_empty() {
+            return Err(HostSelectorError::Unreadable(text));
+        }
         Ok(Self { text, terms })
     }
 }

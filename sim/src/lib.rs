@@ -63,6 +63,7 @@ pub mod timeline;
 pub mod trace;
 pub mod tune;
 pub mod units;
+mod words;
 pub mod world;
 
 pub use self::world::{check, event_view, reachability_log, report_log};

@@ -138,7 +138,7 @@ struct SweepArgs {
     #[arg(long, default_value_t = 1)]
     from: u64,
     /// Output format
-    #[arg(long, value_enum, default_value_t = SweepFormat::Table)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = SweepFormat::Table)]
     format: SweepFormat,
 }
 
@@ -171,10 +171,10 @@ struct FuzzArgs {
 #[derive(Args)]
 struct LifeguardArgs {
     /// The software that runs on the hosts. foca runs with alpha 5, like the SWIM configuration in the Lifeguard paper.
-    #[arg(long, value_enum, default_value_t = SoftwareArg::Tidings)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = SoftwareArg::Tidings)]
     mode: SoftwareArg,
     /// The fault of the members that fail
-    #[arg(long, value_enum, default_value_t = AnomalyArg::Freeze)]
+    #[arg(long, value_enum, ignore_case = true, default_value_t = AnomalyArg::Freeze)]
     anomaly: AnomalyArg,
     /// Number of runs for each of the 432 clusters
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=RUNS_MAX / 432))]

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use indicatif::{ParallelProgressIterator, ProgressBar, ProgressStyle};
 use rayon::prelude::*;
 use serde::Serialize;
-use tidings_core::{compat, settings};
+use tidings_core::{compat, grammar, settings};
 
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::settings::DERIVING;
@@ -79,8 +79,8 @@ impl std::str::FromStr for Axis {
     fn from_str(text: &str) -> Result<Self, String> {
         let form = || format!("{text:?} is not a setting with values: write probe_interval=0.5s,1s,2s");
         let (name, values) = text.split_once('=').ok_or_else(form)?;
-        let values: Vec<String> = values.split(',').map(|value| value.trim().to_owned()).collect();
-        if name.trim().is_empty() || values.iter().any(String::is_empty) {
+        let values: Vec<String> = grammar::split_list(values).map(str::to_owned).collect();
+        if name.trim().is_empty() || values.is_empty() {
             return Err(form());
         }
         Ok(Self { name: name.trim().to_owned(), values })

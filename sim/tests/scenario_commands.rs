@@ -194,6 +194,15 @@ fn a_wrong_change_ends_with_2_and_is_named() {
 }
 
 #[test]
+fn booleans_words_and_lists_may_have_their_usual_spellings() {
+    let text = format!("{HEAD}network = \"LAN\"\n[[timeline]]\nat = \"1s\"\ncrash = \"1, 2,\"\n");
+    let line = "sweep s.toml --grid mode=Foca, --grid topology.preloaded=yes,1,False --seeds 1 --format CSV";
+    sim(&text, line).must_be(0, "Foca,False,");
+    sim(HEAD, "run s.toml --set topology.preloaded=maybe").must_be(2, "must be true or false, not \"maybe\"");
+    sim(HEAD, "run s.toml --set lasts=,").must_be(2, "not a setting with values");
+}
+
+#[test]
 fn too_many_runs_are_refused() {
     for command in ["run s.toml", "sweep s.toml --grid lasts=1s", "fuzz", "experiment join"] {
         sim(HEAD, &format!("{command} --seeds 10000000000")).must_be(2, "200000");
@@ -207,7 +216,7 @@ fn too_many_runs_are_refused() {
 #[test]
 fn an_endless_file_is_refused() {
     for command in ["run", "list", "sweep --grid lasts=1s", "report", "compare --simulated s.toml --real"] {
-        sim("", &format!("{command} /dev/zero")).must_be(2, "/dev/zero: the file is larger than the limit");
+        sim("", &format!("{command} /dev/zero")).must_be(2, "/dev/zero: it is larger than the limit");
     }
     sim("", "replay /dev/zero").must_be(2, "/dev/zero");
 }

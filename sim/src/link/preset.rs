@@ -10,7 +10,7 @@ use super::{Burst, Delay, LinkConfig, Network};
 use crate::units::{Rate, Share, Size, Span};
 
 /// A well-known kind of network, by name.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Preset {
     /// Processes on one machine: delays of 5 to 50 us one way, no loss.
@@ -24,6 +24,12 @@ pub enum Preset {
     Wan5,
     /// Phones: a median delay of 60 ms one way with a long tail, 1 % loss in bursts, 10 Mbit/s.
     Mobile,
+}
+
+impl<'de> Deserialize<'de> for Preset {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        crate::words::word(deserializer, &Self::ALL)
+    }
 }
 
 impl Preset {
@@ -124,9 +130,7 @@ impl FromStr for Preset {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        let known = || Self::ALL.map(|(name, _)| name).join(", ");
-        let found = Self::ALL.iter().find(|(other, _)| *other == name);
-        found.map(|(_, preset)| *preset).ok_or_else(|| format!("no network {name:?}; there are {}", known()))
+        tidings_core::grammar::parse_word(name, &Self::ALL).map_err(|what| format!("a network {what}"))
     }
 }
 

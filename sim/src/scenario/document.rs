@@ -17,13 +17,12 @@ use crate::link::{LinkConfig, Preset};
 const NOWHERE: Range<usize> = usize::MAX..usize::MAX;
 
 /// What serde says it expected, and the same for a user.
-const EXPECTED: [(&str, &str); 8] = [
+const EXPECTED: [(&str, &str); 7] = [
     ("usize", "a whole number from 0, without quotes"),
     ("u32", "a whole number from 0 to 4294967295, without quotes"),
     ("u8", "a whole number from 0 to 255, without quotes"),
     ("i64", "a whole number, without quotes"),
     ("f64", "a number, without quotes"),
-    ("a boolean", "true or false, without quotes"),
     ("a string", "text in quotes"),
     ("a sequence", "a list in [ ], or tables with two brackets such as [[timeline]]"),
 ];

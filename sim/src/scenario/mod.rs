@@ -40,6 +40,7 @@ pub struct Scenario {
     pub known_to_fail: Option<String>,
     /// Whether the scenario was generated at random. Then it is no error if a step is no longer possible.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(deserialize_with = "crate::words::boolean")]
     pub drawn: bool,
     /// The hosts, and the network between them.
     pub topology: Topology,
@@ -67,7 +68,7 @@ pub struct Scenario {
 }
 
 /// The software that runs on the hosts, as named in scenario files.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ModeName {
     /// The tidings core.
@@ -75,6 +76,12 @@ pub enum ModeName {
     Tidings,
     /// Plain foca without tidings.
     Foca,
+}
+
+impl<'de> Deserialize<'de> for ModeName {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        crate::words::word(deserializer, &[("tidings", Self::Tidings), ("foca", Self::Foca)])
+    }
 }
 
 /// The hosts, and the network between them.
@@ -107,6 +114,7 @@ pub struct Topology {
     pub rests: Span,
     /// Whether all members know each other from the start. Works with plain foca only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(deserialize_with = "crate::words::boolean")]
     pub preloaded: bool,
     /// Properties of all links, in place of those of the preset. [`Scenario::parse`] takes those that a file does not
     /// name from the preset. The preset's round-trip times between zones still apply.
@@ -315,7 +323,7 @@ mod tests {
         for (tail, expected) in [
             ("colour = 3\n", "x.toml:5: unknown field `colour`"),
             ("seeds = 9\n", "x.toml:5: seeds must be 1 to 5"),
-            ("network = \"moon\"\n", "x.toml:5: unknown variant `moon`"),
+            ("network = \"moon\"\n", "x.toml:5: must be loopback, lan, region3, wan5 or mobile"),
             ("\n[[timeline]]\nat = \"1s\"\n", "x.toml:6: a step must have exactly"),
             ("\n[[timeline]]\nat = \"1s\"\ncrash = \"any 1\"\nloss = 0.1\n", "x.toml:6: a step must have exactly"),
             ("\n[[timeline]]\nat = \"11s\"\nloss = 0.1\n", "x.toml:6: at = 11s is after"),
