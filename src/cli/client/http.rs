@@ -10,11 +10,11 @@ use hyper::body::{Bytes, Incoming};
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HOST, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::pki_types::ServerName;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tidings_agent::v2::ErrorJson;
+use tidings_core::text_file::read_text_file;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
@@ -32,6 +32,9 @@ const SILENCE_MAX: Duration = Duration::from_secs(60);
 /// Environment variable that holds a token. There is no option for the token itself, because every user of the machine
 /// can see the arguments of a process.
 const TOKEN_VARIABLE: &str = "TIDINGS_HTTP_TOKEN";
+
+/// Largest size of a file with a token, in bytes.
+const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// Advice for errors where the agent answers, but its member does not work.
 pub(super) const ASK_DOCTOR: &str = "; tidings doctor looks further";
@@ -135,7 +138,7 @@ impl AgentClient {
     pub(super) fn of(args: &ApiArgs) -> Result<Self, CliFailure> {
         let token = match (&args.token_file, std::env::var(TOKEN_VARIABLE)) {
             (Some(path), _) => Some(
-                std::fs::read_to_string(path)
+                read_text_file(path, TOKEN_FILE_BYTES_MAX)
                     .map_err(|error| CliFailure::new(Exit::Failed, format!("token file {path:?}: {error}")))?,
             ),
             (None, token) => token.ok().filter(|token| !token.is_empty()),
@@ -307,15 +310,10 @@ impl AgentClient {
         let mut roots = rustls::RootCertStore::empty();
         match &self.ca {
             Some(path) => {
-                let failed = |error: &dyn std::fmt::Display| {
-                    CliFailure::new(Exit::Failed, format!("--ca {}: {error}", path.display()))
-                };
-                for certificate in CertificateDer::pem_file_iter(path).map_err(|error| failed(&error))? {
-                    let certificate = certificate.map_err(|error| failed(&error))?;
-                    roots.add(certificate).map_err(|error| failed(&error))?;
-                }
-                if roots.is_empty() {
-                    return Err(failed(&"it holds no certificate"));
+                let certificates = tidings::net::tls::certificates(path, "authority");
+                for certificate in certificates.map_err(|error| CliFailure::caused(Exit::Failed, &error))? {
+                    let failed = |error| CliFailure::new(Exit::Failed, format!("--ca {}: {error}", path.display()));
+                    roots.add(certificate).map_err(failed)?;
                 }
             }
             // System certificates that cannot be read are ignored. If one is missing, the handshake fails and says so.

@@ -1,13 +1,13 @@
 //! `tidings keys`: shows and changes the cluster keys of all members.
 
 use std::collections::BTreeSet;
-use std::io::Read as _;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value, json};
 use tidings_agent::v2::{KeyJson, KeyRequestJson, KeysJson};
+use tidings_core::text_file::{read_text, read_text_file};
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::keys::KEY_VARIABLE;
@@ -19,8 +19,8 @@ use super::show::{Column, Sheet, bold, column, dim, joined, optional};
 /// Extra time to wait for a request, because the agent sends a key change to all members first.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The maximum number of bytes that are read of a key, including comments and line breaks.
-const KEY_BYTES_MAX: u64 = 4_096;
+/// The largest file with a key, including comments and line breaks.
+const KEY_BYTES_MAX: u64 = 64 * 1024;
 
 /// Show and change the cluster keys of all members.
 ///
@@ -84,18 +84,13 @@ const KEYS: &[Column<KeyRow>] = &[
 ];
 
 fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {
-    let failed = |error: std::io::Error| CliFailure::new(Exit::Failed, format!("the key: {error}"));
-    let mut key = String::new();
-    match file {
-        Some(path) if path.as_os_str() == "-" => {
-            std::io::stdin().take(KEY_BYTES_MAX).read_to_string(&mut key).map_err(failed)?;
-        }
-        Some(path) => {
-            let file = std::fs::File::open(path).map_err(failed)?;
-            file.take(KEY_BYTES_MAX).read_to_string(&mut key).map_err(failed)?;
-        }
-        None => key = std::env::var(KEY_VARIABLE).unwrap_or_default(),
-    }
+    let key = match file {
+        Some(path) if path.as_os_str() == "-" => read_text(std::io::stdin(), KEY_BYTES_MAX),
+        Some(path) => read_text_file(&path, KEY_BYTES_MAX),
+        None => Ok(std::env::var(KEY_VARIABLE).unwrap_or_default()),
+    };
+    // The path is not shown: it may be a key that was given in its place.
+    let key = key.map_err(|error| CliFailure::new(Exit::Failed, format!("the key file: {error}")))?;
     let lines: Vec<&str> = key
         .lines()
         .map(|line| line.split('#').next().unwrap_or_default().trim())
