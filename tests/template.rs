@@ -3,12 +3,15 @@
 
 pub mod support;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use serde_json::json;
 use support::PATIENCE;
 use support::port::{ReservedPort, reserve};
 use support::process::{LINES_MAX, Process, output, tidings_at};
+use support::request::request;
 
 impl Process {
     /// The next output line that contains `what`.
@@ -201,24 +204,134 @@ fn once_renders_the_file_once_and_dry_writes_nothing() {
     assert_eq!(folder.text("out"), "w1 ;\n");
 }
 
+/// The file that a template of `contrib/templates` gives.
+fn shipped(http: &str, name: &str) -> String {
+    let spec = format!("{}/contrib/templates/{name}:unused", env!("CARGO_MANIFEST_DIR"));
+    let (code, stdout, stderr) = output(&mut tidings_at(http, &["template", &spec, "--dry"]));
+    assert_eq!(code, Some(0), "{name}: {stderr}");
+    stdout
+}
+
+#[track_caller]
+fn assert_has(text: &str, parts: &[&str]) {
+    for part in parts {
+        assert!(text.contains(part), "no {part:?} in {text}");
+    }
+}
+
 #[test]
 fn the_shipped_templates_can_be_rendered() {
     let (_agent, http) = Process::agent("a", &[]);
     offer(&http, "w1", ",weight=5");
-    ask(&http, &["register", "name=an odd; name,addr=db.example:5432"]);
-    let all = Path::new(env!("CARGO_MANIFEST_DIR")).join("contrib/templates");
-    let mut made = Vec::new();
-    for name in ["nginx.conf.j2", "haproxy.cfg.j2", "Caddyfile.j2", "hosts.j2"] {
-        let spec = format!("{}:unused", all.join(name).display());
-        let (code, stdout, stderr) = output(&mut tidings_at(&http, &["template", &spec, "--dry"]));
-        assert_eq!(code, Some(0), "{name}: {stderr}");
-        made.push(stdout);
+    ask(&http, &["register", "name=an odd; name,addr=localhost:5432"]);
+    let nginx = ["upstream web {\n    server 127.0.0.1:80 weight=5;\n}", "upstream an_odd__name_", " 127.0.0.1:5432 "];
+    assert_has(&shipped(&http, "nginx.conf.j2"), &nginx);
+    assert_has(&shipped(&http, "haproxy.cfg.j2"), &["    server w1 127.0.0.1:80 weight 5 check inter 1s\n"]);
+    assert_has(&shipped(&http, "Caddyfile.j2"), &["reverse_proxy 127.0.0.1:80 {\n"]);
+    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 a.node.tidings a\n"]);
+}
+
+#[test]
+fn the_shipped_templates_leave_out_what_a_proxy_would_refuse_and_keep_real_names() {
+    let (_agent, http) = Process::agent("db1.example.com", &[]);
+    for service in [
+        json!({ "Name": "cron" }),
+        json!({ "Name": "web", "ID": "job" }),
+        json!({ "Name": "web", "ID": "w-1", "Port": 80, "Weights": { "Passing": 300, "Warning": 1 } }),
+        json!({ "Name": "Web", "Port": 81 }),
+        // No resolver sends a query for a name with an empty label.
+        json!({ "Name": "user-api", "Address": "a..b", "Port": 82 }),
+    ] {
+        assert_eq!(request(&http, "PUT", "/v1/agent/service/register", "", &service).expect("an answer").0, 200);
     }
-    assert!(made[0].contains("upstream web {\n    server 127.0.0.1:80 weight=5;\n}"), "{}", made[0]);
-    assert!(made[0].contains("upstream an_odd__name_"), "{}", made[0]);
-    assert!(made[1].contains("    server w1 127.0.0.1:80 weight 5 check inter 1s\n"), "{}", made[1]);
-    assert!(made[2].contains("reverse_proxy 127.0.0.1:80 {\n"), "{}", made[2]);
-    assert!(made[3].contains("127.0.0.1 a.node.tidings a\n"), "{}", made[3]);
+    let [nginx, haproxy, caddy] = ["nginx.conf.j2", "haproxy.cfg.j2", "Caddyfile.j2"].map(|name| shipped(&http, name));
+    for text in [&nginx, &haproxy, &caddy] {
+        assert!(!text.contains(":0") && text.contains("# Left out: \"job\" has no port."), "{text}");
+    }
+    assert_has(&nginx, &["upstream web {", "upstream Web_", "upstream user-api {\n    # Left out: the host a..b "]);
+    assert_eq!(nginx.matches("server 127.0.0.1:1 down;").count(), 2, "{nginx}");
+    assert_has(&haproxy, &["backend user-api\n", "# Left out: the host a..b ", "server w-1 127.0.0.1:80 weight 256 "]);
+    assert_has(&shipped(&http, "hosts.j2"), &["127.0.0.1 db1.example.com.node.tidings db1.example.com\n"]);
+}
+
+#[test]
+fn no_two_items_get_the_same_name() {
+    let folder = Folder::new(
+        "{% for name, _ in ['a b', 'a b' | ident, 'X', 'x', 'x', 'x'] | with_names %}{{ name }} {% endfor %}\n\
+         {% for name, _ in [{'id': 't', 'at': 'm-1'}, {'id': 't', 'at': 'm-2'}] | with_names('id', twins_by='at') %}\n\
+         {{ name }} {% endfor %}",
+    );
+    let _agent = agent(&folder.http);
+    let (_, stdout, stderr) = folder.run(&["--dry"]);
+    let names: Vec<&str> = stdout.split_whitespace().collect();
+    assert!(matches!(names[..], [_, _, _, "x", _, _, "t.m-1", "t.m-2"]), "{stdout}{stderr}");
+    assert_eq!(names.iter().map(|name| name.to_lowercase()).collect::<BTreeSet<_>>().len(), 8, "{stdout}");
+}
+
+#[test]
+fn a_file_that_fails_its_check_does_not_replace_the_old_one_until_a_change_mends_it() {
+    let folder = Folder::new(LIST);
+    let _agent = agent(&folder.http);
+    let check = |command: &str| format!("{}:{command}", folder.path("out").display());
+    let no_bad = check("sh -c '! grep bad $0' {}");
+    let template = folder.start(&["--check", &no_bad]);
+    template.says("ran sh");
+    offer(&folder.http, "bad", "");
+    assert_has(&template.says("fails its check"), &["exit status: 1: bad ;", "stays as it is"]);
+    assert_eq!(folder.run(&["--once", "--check", &no_bad]).0, Some(1));
+    let (code, _, stderr) = folder.run(&["--once", "--check", &check("tail -f {}"), "--command-timeout", "50ms"]);
+    assert!(code == Some(1) && stderr.contains("took more than 50ms"), "{stderr}");
+    assert_eq!(folder.text("out"), ";\n");
+    offer(&folder.http, "good", "");
+    ask(&folder.http, &["deregister", "bad"]);
+    template.says("ran sh");
+    assert_eq!(folder.text("runs"), ";\ngood ;\n");
+    for (wrong, why) in [(check("true"), "needs the argument {}"), ("other:true {}".into(), "not the OUT")] {
+        let (code, _, stderr) = folder.run(&["--check", &wrong]);
+        assert!(code == Some(2) && stderr.contains(why), "{stderr}");
+    }
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_template_that_needs_too_much_memory_gives_an_error() {
+    let folder = Folder::new("");
+    let _agent = agent(&folder.http);
+    for template in [
+        "{% set n = namespace(s='x') %}{% for _ in range(64) %}{% set n.s = n.s ~ n.s %}{% endfor %}",
+        "{% set s = cluster[0] * 99999999 %}{{ [s, s, s, s] | join | length }}",
+        "{{ ([cluster] * 99999999) | list | length }}",
+        "{{ 'x\ny' | indent(99999999999) }}",
+    ] {
+        std::fs::write(folder.path("in.j2"), template).expect("it can be written");
+        let (code, _, stderr) = folder.run(&["--once"]);
+        assert!(code == Some(1) && stderr.contains("in.j2: the template needs more than 256 MiB"), "{stderr}");
+    }
+}
+
+#[test]
+fn templates_from_windows_give_the_file_of_clean_ones() {
+    let folder = Folder::new("\u{feff}one\r\n{% include 'part.j2' %}\r\n");
+    let part: Vec<u8> = "\u{feff}twö\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    std::fs::write(folder.path("part.j2"), part).expect("it can be written");
+    std::fs::write(folder.path("token"), "\u{feff}secret\r\n").expect("it can be written");
+    let _agent = agent(&folder.http);
+    let (_, stdout, stderr) = folder.run(&["--dry", "--token-file", &folder.path("token").to_string_lossy()]);
+    assert_eq!(stdout, "one\ntwö\n", "{stderr}");
+}
+
+#[test]
+fn an_endless_file_is_refused_with_its_limit() {
+    let (_agent, http) = Process::agent("a", &[]);
+    for line in [
+        "template /dev/zero:out",
+        "members --token-file /dev/zero",
+        "keys add --key-file /dev/zero",
+        &format!("members --ca /dev/zero --api https://{http}"),
+    ] {
+        let (code, _, stderr) = output(&mut tidings_at(&http, &line.split(' ').collect::<Vec<_>>()));
+        assert!(matches!(code, Some(1 | 2)) && stderr.contains("larger than the limit of"), "{line}: {stderr}");
+    }
 }
 
 #[test]

@@ -119,6 +119,10 @@ fn long_version() -> String {
 
 /// Runs the command line and returns the exit code. Data goes to standard output, logs and errors to standard error.
 pub(crate) fn run(arguments: &[OsString]) -> Exit {
+    #[cfg(unix)]
+    if let Some(exit) = client::render_if_child(arguments) {
+        return exit;
+    }
     let command = compat::arguments::accepting_old_names(Cli::command());
     // It is dropped after the last message, and then waits until that is written.
     let mut log_thread = None;

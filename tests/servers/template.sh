@@ -1,7 +1,8 @@
 #!/bin/sh
 # Tests nginx, Caddy and HAProxy with configuration files that `tidings template` makes from the templates in contrib/.
 # A proxy is reloaded only when its file changes, no call fails when a backend is drained, and a killed backend
-# disappears from the file. Also tests the hosts file, with the system's resolver and with dnsmasq.
+# disappears from the file. No registration makes a proxy refuse its file.
+# Also tests the hosts file, with the system's resolver and with dnsmasq.
 #
 # Usage: tests/servers/template.sh [nginx|caddy|haproxy|hosts] ...; the default is all of them. TIDINGS is the command
 # under test, by default target/debug/tidings. Missing programs are installed with apt. If that fails their test is
@@ -22,11 +23,11 @@ export PYTHONDONTWRITEBYTECODE=1
 need python3 python3
 for server in ${*:-nginx caddy haproxy hosts}; do
     echo "== $server"
-    driver=drive.py inside=
+    drivers="drive.py odd.py" inside=
     programs="$server $server"
     if [ "$server" = hosts ]; then
         programs="dnsmasq dnsmasq-base dig bind9-dnsutils unshare util-linux"
-        driver=hosts.py inside="unshare --mount"
+        drivers=hosts.py inside="unshare --mount"
     fi
     # shellcheck disable=SC2086
     if ! obtain $programs; then
@@ -34,6 +35,8 @@ for server in ${*:-nginx caddy haproxy hosts}; do
         echo "SKIPPED, NOTHING WAS TESTED WITH IT: $why" >&2
         continue
     fi
-    # shellcheck disable=SC2086
-    timeout 180 $inside python3 "$here/template/$driver" "$server" "$tidings" "$here/../../contrib/templates" "$work"
+    for driver in $drivers; do
+        # shellcheck disable=SC2086
+        timeout 180 $inside python3 "$here/template/$driver" "$server" "$tidings" "$here/../../contrib/templates" "$work"
+    done
 done

@@ -31,6 +31,8 @@ use super::output::Output;
 use answer::Answer;
 use http::{AgentClient, ApiArgs};
 use show::{Format, Sheet};
+#[cfg(unix)]
+pub(super) use template::renderer::run_if_child as render_if_child;
 
 /// The commands that send requests to an agent.
 #[derive(Debug, clap::Subcommand)]

@@ -7,18 +7,48 @@ use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 
+use tempfile::NamedTempFile;
+
 use super::LOG;
 
 /// Mode of a new file, before the umask is applied.
 const MODE: u32 = 0o644;
 
-/// Writes `bytes` to the file, unless the file has this content already. Returns whether the file changed. The file
-/// keeps its mode and owner. If `path` is a symbolic link, the link stays and its target is written. With
-/// `has_command`, a change also records that the command [is due](is_due).
+/// The new content of a file, in a temporary file beside it. Dropping this removes the temporary file.
+pub(super) struct StagedFile {
+    fresh: NamedTempFile,
+    target: PathBuf,
+}
+
+impl StagedFile {
+    pub(super) fn path(&self) -> &Path {
+        self.fresh.path()
+    }
+
+    /// Replaces the file. With `has_command`, it also records that the command [is due](is_due).
+    ///
+    /// # Errors
+    /// Errors of the file system.
+    pub(super) fn replace(self, has_command: bool) -> io::Result<()> {
+        let folder = folder_of(&self.target);
+        if has_command {
+            // The empty file that marks the command as due must be on the disk before the output file changes.
+            // Otherwise a crash in between could prevent the command from running.
+            File::create(mark_of(&self.target))?;
+            File::open(folder)?.sync_all()?;
+        }
+        self.fresh.persist(&self.target).map_err(|error| error.error)?;
+        // Without this sync, a crash could restore the old file after the command has run.
+        File::open(folder)?.sync_all()
+    }
+}
+
+/// Writes `bytes` beside the file, with its mode and owner. `None` if the file has this content already. If `path` is a
+/// symbolic link, the link stays and its target is meant.
 ///
 /// # Errors
-/// Errors of the file system. The file is then unchanged.
-pub(super) fn replace_if_changed(path: &Path, bytes: &[u8], has_command: bool) -> io::Result<bool> {
+/// Errors of the file system.
+pub(super) fn stage_if_changed(path: &Path, bytes: &[u8]) -> io::Result<Option<StagedFile>> {
     let path = resolve_link(path)?;
     let before = match fs::metadata(&path) {
         Ok(before) if before.is_dir() => return Err(io::Error::other("it is a directory")),
@@ -27,30 +57,19 @@ pub(super) fn replace_if_changed(path: &Path, bytes: &[u8], has_command: bool) -
         Err(error) => return Err(error),
     };
     if before.as_ref().is_some_and(|before| before.len() == bytes.len() as u64) && is_there(&path, bytes)? {
-        return Ok(false);
+        return Ok(None);
     }
-    // A path without a folder is in the current directory.
-    let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // The temporary file must be in the same folder, because a rename is atomic only within a file system.
     let mut fresh = tempfile::Builder::new()
         .prefix(".tidings-template-")
         .permissions(Permissions::from_mode(MODE))
-        .tempfile_in(folder)?;
+        .tempfile_in(folder_of(&path))?;
     if let Some(before) = &before {
         copy_owner_and_mode(fresh.as_file(), before)?;
     }
     fresh.write_all(bytes)?;
     fresh.as_file().sync_all()?;
-    if has_command {
-        // The empty file that marks the command as due must be on the disk before the output file changes. Otherwise a
-        // crash in between could prevent the command from running.
-        File::create(mark_of(&path))?;
-        File::open(folder)?.sync_all()?;
-    }
-    fresh.persist(&path).map_err(|error| error.error)?;
-    // Without this sync, a crash could restore the old file after the command has run.
-    File::open(folder)?.sync_all()?;
-    Ok(true)
+    Ok(Some(StagedFile { fresh, target: path }))
 }
 
 /// Whether the command must still run after a change of this file. The change may have been before a restart.
@@ -67,6 +86,11 @@ pub(super) fn clear_due(path: &Path) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
     }
+}
+
+/// A path without a folder is in the current directory.
+fn folder_of(path: &Path) -> &Path {
+    path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Returns the path of the empty file that exists while the command is due.
@@ -106,6 +130,10 @@ fn copy_owner_and_mode(fresh: &File, before: &Metadata) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn replace_if_changed(path: &Path, bytes: &[u8], has_command: bool) -> io::Result<bool> {
+        stage_if_changed(path, bytes)?.map_or(Ok(false), |staged| staged.replace(has_command).map(|()| true))
+    }
 
     fn names(dir: &Path) -> Vec<String> {
         let mut names: Vec<_> = fs::read_dir(dir)

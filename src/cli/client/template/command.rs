@@ -7,6 +7,15 @@ use tidings::net::command::{self, CommandOutput, LeftoverProcesses};
 /// The maximum number of bytes of a failed command's output in the error. The end of the output is used.
 const ERROR_OUTPUT_BYTES_MAX: usize = 1_024;
 
+/// Splits a command into its program and its arguments, as a shell would.
+pub(super) fn split(line: &str) -> Result<Vec<String>, &'static str> {
+    match shell_words::split(line) {
+        Ok(words) if !words.is_empty() => Ok(words),
+        Ok(_) => Err("there is no command after the colon"),
+        Err(_) => Err("a quote in the command is not closed"),
+    }
+}
+
 /// Runs a command and waits until it ends. The error says why it failed, followed by the output of the command.
 pub(super) async fn run(words: &[String], within: Duration) -> Result<(), String> {
     let (program, arguments) = words.split_first().ok_or("there is no command")?;

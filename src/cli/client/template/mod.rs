@@ -3,12 +3,15 @@
 
 mod atomic_file;
 mod command;
+mod file_check;
+mod names;
 mod render;
+pub(super) mod renderer;
+mod resolver;
 mod template_data;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use sd_notify::NotifyState;
@@ -22,7 +25,9 @@ use super::super::output::Output;
 use super::super::parse_span;
 use super::http::{AgentClient, ApiArgs};
 use crate::cli::output::jsonl;
-use template_data::TemplateData;
+use file_check::FileCheck;
+use renderer::AgentView;
+use resolver::HostResolver;
 
 /// The maximum number of templates of one command line.
 const TEMPLATES_MAX: usize = 64;
@@ -46,6 +51,7 @@ const EXAMPLES: &str = "\
 Examples:
   tidings template web.j2:/etc/nginx/conf.d/web.conf:'nginx -s reload'
   tidings template hosts.j2:/etc/hosts.d/tidings web.j2:/etc/web.conf
+  tidings template lb.j2:lb.cfg --check lb.cfg:'haproxy -c -f {}'
   tidings template upstreams.conf.j2:upstreams.conf --dry
 
 A template is written as for Jinja:
@@ -56,13 +62,14 @@ A template is written as for Jinja:
   }
 
 Templates can call instances(service, tag=, zone=, healthy=), services(tag=), members(state=, zone=), zones(), \
-env(name, default=) and fail(text); docs/template.md describes them. The line break after a block is removed.
+resolve(instance), env(name, default=) and fail(text); docs/template.md describes them. \
+The line break after a block is removed.
 
 COMMAND runs without a shell, and only if the content of OUT has changed. If several files have the same command, it \
 runs once.
 
 OUT is not changed while the agent does not answer, has not joined or is isolated, or while the template has an error \
-or calls fail(). SIGHUP reads the templates again.";
+or calls fail(), or if the new file fails its --check. SIGHUP reads the templates again.";
 
 /// Write files such as proxy configurations at every change.
 ///
@@ -73,6 +80,10 @@ pub(in crate::cli) struct TemplateArgs {
     /// The template, the file to create from it, and a command to run when that file has changed; repeatable
     #[arg(value_name = "FILE:OUT[:COMMAND]", required = true, num_args = 1..=TEMPLATES_MAX)]
     templates: Vec<TemplateSpec>,
+
+    /// Test the new content of OUT before it replaces the old; the argument {} stands for the new file; repeatable
+    #[arg(long, value_name = "OUT:COMMAND")]
+    check: Vec<FileCheck>,
 
     /// Create each file once, run the commands of the files that changed, and end
     #[arg(long)]
@@ -94,7 +105,7 @@ pub(in crate::cli) struct TemplateArgs {
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_span)]
     settle_max: Duration,
 
-    /// How long a command may run; after that it is killed with its child processes, and has failed
+    /// How long a command or a check may run; after that it is killed with its child processes, and has failed
     #[arg(long, value_name = "TIME", default_value = "30s", value_parser = parse_span)]
     command_timeout: Duration,
 
@@ -124,14 +135,7 @@ impl std::str::FromStr for TemplateSpec {
         if file == out {
             return Err("FILE and OUT must be different files".to_owned());
         }
-        let command = match command {
-            None => Vec::new(),
-            Some(line) => match shell_words::split(line) {
-                Ok(words) if !words.is_empty() => words,
-                Ok(_) => return Err("there is no command after the second colon".to_owned()),
-                Err(_) => return Err("a quote in the command is not closed".to_owned()),
-            },
-        };
+        let command = command.map(command::split).transpose()?.unwrap_or_default();
         Ok(Self { file: file.into(), out: out.into(), command })
     }
 }
@@ -161,13 +165,15 @@ struct Job {
     again: Option<Instant>,
     /// The last error that was logged. The same error is not logged again.
     error: Option<String>,
+    /// Why the last view gave no file: an error in the template, or a failed check.
+    rejection: Option<String>,
 }
 
 impl Job {
     fn new(spec: TemplateSpec) -> Self {
         // The command may have failed or been interrupted before a restart. Then it runs now.
         let is_due = !spec.command.is_empty() && atomic_file::is_due(&spec.out);
-        Self { spec, is_due, failures: 0, again: None, error: None }
+        Self { spec, is_due, failures: 0, again: None, error: None, rejection: None }
     }
 
     fn failed(&mut self, trouble: String) {
@@ -178,16 +184,52 @@ impl Job {
         self.error = Some(trouble);
     }
 
+    /// A new view or a new template can correct this error. Both cause another run, so no retry is needed.
+    fn reject(&mut self, trouble: String) {
+        if self.rejection.as_ref() != Some(&trouble) {
+            tracing::warn!(target: LOG, "{trouble}; {} stays as it is", self.spec.out.display());
+        }
+        self.rejection = Some(trouble);
+        if !self.is_due {
+            self.again = None;
+        }
+    }
+
+    /// Replaces the file if its content differs and passes its checks. Returns the size of the new file.
+    async fn update(
+        &self,
+        args: &TemplateArgs,
+        view: &AgentView,
+        resolver: &mut HostResolver,
+    ) -> Result<Option<usize>, UpdateError> {
+        let rendered = renderer::render(&self.spec.file, view, resolver).await;
+        let rendered = rendered.map_err(|error| UpdateError::Rejected(error.to_string()))?;
+        let staged = atomic_file::stage_if_changed(&self.spec.out, &rendered).map_err(UpdateError::Io)?;
+        let Some(staged) = staged else { return Ok(None) };
+        for check in args.check.iter().filter(|check| check.out == self.spec.out) {
+            check.run(staged.path(), args.command_timeout).await.map_err(UpdateError::Rejected)?;
+        }
+        staged.replace(!self.spec.command.is_empty()).map_err(UpdateError::Io)?;
+        Ok(Some(rendered.len()))
+    }
+
     fn succeeded(&mut self) {
-        if self.error.take().is_some() {
+        if self.error.take().is_some() && self.rejection.is_none() {
             tracing::info!(target: LOG, "{} is up to date again", self.spec.out.display());
         }
         (self.failures, self.again) = (0, None);
     }
 }
 
+/// Why a file was not brought up to date.
+enum UpdateError {
+    /// The template has an error, or the new file has failed a check.
+    Rejected(String),
+    Io(std::io::Error),
+}
+
 pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFailure> {
-    check(&args)?;
+    check(&args).await?;
     let signals = Signals::install();
     let signals =
         signals.map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
@@ -203,6 +245,7 @@ pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFa
         changes: news.subscribe(),
         ending: ending(signals),
         is_first: true,
+        resolver: HostResolver::default(),
         api: args.api.clone(),
     };
     if args.once || args.dry {
@@ -214,7 +257,7 @@ pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFa
 
 /// Refuses errors that a retry cannot correct: wrong options, an output file of two templates, and syntax errors in
 /// templates.
-fn check(args: &TemplateArgs) -> Result<(), CliFailure> {
+async fn check(args: &TemplateArgs) -> Result<(), CliFailure> {
     if args.settle_max < args.settle {
         return Err(CliFailure::new(Exit::Usage, "--settle-max is shorter than --settle"));
     }
@@ -224,7 +267,11 @@ fn check(args: &TemplateArgs) -> Result<(), CliFailure> {
             let (out, file) = (spec.out.display(), spec.file.display());
             return Err(CliFailure::new(Exit::Usage, format!("{out} would be made of {} and {file}", other.display())));
         }
-        render::check(&spec.file).map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
+        renderer::check(&spec.file).await.map_err(|error| CliFailure::new(Exit::Usage, error.to_string()))?;
+    }
+    if let Some(check) = args.check.iter().find(|check| !outs.contains_key(&check.out)) {
+        let text = format!("--check names {}, which is not the OUT of a template", check.out.display());
+        return Err(CliFailure::new(Exit::Usage, text));
     }
     Ok(())
 }
@@ -300,13 +347,14 @@ enum ViewError {
     Stale,
 }
 
-async fn read_view(api: &AgentClient) -> Result<Arc<TemplateData>, ViewError> {
+async fn read_view(api: &AgentClient) -> Result<AgentView, ViewError> {
     let (agent, view) = tokio::join!(api.read::<AgentJson>("/v2/agent"), api.read::<ViewJson>("/v2/view"));
     let (agent, view) = (agent.map_err(ViewError::Failed)?, view.map_err(ViewError::Failed)?);
     if view.stale {
         return Err(ViewError::Stale);
     }
-    Ok(Arc::new(TemplateData::of(&agent, &view)))
+    template_data::warn_of_invalid_addresses(&view);
+    Ok(AgentView { agent, view })
 }
 
 /// Creates the files and runs the commands.
@@ -317,6 +365,7 @@ struct TemplateRunner<'a> {
     changes: watch::Receiver<u64>,
     ending: watch::Receiver<bool>,
     is_first: bool,
+    resolver: HostResolver,
 }
 
 impl TemplateRunner<'_> {
@@ -354,18 +403,18 @@ impl TemplateRunner<'_> {
         if args.dry {
             return self.show(&scene).await;
         }
-        self.make(&scene).await;
+        self.make(args, &scene).await;
         self.run_due(args).await;
-        match self.jobs.iter().find_map(|job| job.error.clone()) {
+        match self.jobs.iter().find_map(|job| job.rejection.clone().or_else(|| job.error.clone())) {
             None => Ok(()),
             Some(trouble) => Err(CliFailure::new(Exit::Failed, trouble)),
         }
     }
 
-    async fn show(&self, scene: &Arc<TemplateData>) -> Result<(), CliFailure> {
+    async fn show(&mut self, scene: &AgentView) -> Result<(), CliFailure> {
         for job in &self.jobs {
             let TemplateSpec { file, out, .. } = &job.spec;
-            let rendered = render::render(file, scene);
+            let rendered = renderer::render(file, scene, &mut self.resolver).await;
             let rendered = rendered.map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
             if self.jobs.len() > 1 {
                 // The name of the file goes to standard error, because standard output may be redirected to a file.
@@ -402,7 +451,7 @@ impl TemplateRunner<'_> {
                         tracing::info!(target: LOG, "the view of the agent is up to date again");
                     }
                     failures = 0;
-                    self.make(&scene).await;
+                    self.make(args, &scene).await;
                     self.run_due(args).await;
                     self.notify_ready();
                     Some(Instant::now() + READ_EVERY)
@@ -452,32 +501,25 @@ impl TemplateRunner<'_> {
     }
 
     /// Creates each file from its template, and writes those that changed.
-    async fn make(&mut self, scene: &Arc<TemplateData>) {
+    async fn make(&mut self, args: &TemplateArgs, scene: &AgentView) {
         for job in &mut self.jobs {
-            let rendered = match render::render(&job.spec.file, scene) {
-                Ok(rendered) => rendered,
-                Err(error) => {
-                    let trouble = error.to_string();
-                    // A new view or a new template can correct this error. Both cause another run, so no retry is
-                    // needed.
-                    if job.error.as_ref() != Some(&trouble) {
-                        tracing::warn!(target: LOG, "{trouble}; {} stays as it is", job.spec.out.display());
-                    }
-                    job.error = Some(trouble);
-                    continue;
-                }
-            };
-            match atomic_file::replace_if_changed(&job.spec.out, &rendered, !job.spec.command.is_empty()) {
-                Ok(false) if job.is_due => {}
-                Ok(false) => job.succeeded(),
-                Ok(true) => {
+            let updated = job.update(args, scene, &mut self.resolver).await;
+            if updated.is_ok() {
+                // The log then says that the file is up to date again.
+                job.error = job.rejection.take().or(job.error.take());
+            }
+            match updated {
+                Ok(None) if job.is_due => {}
+                Ok(None) => job.succeeded(),
+                Ok(Some(bytes)) => {
                     job.is_due = !job.spec.command.is_empty();
                     job.succeeded();
-                    let text = format!("{} wrote {}, {} bytes", jsonl::now(), job.spec.out.display(), rendered.len());
+                    let text = format!("{} wrote {}, {bytes} bytes", jsonl::now(), job.spec.out.display());
                     // If the reader of standard output has gone, the message is not needed.
                     let _ = self.output.line(text).await;
                 }
-                Err(error) => {
+                Err(UpdateError::Rejected(trouble)) => job.reject(trouble),
+                Err(UpdateError::Io(error)) => {
                     if job.again.is_none_or(|again| again <= Instant::now()) {
                         job.failed(format!("{}: {error}", job.spec.out.display()));
                     }
@@ -617,8 +659,9 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let file = dir.path().join("x.j2");
         std::fs::write(&file, "one\n{% for x in %}\n").expect("it can be written");
-        let error = render::check(&file).expect_err("it is wrong").to_string();
+        let check = |file| render::check(file, render::read_source(file)?);
+        let error = check(&file).expect_err("it is wrong").to_string();
         assert!(error.contains("x.j2:2"), "{error}");
-        assert!(render::check(&dir.path().join("none.j2")).is_err());
+        assert!(render::read_source(&dir.path().join("none.j2")).is_err());
     }
 }

@@ -1,17 +1,18 @@
 //! Renders a template with the view of an agent. The only files that this module reads are templates.
 
 use std::fmt;
-use std::fs::File;
-use std::io::{Read as _, Write};
+use std::io::{self, Write};
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Component, Path};
 use std::sync::Arc;
 
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Kwargs, Serde, Value};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, context};
+use tidings_core::text_file::{TextFileError, read_text_file};
 use tidings_core::view::scope::LookupScope;
-use xxhash_rust::xxh3::xxh3_64;
 
+use super::names;
 use super::template_data::{TemplateData, TemplateInstance};
 
 /// Largest size in bytes of a template, and of each template that it includes.
@@ -23,22 +24,31 @@ const RENDERED_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The maximum number of steps of the template engine for one file. One line in a loop takes about ten steps.
 const STEPS_MAX: u64 = 50_000_000;
 
-/// Why a template could not be rendered. The text names the file, the line and the error.
-#[derive(Debug)]
-pub(super) struct RenderError(String);
-
-impl fmt::Display for RenderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
+/// Why a template could not be rendered.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum RenderError {
+    /// The text names the file, the line and the error.
+    #[error("{0}")]
+    Failed(String),
+    #[error("the template needs the addresses of host names")]
+    NeedsAddresses,
 }
 
 impl RenderError {
+    pub(super) fn at(path: &Path, what: impl fmt::Display) -> Self {
+        Self::Failed(format!("{}: {what}", path.display()))
+    }
+
     fn of(path: &Path, error: &Error) -> Self {
         // The innermost error is the one with the place where the template is wrong.
         let mut told = error;
         while let Some(cause) = std::error::Error::source(told).and_then(|cause| cause.downcast_ref::<Error>()) {
             told = cause;
+        }
+        if let Some(cause) = std::error::Error::source(told)
+            && cause.is::<Self>()
+        {
+            return Self::NeedsAddresses;
         }
         let file = match told.name() {
             None | Some(MAIN) => path.to_owned(),
@@ -51,21 +61,22 @@ impl RenderError {
             ErrorKind::OutOfFuel => "; does a loop not end?",
             _ => "",
         };
-        Self(format!("{}{line}: {}{detail}{hint}", file.display(), told.kind()))
+        Self::Failed(format!("{}{line}: {}{detail}{hint}", file.display(), told.kind()))
     }
 }
 
-/// Checks that the template can be read and has no syntax error.
-pub(super) fn check(path: &Path) -> Result<(), RenderError> {
-    prepared(path, &Arc::new(TemplateData::default()))?
-        .get_template(MAIN)
-        .map_err(|error| RenderError::of(path, &error))?;
-    Ok(())
+pub(super) fn read_source(path: &Path) -> Result<String, RenderError> {
+    read_text_file(path, TEMPLATE_BYTES_MAX).map_err(|error| RenderError::at(path, error))
+}
+
+/// Checks that the template has no syntax error.
+pub(super) fn check(path: &Path, source: String) -> Result<(), RenderError> {
+    prepared(path, source, &Arc::default()).map(drop)
 }
 
 /// Renders the template. The same template and the same view give the same bytes.
-pub(super) fn render(path: &Path, scene: &Arc<TemplateData>) -> Result<Vec<u8>, RenderError> {
-    let environment = prepared(path, scene)?;
+pub(super) fn render(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Vec<u8>, RenderError> {
+    let environment = prepared(path, source, scene)?;
     let template = environment.get_template(MAIN).map_err(|error| RenderError::of(path, &error))?;
     let mut rendered = BoundedBuffer(Vec::new());
     let seen = context! {
@@ -77,7 +88,7 @@ pub(super) fn render(path: &Path, scene: &Arc<TemplateData>) -> Result<Vec<u8>, 
     match ended {
         Ok(()) => Ok(rendered.0),
         Err(error) if error.kind() == ErrorKind::WriteFailure => {
-            Err(RenderError(format!("{}: the result has more than {RENDERED_BYTES_MAX} bytes", path.display())))
+            Err(RenderError::at(path, format!("the result has more than {RENDERED_BYTES_MAX} bytes")))
         }
         Err(error) => Err(RenderError::of(path, &error)),
     }
@@ -86,8 +97,7 @@ pub(super) fn render(path: &Path, scene: &Arc<TemplateData>) -> Result<Vec<u8>, 
 /// The name of the main template. Included templates have the names of their files.
 const MAIN: &str = "<template>";
 
-fn prepared(path: &Path, scene: &Arc<TemplateData>) -> Result<Environment<'static>, RenderError> {
-    let source = read(path).map_err(|error| RenderError(format!("{}: {error}", path.display())))?;
+fn prepared(path: &Path, source: String, scene: &Arc<TemplateData>) -> Result<Environment<'static>, RenderError> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_auto_escape_callback(|_| AutoEscape::None);
@@ -98,17 +108,9 @@ fn prepared(path: &Path, scene: &Arc<TemplateData>) -> Result<Environment<'stati
     let folder = path.parent().map(Path::to_owned).unwrap_or_default();
     environment.set_loader(move |name| include(&folder, name));
     add_functions(&mut environment, scene);
+    names::add_filters(&mut environment);
     environment.add_template_owned(MAIN, source).map_err(|error| RenderError::of(path, &error))?;
     Ok(environment)
-}
-
-fn read(path: &Path) -> std::io::Result<String> {
-    let mut text = String::new();
-    File::open(path)?.take(TEMPLATE_BYTES_MAX + 1).read_to_string(&mut text)?;
-    if text.len() as u64 > TEMPLATE_BYTES_MAX {
-        return Err(std::io::Error::other(format!("longer than {TEMPLATE_BYTES_MAX} bytes")));
-    }
-    Ok(text)
 }
 
 /// Reads a template that the main template includes. It must be in the same folder or below.
@@ -117,9 +119,9 @@ fn include(folder: &Path, name: &str) -> Result<Option<String>, Error> {
     if !is_below {
         return Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?} is not below the template's folder")));
     }
-    match read(&folder.join(name)) {
+    match read_text_file(&folder.join(name), TEMPLATE_BYTES_MAX) {
         Ok(text) => Ok(Some(text)),
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(TextFileError::Io(error)) if error.kind() == io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::new(ErrorKind::InvalidOperation, format!("{name:?}: {error}"))),
     }
 }
@@ -158,10 +160,22 @@ fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateDat
         })
     });
     environment.add_function("fail", |text: String| Err::<Value, _>(Error::new(ErrorKind::InvalidOperation, text)));
-    environment.add_filter("ident", |text: String| identifier(&text, '_', |c| c.is_ascii_alphanumeric() || c == '_'));
-    environment.add_filter("label", |text: String| {
-        identifier(&text.to_ascii_lowercase(), '-', |c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
-    });
+    let of = Arc::clone(scene);
+    environment.add_function("resolve", move |instance: &Value| resolve(&of, instance));
+}
+
+/// The template function `resolve`: the addresses of an instance as `IP:PORT`.
+fn resolve(scene: &TemplateData, instance: &Value) -> Result<Value, Error> {
+    let wrong = || Error::new(ErrorKind::InvalidOperation, "resolve takes an instance");
+    let host = instance.get_attr("host")?;
+    let host = host.as_str().ok_or_else(wrong)?;
+    let port = u16::try_from(instance.get_attr("port")?).map_err(|_| wrong())?;
+    let ips: Vec<IpAddr> = match (host.parse(), &scene.resolved) {
+        (Ok(ip), _) => vec![ip],
+        (_, Some(resolved)) => resolved.get(host).into_iter().flatten().copied().collect(),
+        (_, None) => return Err(Error::from(ErrorKind::InvalidOperation).with_source(RenderError::NeedsAddresses)),
+    };
+    Ok(ips.into_iter().map(|ip| SocketAddr::new(ip, port).to_string()).collect())
 }
 
 /// Reads the arguments `namespace` and `group` of a template function.
@@ -181,29 +195,17 @@ fn instances(scene: &TemplateData, service: Option<String>, more: &Kwargs) -> Re
     let is_healthy = more.get::<Option<bool>>("healthy")?.unwrap_or(true);
     more.assert_all_used()?;
     let is_wanted = |instance: &&TemplateInstance| {
-        service.as_ref().is_none_or(|service| instance.service == *service)
-            && zone.as_ref().is_none_or(|zone| instance.zone == *zone)
-            && tags.iter().all(|tag| instance.tags.contains(tag))
+        zone.as_ref().is_none_or(|zone| instance.zone == *zone) && tags.iter().all(|tag| instance.tags.contains(tag))
     };
     Ok(if is_healthy {
-        scene.callable(&scope).filter(is_wanted).map(value).collect()
+        scene.callable(service.as_deref(), &scope).filter(is_wanted).map(value).collect()
     } else {
-        scene.within(&scope).filter(is_wanted).map(value).collect()
+        scene.within(service.as_deref(), &scope).filter(is_wanted).map(value).collect()
     })
 }
 
 fn value(of: impl serde::Serialize) -> Value {
     Value::from(Serde(of))
-}
-
-/// Replaces every character for which `is_plain` returns false by `stand_in`. If this changes the text, a hash of the
-/// original is added, so that two different names stay different.
-fn identifier(text: &str, stand_in: char, is_plain: impl Fn(char) -> bool) -> String {
-    if !text.is_empty() && text.chars().all(&is_plain) {
-        return text.to_owned();
-    }
-    let plain: String = text.chars().map(|c| if is_plain(c) { c } else { stand_in }).collect();
-    format!("{plain}{stand_in}{:08x}", xxh3_64(text.as_bytes()) as u32)
 }
 
 /// A buffer that refuses more than [`RENDERED_BYTES_MAX`] bytes.
@@ -229,6 +231,10 @@ mod tests {
 
     use super::super::template_data::tests::{listed, scene};
     use super::*;
+
+    fn render(path: &Path, scene: &Arc<TemplateData>) -> Result<Vec<u8>, RenderError> {
+        super::render(path, read_source(path)?, scene)
+    }
 
     fn made(template: &str, scene: &TemplateData) -> Result<String, String> {
         let dir = tempfile::tempdir().expect("a temporary directory");
@@ -312,7 +318,7 @@ mod tests {
         let error = made(long, &two()).unwrap_err();
         assert!(error.contains("does a loop not end"), "{error}");
         let big = "x".repeat(TEMPLATE_BYTES_MAX as usize + 1);
-        assert!(made(&big, &two()).unwrap_err().contains("longer than"));
+        assert!(made(&big, &two()).unwrap_err().contains("limit of 1 MiB"));
     }
 
     #[test]

@@ -11,6 +11,7 @@ use tidings_core::records::Endpoint;
 use tidings_core::view::scope::LookupScope;
 
 use super::LOG;
+use super::resolver::ResolvedHosts;
 
 /// All data that a template can use.
 #[derive(Clone, Default, Debug)]
@@ -19,7 +20,10 @@ pub(super) struct TemplateData {
     pub(super) datacenter: String,
     pub(super) agent: TemplateMember,
     pub(super) members: Vec<TemplateMember>,
+    /// Sorted, and so grouped by service.
     pub(super) instances: Vec<TemplateInstance>,
+    /// `None` if the host names have not been resolved.
+    pub(super) resolved: Option<ResolvedHosts>,
 }
 
 /// A member, as templates see it.
@@ -83,13 +87,8 @@ impl TemplateData {
         let mut members: Vec<TemplateMember> = view.members.iter().map(member).collect();
         members.sort();
         let zones: BTreeMap<&str, &str> = members.iter().map(|one| (one.id.as_str(), one.zone.as_str())).collect();
-        let known = view.instances.len();
         let mut instances: Vec<TemplateInstance> =
             view.instances.iter().filter_map(|listed| instance(listed, &zones)).collect();
-        if instances.len() < known {
-            let left_out = known - instances.len();
-            tracing::warn!(target: LOG, left_out, "instances with an invalid address are left out of templates");
-        }
         instances.sort();
         Self {
             cluster: agent.cluster.to_string(),
@@ -97,18 +96,24 @@ impl TemplateData {
             agent: member(&agent.member),
             members,
             instances,
+            resolved: None,
         }
     }
 
-    /// Returns the instances in the namespace and group of `scope`.
-    pub(super) fn within(&self, scope: &LookupScope) -> impl Iterator<Item = &TemplateInstance> {
-        self.instances.iter().filter(|one| scope.takes(named(&one.namespace), named(&one.group)))
+    /// Returns the instances of one service or of all, in the namespace and group of `scope`.
+    pub(super) fn within(&self, service: Option<&str>, scope: &LookupScope) -> impl Iterator<Item = &TemplateInstance> {
+        let all = &self.instances[..];
+        let of_service = service.map_or(all, |service| {
+            let rest = &all[all.partition_point(|one| one.service.as_str() < service)..];
+            &rest[..rest.partition_point(|one| one.service == service)]
+        });
+        of_service.iter().filter(|one| scope.takes(named(&one.namespace), named(&one.group)))
     }
 
     /// Returns every service with an instance in `scope`, by name.
     pub(super) fn services(&self, scope: &LookupScope) -> BTreeMap<&str, TemplateService> {
         let mut services = BTreeMap::<&str, TemplateService>::new();
-        for instance in self.within(scope) {
+        for instance in self.within(None, scope) {
             let service = services.entry(&instance.service).or_default();
             service.name.clone_from(&instance.service);
             service.instances += 1;
@@ -121,13 +126,24 @@ impl TemplateData {
     }
 
     /// Returns the instances that get calls, as the agent says.
-    pub(super) fn callable(&self, scope: &LookupScope) -> impl Iterator<Item = &TemplateInstance> {
-        let services = self.services(scope);
-        let has_healthy: BTreeSet<String> =
-            services.values().filter(|service| service.healthy > 0).map(|service| service.name.clone()).collect();
+    pub(super) fn callable(
+        &self,
+        service: Option<&str>,
+        scope: &LookupScope,
+    ) -> impl Iterator<Item = &TemplateInstance> {
+        let has_healthy: BTreeSet<&String> =
+            self.within(service, scope).filter(|one| one.healthy).map(|one| &one.service).collect();
         let by_old_rule =
             move |one: &TemplateInstance| one.healthy || (one.kept && !has_healthy.contains(&one.service));
-        self.within(scope).filter(move |one| one.gets_calls.unwrap_or_else(|| by_old_rule(one)))
+        self.within(service, scope).filter(move |one| one.gets_calls.unwrap_or_else(|| by_old_rule(one)))
+    }
+}
+
+/// Logs how many instances of the view no template gets to see.
+pub(super) fn warn_of_invalid_addresses(view: &ViewJson) {
+    let left_out = view.instances.iter().filter(|listed| valid_address(&listed.record.address).is_none()).count();
+    if left_out > 0 {
+        tracing::warn!(target: LOG, left_out, "instances with an invalid address are left out of templates");
     }
 }
 
@@ -260,7 +276,7 @@ pub(super) mod tests {
             listed("db", "4", "10.0.0.4", gone),
         ];
         let scene = scene(&all);
-        assert_eq!(scene.callable(&LookupScope::new()).map(|i| i.id.as_str()).collect::<Vec<_>>(), ["3", "1"]);
+        assert_eq!(scene.callable(None, &LookupScope::new()).map(|i| i.id.as_str()).collect::<Vec<_>>(), ["3", "1"]);
         let db = &scene.services(&LookupScope::new())["db"];
         assert_eq!((db.instances, db.healthy, db.kept), (2, 0, 1));
     }
