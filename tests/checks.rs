@@ -8,6 +8,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU16, Ordering};
 use std::time::Duration;
 
+use axum::http::StatusCode;
+use rustls::version::{TLS12, TLS13};
+use serde_json::{Value, json};
 use support::PATIENCE;
 use support::members::{builder, member, soon, until};
 use support::polling::{eventually, poll};
@@ -18,6 +21,8 @@ use tidings_agent::checks::{
     AliasCheck, Check, CheckKind, CheckOutcome, CommandLine, GrpcCheck, HoldDown, HttpCheck, Level, OUTPUT_BYTES_MAX,
     TlsVerification, UdpCheck,
 };
+use tidings_agent::http::body::JsonBody;
+use tidings_agent::http::consul_check;
 use tidings_agent::services::{
     ExistingInstance, LocalCheck, LocalServiceError, LocalServices, Origin, ServiceDefinition,
 };
@@ -273,16 +278,108 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_service_that_passes_while_it_is_held_down_is_not_deregistered() {
+    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let runs = AtomicU16::new(0);
+    let mut check = Check::function(move || {
+        let is_first = runs.fetch_add(1, Ordering::SeqCst) == 0;
+        async move { if is_first { CheckOutcome::critical("ill") } else { CheckOutcome::passing("well") } }
+    });
+    let hold = Duration::from_secs(2);
+    check.hold_down = Some(HoldDown { falls: 1, within: PATIENCE, first: hold, longest: hold });
+    check.deregister_critical_after = Some(hold * 3 / 4);
+    register(&offers, "web", check.every(Duration::from_millis(20)).with_initial(Level::Passing)).await;
+    check_when(&offers, "service:web", |check| check.level == Level::Passing && &*check.output == "well").await;
+    assert!(offers.stats().held_down > 0);
+}
+
+/// Registers a check in Consul's format, and returns it with its first result.
+async fn first_result(offers: &LocalServices, definition: Value) -> Arc<LocalCheck> {
+    let check = consul_check(JsonBody::of(&definition).expect("it is an object")).expect("it is accepted");
+    let service = format!("web{}", offers.instances().len());
+    register(offers, &service, check).await;
+    check_when(offers, &format!("service:{service}"), |check| check.checked_ms.is_some()).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn targets_and_redirections_lead_where_they_lead_in_consul() {
+    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    // Redirects to the query, if there is one. Otherwise it repeats the request.
+    let app = axum::Router::new().fallback(async |request: axum::extract::Request| {
+        let status = if request.uri().query().is_some() { StatusCode::FOUND } else { StatusCode::OK };
+        let location = request.uri().query().unwrap_or_default().to_owned();
+        let credentials = request.headers().get("authorization").map(|value| value.to_str().expect("it is text"));
+        let said = format!("{} {} {}", request.method(), request.uri(), credentials.unwrap_or("anonymous"));
+        (status, [("location", location)], said)
+    });
+    let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+    let port = listener.local_addr().expect("it is bound").port();
+    let server = tokio::spawn(async move { axum::serve(listener, app).await });
+    let user = format!("http://user:p%40ss@127.0.0.1:{port}");
+    for (url, seen) in [
+        (format!("HTTP://:{port}"), "PUT / anonymous"),
+        (format!("http://:{port}/a b"), "PUT /a%20b anonymous"),
+        (format!("http://:{port}/a/b?ok/"), "GET /a/ok/ anonymous"),
+        (format!("http://:{port}/a/b?../ok"), "GET /ok anonymous"),
+        (format!("{user}/a?./ok"), "GET /ok Basic dXNlcjpwQHNz"),
+        (format!("{user}/a?//localhost:{port}/ok"), "GET /ok anonymous"),
+    ] {
+        let check = first_result(&offers, json!({ "http": url, "method": "PUT", "interval": "20ms" })).await;
+        assert!(check.level == Level::Passing && check.output.ends_with(seen), "{url}: {}", check.output);
+        assert!(!check.output.contains("p%40ss"), "{}", check.output);
+    }
+    let tcp = first_result(&offers, json!({ "tcp": format!(":{port}"), "interval": "20ms" })).await;
+    assert_eq!(tcp.level, Level::Passing, "{}", tcp.output);
+    server.abort();
+}
+
+/// A certificate that states version 1 of X.509, which `openssl x509 -req` makes and rcgen does not.
+fn version_1_certificate() -> rustls::sign::CertifiedKey {
+    let key = rcgen::KeyPair::generate().expect("a key");
+    let certificate = rcgen::CertificateParams::default().self_signed(&key).expect("a certificate");
+    let mut bytes = certificate.der().to_vec();
+    let version_3 = [0xa0, 3, 2, 1, 2];
+    let at = bytes.windows(version_3.len()).position(|field| field == version_3).expect("it has a version");
+    bytes[at + version_3.len() - 1] = 0;
+    let key = rustls::pki_types::PrivateKeyDer::try_from(key.serialize_der()).expect("it is a key");
+    let key = rustls::crypto::ring::sign::any_supported_type(&key).expect("it can sign");
+    rustls::sign::CertifiedKey::new(vec![bytes.into()], key)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_status_decides_at_a_server_with_an_old_certificate_that_sends_no_close_notify() {
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    for (version, status, level) in [(&TLS12, 200, Level::Passing), (&TLS13, 429, Level::Warning)] {
+        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let config = rustls::ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]);
+        let certificate = Arc::new(rustls::sign::SingleCertAndKey::from(version_1_certificate()));
+        let config = config.expect("they fit").with_no_client_auth().with_cert_resolver(certificate);
+        let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let url = format!("https://{}/", listener.local_addr().expect("it is bound"));
+        tokio::spawn(async move {
+            let mut stream =
+                tokio_rustls::TlsAcceptor::from(Arc::new(config)).accept(listener.accept().await?.0).await?;
+            let _ = stream.read(&mut [0; 1_024]).await?;
+            stream.write_all(format!("HTTP/1.0 {status} So\r\n\r\nthe body").as_bytes()).await?;
+            stream.flush().await
+        });
+        let check = first_result(&offers, json!({ "http": url, "tls_skip_verify": true, "interval": "1h" })).await;
+        assert!(check.level == level && check.output.ends_with("the body"), "{}", check.output);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_http_check_sends_its_request_and_evaluates_the_response() {
     let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let status = Arc::new(AtomicU16::new(200));
     let answer = Arc::clone(&status);
     let app = axum::Router::new().fallback(move |request: axum::extract::Request| {
-        let status = axum::http::StatusCode::from_u16(answer.load(Ordering::SeqCst)).expect("one of ours");
+        let status = StatusCode::from_u16(answer.load(Ordering::SeqCst)).expect("one of ours");
         let path = request.uri().path().to_owned();
         async move {
             if path == "/from" {
-                return (axum::http::StatusCode::FOUND, [("location", "/to")], String::new());
+                return (StatusCode::FOUND, [("location", "/to")], String::new());
             }
             let (parts, body) = request.into_parts();
             let body = axum::body::to_bytes(body, 1_000).await.expect("it is short");

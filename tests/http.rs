@@ -244,6 +244,57 @@ async fn consul_clients_can_register_check_and_deregister_a_service() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_times_of_a_check_are_those_of_consul_also_after_a_restart() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let start = async |name| {
+        let registry = member(name, &[]).await;
+        let offers = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.expect("it is read");
+        serve(registry, offers, plan())
+    };
+    let a = start("a").await;
+    let tcp = format!(":{}", a.url.rsplit(':').next().expect("it has a port"));
+    let checks = json!([
+        { "TCP": tcp, "Interval": "1s", "Timeout": "5s", "DeregisterCriticalServiceAfter": "5s" },
+        { "TCP": tcp, "Interval": 10, "TTL": "0s", "DeregisterCriticalServiceAfter": "8760h" },
+        { "TCP": tcp, "Interval": "2562047h", "DeregisterCriticalServiceAfter": "2562047h" },
+    ]);
+    a.put("/v1/agent/service/register", json!({ "Name": "web", "Checks": checks })).await;
+    let times = |agent: &Agent| {
+        [1, 2, 3].map(|number| {
+            let local = agent.offers.check(&format!("service:web:{number}")).expect("it is registered");
+            let deregister_after = local.check.deregister_critical_after.expect("it is set");
+            [local.check.interval, local.check.timeout, deregister_after].map(|span| span.as_secs())
+        })
+    };
+    let longest = 2_562_047 * 3_600;
+    let expected = [[1, 5, 60], [1, 10, 8_760 * 3_600], [longest, 10, longest]];
+    assert_eq!(times(&a), expected);
+    a.until("/v1/health/service/web?passing", |entries| entries[0].is_object()).await;
+    drop(a);
+    assert_eq!(times(&start("b").await), expected);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_check_without_values_is_no_check_and_an_impossible_port_is_refused() {
+    let a = agent("a", &[]).await;
+    for check in [json!({}), json!({ "HTTP": "", "TTL": null, "Interval": "0s", "TLSSkipVerify": false, "Args": [] })] {
+        a.put("/v1/agent/service/register", json!({ "Name": "web", "Check": check })).await;
+        assert_eq!(a.get("/v1/agent/checks").await.json(), json!({}));
+    }
+    for check in [
+        json!({ "HTTP": "http://user:secret@127.0.0.1:80800/" }),
+        json!({ "HTTP": "http://user:secret/x@127.0.0.1/" }),
+        json!({ "TCP": ":80800" }),
+        json!({ "GRPC": "localhost:80800/web" }),
+    ] {
+        let body = json!({ "Name": "web", "Check": check }).to_string();
+        let answer = a.send("PUT", "/v1/agent/service/register", &[], body).await;
+        let text = answer.text();
+        assert!(answer.status == 400 && text.contains("65535") && !text.contains("secret"), "{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_ends_only_the_polls_that_it_concerns() {
     let a = agent("a", &[]).await;
     let b = agent("b", &[&a]).await;

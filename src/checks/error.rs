@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tidings_core::records::Endpoint;
 
-use super::{CHECK_PARTS_MAX, CHECK_SPAN_MAX, SPAN_MIN};
+use super::{CHECK_PARTS_MAX, SPAN_MAX, SPAN_MIN, SPAN_YEARS_MAX};
 
 /// Why the definition of a check was refused. Nothing was registered or changed.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -49,7 +49,7 @@ pub enum CheckError {
         max: u64,
     },
     /// A duration is out of range.
-    #[error("{what} must be {SPAN_MIN:?} to {CHECK_SPAN_MAX:?}, not {value:?}")]
+    #[error("{what} must be {SPAN_MIN:?} to {SPAN_YEARS_MAX} years, not {value:?}")]
     Span {
         /// The name of the field.
         what: &'static str,
@@ -86,14 +86,15 @@ pub(super) fn check_parts(what: &'static str, count: usize) -> Result<(), CheckE
     if count > CHECK_PARTS_MAX { Err(CheckError::TooMany { what, count, limit: CHECK_PARTS_MAX }) } else { Ok(()) }
 }
 
-/// Checks that a duration is from [`SPAN_MIN`] to [`CHECK_SPAN_MAX`].
+/// Checks that a duration is from [`SPAN_MIN`] to [`SPAN_MAX`].
 pub(super) fn check_span(what: &'static str, value: Duration) -> Result<(), CheckError> {
-    if (SPAN_MIN..=CHECK_SPAN_MAX).contains(&value) { Ok(()) } else { Err(CheckError::Span { what, value }) }
+    if (SPAN_MIN..=SPAN_MAX).contains(&value) { Ok(()) } else { Err(CheckError::Span { what, value }) }
 }
 
 /// Checks that a text is `HOST:PORT`.
 pub(super) fn check_endpoint(what: &'static str, addr: &str) -> Result<(), CheckError> {
     let parsed: Result<Endpoint, _> = addr.parse();
-    let wrong = || CheckError::Value { what, value: addr.chars().take(64).collect(), allowed: "HOST:PORT" };
+    let allowed = "HOST:PORT, with a port up to 65535";
+    let wrong = || CheckError::Value { what, value: addr.chars().take(64).collect(), allowed };
     parsed.map(drop).map_err(|_| wrong())
 }

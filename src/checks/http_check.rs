@@ -7,12 +7,14 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::error::{check_bytes, check_parts};
+use super::url::{CheckUrl, without_user};
 use super::{CHECK_TEXT_BYTES_MAX, CheckError, TlsVerification};
 
 /// The request of an HTTP check. The `Debug` output contains no secrets.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HttpCheck {
-    /// The `http://` or `https://` URL. A user and password in it are sent as `Authorization` and never displayed.
+    /// The `http://` or `https://` URL. A user and password in it are decoded, sent as `Authorization`, and never
+    /// displayed. An empty host is 127.0.0.1.
     pub url: String,
     /// The HTTP method. `GET` by default.
     #[serde(default = "default_method")]
@@ -57,9 +59,9 @@ impl HttpCheck {
 
     pub(super) fn check(&self) -> Result<(), CheckError> {
         check_bytes("url", &self.url, CHECK_TEXT_BYTES_MAX)?;
-        if !["http://", "https://"].iter().any(|scheme| self.url.starts_with(scheme)) {
+        if let Err(fault) = CheckUrl::parse(&self.url) {
             let value = self.url_without_user().chars().take(64).collect();
-            return Err(CheckError::Value { what: "url", value, allowed: "http://... or https://..." });
+            return Err(CheckError::Value { what: "url", value, allowed: fault.allowed() });
         }
         let is_token = |c: char| c.is_ascii_alphanumeric() || "!#$%&'*+-.^_`|~".contains(c);
         if self.method.is_empty() || !self.method.chars().all(is_token) {
@@ -97,17 +99,6 @@ impl fmt::Debug for HttpCheck {
     }
 }
 
-/// Replaces the user and password in a URL by three dots.
-pub(crate) fn without_user(url: &str) -> Cow<'_, str> {
-    let start = url.find("://").map_or(0, |colon| colon + 3);
-    let (scheme, rest) = url.split_at(start);
-    let authority = rest.find(['/', '?', '#', '\\']).map_or(rest, |end| &rest[..end]);
-    match authority.rfind('@') {
-        Some(at) => Cow::Owned(format!("{scheme}...{}", &rest[at..])),
-        None => Cow::Borrowed(url),
-    }
-}
-
 /// The HTTP method of a saved check that does not contain a method.
 fn default_method() -> String {
     "GET".to_owned()
@@ -132,6 +123,8 @@ mod tests {
             ("http://h/a@b", "http://h/a@b"),
             ("http://h?to=a@b", "http://h?to=a@b"),
             ("user:secret@h", "...@h"),
+            ("//user:secret@h", "//...@h"),
+            ("http://user:sec/ret@h/", "http://...@h/"),
             ("/a@b", "/a@b"),
             ("no address", "no address"),
         ] {

@@ -9,6 +9,7 @@ mod kind;
 mod level_tracker;
 mod outcome;
 mod probe;
+mod url;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -20,11 +21,11 @@ use self::error::{check_bytes, check_span};
 
 pub use self::error::CheckError;
 pub use self::http_check::HttpCheck;
-pub(crate) use self::http_check::without_user;
 pub use self::kind::{AliasCheck, CheckKind, CommandLine, Function, GrpcCheck, TlsVerification, UdpCheck};
 pub(crate) use self::level_tracker::{LevelTracker, LevelUpdate};
 pub use self::outcome::{CheckOutcome, Level, OUTPUT_BYTES_MAX};
 pub(crate) use self::probe::{NotRun, run};
+pub(crate) use self::url::{EMPTY_HOST, without_user};
 
 /// Largest size of a check's id, and of its name, in bytes.
 pub const CHECK_NAME_BYTES_MAX: usize = 512;
@@ -41,7 +42,11 @@ pub const RESULTS_IN_A_ROW_MAX: u32 = 1_000;
 /// Shortest interval, timeout or time to live of a check.
 pub const SPAN_MIN: Duration = Duration::from_millis(20);
 
-/// Longest interval, timeout or time to live of a check.
+/// Longest of the times in a check. Consul's clients can send up to 292 years, and some do so to say "never".
+const SPAN_MAX: Duration = Duration::from_secs(SPAN_YEARS_MAX * 365 * 24 * 60 * 60);
+const SPAN_YEARS_MAX: u64 = 300;
+
+/// Longest time to live of a check that is the lease of a client.
 pub const CHECK_SPAN_MAX: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 /// Default time between the starts of two runs of a check.
@@ -89,7 +94,8 @@ pub struct Check {
     /// How a flapping check is damped; `None` if it is not. [`Check::new`] damps only checks that the agent runs at an
     /// interval.
     pub hold_down: Option<HoldDown>,
-    /// Deregisters the instance after the check has been critical for this long.
+    /// Deregisters the instance after the check has been critical for this long. A check that passes while it is damped
+    /// does not count as critical here.
     pub deregister_critical_after: Option<Duration>,
     /// Whether this is the lease of its instance: see [`Lease`](crate::services::Lease).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -284,11 +290,12 @@ mod tests {
             ("check id", Check::ttl(INTERVAL).with_id("a\nb")),
             ("check name", Check::ttl(INTERVAL).with_name(&"x".repeat(CHECK_NAME_BYTES_MAX + 1))),
             ("ttl", Check::ttl(Duration::ZERO)),
-            ("ttl", Check::ttl(CHECK_SPAN_MAX + INTERVAL)),
+            ("ttl", Check::ttl(SPAN_MAX + INTERVAL)),
             ("interval", Check::tcp("h:1").every(Duration::ZERO)),
             ("timeout", Check::tcp("h:1").within(Duration::ZERO)),
             ("tcp", Check::tcp("h")),
             ("url", Check::http("ftp://h")),
+            ("port", Check::http("http://h:80800/")),
             ("method", http(|http| http.method = "A B".into())),
             ("header name", http(|http| drop(http.headers.insert("a b".into(), vec![])))),
             ("header value", http(|http| drop(http.headers.insert("a".into(), vec!["\n".into()])))),

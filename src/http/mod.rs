@@ -36,6 +36,8 @@ pub use self::request_json::BODY_BYTES_MAX;
 pub use self::slow_clients::{WRITE_BYTES_MIN, WRITE_WAIT_MAX};
 pub use self::unfinished::BODIES_BYTES_MAX;
 // These are public under this path.
+#[doc(hidden)]
+pub use crate::api::consul::consul_check_ignored;
 pub use crate::api::consul::{consul_check, consul_service};
 #[cfg(feature = "etcd")]
 #[doc(hidden)]

@@ -116,6 +116,10 @@ impl CheckState {
             self.since_ms = unix_ms;
         }
         self.note_critical(now);
+        // A hold can be longer than the time until the deregistration, and must not remove an instance that works.
+        if update.remaining_hold.is_some() && outcome.level != Level::Critical {
+            self.critical_since = None;
+        }
         update
     }
 

@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use serde_json::Value;
 
 use crate::checks::{
-    AliasCheck, Check, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
+    AliasCheck, Check, CheckKind, CommandLine, EMPTY_HOST, GrpcCheck, HttpCheck, Level, SPAN_MIN, TlsVerification,
+    UdpCheck,
 };
 use crate::http::body::{BodyError, JsonBody};
 use crate::http::error_response::ErrorResponse;
@@ -19,6 +21,43 @@ const INTERVAL: Duration = Duration::from_secs(10);
 const TIMEOUT: Duration = Duration::from_secs(10);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Consul's shortest interval. It replaces only an interval that is too short for this agent too.
+const CONSUL_INTERVAL_MIN: Duration = Duration::from_secs(1);
+
+/// Consul raises a shorter time until a deregistration to this one. Programs rely on it: many ask for a few seconds,
+/// and need longer to start.
+const DEREGISTER_AFTER_MIN: Duration = Duration::from_secs(60);
+
+/// The fields that hold a command.
+const COMMAND_FIELDS: [&str; 3] = ["args", "scriptargs", "script"];
+
+/// The fields that give a check its kind. If it has several, the first one counts, as in Consul.
+const KIND_FIELDS: [&str; 10] =
+    ["ttl", "http", "tcp", "udp", "grpc", "args", "scriptargs", "script", "aliasservice", "aliasnode"];
+
+/// The other fields of a check that have an effect.
+const OTHER_FIELDS: [&str; 19] = [
+    "id",
+    "checkid",
+    "name",
+    "notes",
+    "serviceid",
+    "status",
+    "interval",
+    "timeout",
+    "successbeforepassing",
+    "failuresbeforewarning",
+    "failuresbeforecritical",
+    "deregistercriticalserviceafter",
+    "method",
+    "header",
+    "body",
+    "disableredirects",
+    "tlsskipverify",
+    "tlsservername",
+    "grpcusetls",
+];
+
 /// Converts a check in the configuration of a Consul agent. Unlike a check that a client registers, it may run a
 /// command.
 ///
@@ -28,10 +67,26 @@ pub fn consul_check(body: JsonBody<'_>) -> Result<Check, BodyError> {
     check(body, Origin::Program).map_err(|error| BodyError(error.text))
 }
 
+/// The fields of a check that have a value and no effect, each with the reason.
+#[doc(hidden)]
+pub fn consul_check_ignored(body: JsonBody<'_>) -> Vec<(&str, String)> {
+    let known = [&KIND_FIELDS[..], &OTHER_FIELDS].concat();
+    let unknown = body.unknown(&known).filter(|(_, value)| !is_blank(value));
+    let mut ignored: Vec<_> = unknown.map(|(key, _)| (key, "tidings has no counterpart".to_owned())).collect();
+    let mut kinds = kind_fields(body);
+    // The two fields of an alias belong together.
+    if let Some(first) = kinds.next().filter(|first| *first != "aliasservice") {
+        ignored.extend(kinds.map(|other| (other, format!("a check has one kind, and this one also has {first}"))));
+    }
+    ignored
+}
+
 /// Converts the checks in the registration of a service at the agent.
 pub(super) fn of_service(body: JsonBody<'_>) -> Result<Vec<Check>, ErrorResponse> {
     let mut checks = body.objects("check")?;
     checks.extend(body.objects("checks")?);
+    // Clients in Go and C# send a check without any value for a service that has none.
+    checks.retain(|said| said.unknown(&[]).any(|(_, value)| !is_blank(value)));
     checks.into_iter().map(|said| check(said, Origin::Client)).collect()
 }
 
@@ -81,13 +136,10 @@ pub(super) fn check(body: JsonBody<'_>, origin: Origin) -> Result<Check, ErrorRe
         check = check.with_initial(level);
     }
     if check.kind.runs_at_interval() {
-        let interval = body.duration("interval")?;
-        check = check.every(interval.unwrap_or(INTERVAL));
-        // Consul accepts a timeout above the interval, so that runs of a check can overlap. Here they never overlap,
-        // because the timeout is at most the interval.
+        let interval = body.duration("interval")?.unwrap_or(INTERVAL);
+        check.interval = if interval < SPAN_MIN { CONSUL_INTERVAL_MIN } else { interval };
         let default = if matches!(check.kind, CheckKind::Command(_)) { COMMAND_TIMEOUT } else { TIMEOUT };
-        check.timeout = body.duration("timeout")?.unwrap_or(default);
-        check.timeout = check.timeout.min(check.interval);
+        check.timeout = body.duration("timeout")?.unwrap_or(default).max(SPAN_MIN);
     }
     // 0 and 1 both mean that the first result counts.
     let count = |name| Ok::<_, ErrorResponse>(body.number(name, 1_000)?.map(|count| count.max(1) as u32));
@@ -96,7 +148,8 @@ pub(super) fn check(body: JsonBody<'_>, origin: Origin) -> Result<Check, ErrorRe
     check.failures_before_warning =
         count("failuresbeforewarning")?.or(critical).unwrap_or(check.failures_before_warning);
     check.failures_before_critical = critical.unwrap_or(check.failures_before_critical);
-    check.deregister_critical_after = body.duration("deregistercriticalserviceafter")?;
+    let deregister_after = body.duration("deregistercriticalserviceafter")?;
+    check.deregister_critical_after = deregister_after.map(|after| after.max(DEREGISTER_AFTER_MIN));
     check.check().map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
     Ok(check)
 }
@@ -112,12 +165,6 @@ fn with_name_and_notes(mut check: Check, body: JsonBody<'_>) -> Result<Check, Er
 }
 
 fn kind(body: JsonBody<'_>, origin: Origin) -> Result<CheckKind, ErrorResponse> {
-    let tls = || {
-        Ok::<_, ErrorResponse>(TlsVerification {
-            skips_verify: body.flag("tlsskipverify")?,
-            server_name: body.text("tlsservername")?.map(str::to_owned),
-        })
-    };
     // Before commands: Consul runs the command of a check with a DockerContainerID in that container.
     for (name, what) in [("h2ping", "H2PING"), ("dockercontainerid", "DockerContainerID"), ("osservice", "OSService")] {
         if body.text(name)?.is_some() {
@@ -125,66 +172,92 @@ fn kind(body: JsonBody<'_>, origin: Origin) -> Result<CheckKind, ErrorResponse> 
             return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
         }
     }
-    for command in ["args", "scriptargs", "script"] {
-        let is_there = match body.field(command) {
-            Some(serde_json::Value::Array(args)) => !args.is_empty(),
-            Some(serde_json::Value::String(text)) => !text.is_empty(),
-            other => other.is_some(),
-        };
-        if is_there && origin == Origin::Client {
-            let text = "a check that runs a command can only come from the agent's own configuration";
-            return Err(ErrorResponse::bad_request(text));
+    if origin == Origin::Client && kind_fields(body).any(|field| COMMAND_FIELDS.contains(&field)) {
+        let text = "a check that runs a command can only come from the agent's own configuration";
+        return Err(ErrorResponse::bad_request(text));
+    }
+    let Some(field) = kind_fields(body).next() else {
+        let text = "a check has one of TTL, HTTP, TCP, UDP, GRPC, AliasService and AliasNode";
+        return Err(ErrorResponse::bad_request(text));
+    };
+    let target = || body.text(field).map(Option::unwrap_or_default);
+    Ok(match field {
+        "ttl" => CheckKind::Ttl { ttl: body.duration(field)?.unwrap_or_default().max(SPAN_MIN) },
+        "http" => CheckKind::Http(http_check(body, target()?)?),
+        "tcp" => CheckKind::Tcp { addr: with_host(target()?) },
+        "udp" => CheckKind::Udp(UdpCheck { addr: with_host(target()?), payload: String::new(), must_answer: false }),
+        "grpc" => {
+            let target = target()?;
+            let (addr, service) = target.split_once('/').unwrap_or((target, ""));
+            let tls = if body.flag("grpcusetls")? { Some(verification(body)?) } else { None };
+            CheckKind::Grpc(GrpcCheck { addr: with_host(addr), service: service.to_owned(), tls })
         }
-        if is_there {
-            return Ok(CheckKind::Command(command_line(body, command)?));
-        }
+        "aliasservice" | "aliasnode" => CheckKind::Alias(AliasCheck {
+            instance: body.text("aliasservice")?.map(str::to_owned),
+            member: body.text("aliasnode")?.map(str::to_owned),
+        }),
+        command => CheckKind::Command(command_line(body, command)?),
+    })
+}
+
+/// Those of the [`KIND_FIELDS`] that have a value.
+fn kind_fields(body: JsonBody<'_>) -> impl Iterator<Item = &'static str> {
+    let has_value = move |field: &&str| match *field {
+        "ttl" => body.duration(field) != Ok(None),
+        field => body.field(field).is_some_and(|value| !is_blank(value)),
+    };
+    KIND_FIELDS.into_iter().filter(has_value)
+}
+
+/// Whether this is what a client sends for a field that its program has not set.
+fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::Bool(is_set) => !is_set,
+        Value::Number(number) => number.as_f64() == Some(0.0),
+        Value::String(text) => text.is_empty() || text == "0s",
+        Value::Array(values) => values.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
     }
-    if let Some(ttl) = body.duration("ttl")? {
-        return Ok(CheckKind::Ttl { ttl });
+}
+
+/// Completes `:PORT`.
+fn with_host(addr: &str) -> String {
+    if addr.rfind(':') == Some(0) { format!("{EMPTY_HOST}{addr}") } else { addr.to_owned() }
+}
+
+fn http_check(body: JsonBody<'_>, url: &str) -> Result<HttpCheck, BodyError> {
+    let (scheme, rest) = url.split_at(url.find("://").unwrap_or(0));
+    let mut http = HttpCheck::new(scheme.to_ascii_lowercase() + rest);
+    if let Some(method) = body.text("method")? {
+        method.clone_into(&mut http.method);
     }
-    if let Some(url) = body.text("http")? {
-        let mut http = HttpCheck::new(url);
-        if let Some(method) = body.text("method")? {
-            method.clone_into(&mut http.method);
-        }
-        for (name, values) in body.entries("header")? {
-            let values = match values {
-                serde_json::Value::String(value) => vec![value.clone()],
-                serde_json::Value::Array(values) => {
-                    values.iter().filter_map(|value| value.as_str().map(str::to_owned)).collect()
-                }
-                _ => return Err(ErrorResponse::bad_request("Header is a map of lists of texts")),
-            };
-            http.headers.insert(name.to_owned(), values);
-        }
-        body.text("body")?.unwrap_or_default().clone_into(&mut http.body);
-        http.follows_redirects = !body.flag("disableredirects")?;
-        http.tls = tls()?;
-        return Ok(CheckKind::Http(http));
+    for (name, values) in body.entries("header")? {
+        let values = values.as_array().map_or(std::slice::from_ref(values), Vec::as_slice);
+        let texts = values.iter().filter(|value| !value.is_null()).map(|value| match value {
+            Value::String(text) => Ok(text.clone()),
+            Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
+            _ => Err(BodyError("Header is a map of lists of texts".to_owned())),
+        });
+        http.headers.insert(name.to_owned(), texts.collect::<Result<_, _>>()?);
     }
-    if let Some(addr) = body.text("tcp")? {
-        return Ok(CheckKind::Tcp { addr: addr.to_owned() });
-    }
-    if let Some(addr) = body.text("udp")? {
-        return Ok(CheckKind::Udp(UdpCheck { addr: addr.to_owned(), payload: String::new(), must_answer: false }));
-    }
-    if let Some(target) = body.text("grpc")? {
-        let (addr, service) = target.split_once('/').unwrap_or((target, ""));
-        let tls = if body.flag("grpcusetls")? { Some(tls()?) } else { None };
-        return Ok(CheckKind::Grpc(GrpcCheck { addr: addr.to_owned(), service: service.to_owned(), tls }));
-    }
-    let (instance, member) = (body.text("aliasservice")?, body.text("aliasnode")?);
-    if instance.is_some() || member.is_some() {
-        let owned = |text: Option<&str>| text.map(str::to_owned);
-        return Ok(CheckKind::Alias(AliasCheck { instance: owned(instance), member: owned(member) }));
-    }
-    Err(ErrorResponse::bad_request("a check has one of TTL, HTTP, TCP, UDP, GRPC, AliasService and AliasNode"))
+    body.text("body")?.unwrap_or_default().clone_into(&mut http.body);
+    http.follows_redirects = !body.flag("disableredirects")?;
+    http.tls = verification(body)?;
+    Ok(http)
+}
+
+fn verification(body: JsonBody<'_>) -> Result<TlsVerification, BodyError> {
+    Ok(TlsVerification {
+        skips_verify: body.flag("tlsskipverify")?,
+        server_name: body.text("tlsservername")?.map(str::to_owned),
+    })
 }
 
 /// The command of a check: a list of words, or a text for the shell.
 fn command_line(body: JsonBody<'_>, name: &str) -> Result<CommandLine, ErrorResponse> {
     let words = match body.field(name) {
-        Some(serde_json::Value::String(script)) => vec!["sh", "-c", script.as_str()],
+        Some(Value::String(script)) => vec!["sh", "-c", script.as_str()],
         _ => body.texts(name)?,
     };
     let (program, args) = words.split_first().map_or(("", &[][..]), |(program, args)| (*program, args));
@@ -199,7 +272,7 @@ mod tests {
 
     #[test]
     fn a_check_is_read_in_every_spelling_and_kind() {
-        let read = |value: serde_json::Value| check(JsonBody::of(&value).unwrap(), Origin::Client);
+        let read = |value: Value| check(JsonBody::of(&value).unwrap(), Origin::Client);
         let ttl = read(json!({"TTL": "15s", "DeregisterCriticalServiceAfter": "90m", "status": "passing"})).unwrap();
         assert_eq!(ttl.kind, CheckKind::Ttl { ttl: Duration::from_secs(15) });
         assert_eq!(ttl.deregister_critical_after, Some(Duration::from_secs(5_400)));
@@ -209,7 +282,7 @@ mod tests {
         assert_eq!((grpc.addr.as_str(), grpc.service.as_str(), grpc.tls.is_some()), ("127.0.0.1:5000", "web", true));
         let http = json!({"http": "http://h/", "interval": "1m", "timeout": "2m", "header": {"X-A": ["b"]}});
         let http = read(http).unwrap();
-        assert_eq!((http.interval, http.timeout), (Duration::from_secs(60), Duration::from_secs(60)));
+        assert_eq!((http.interval, http.timeout), (Duration::from_secs(60), Duration::from_secs(120)));
         let slow = read(json!({"tcp": "h:1", "interval": "1m"})).unwrap();
         assert_eq!(slow.timeout, Duration::from_secs(10), "the default of Consul");
         let CheckKind::Http(http) = http.kind else { panic!("another kind") };
@@ -219,9 +292,8 @@ mod tests {
 
     #[test]
     fn commands_and_nothing_at_all_are_no_checks() {
-        let read = |value: serde_json::Value| {
-            check(JsonBody::of(&value).unwrap(), Origin::Client).map_err(|refusal| refusal.status)
-        };
+        let read =
+            |value: Value| check(JsonBody::of(&value).unwrap(), Origin::Client).map_err(|refusal| refusal.status);
         assert_eq!(read(json!({"args": ["sh", "-c", "true"], "interval": "1s"})), Err(StatusCode::BAD_REQUEST));
         assert_eq!(read(json!({"Script": "true", "ttl": "1s"})), Err(StatusCode::BAD_REQUEST));
         assert_eq!(read(json!({"name": "x"})), Err(StatusCode::BAD_REQUEST));

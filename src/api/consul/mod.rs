@@ -28,7 +28,7 @@ use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
 use crate::catalog::spellings::Spellings;
 use crate::http::error_response::{ErrorResponse, check_service, with_type};
-pub use check_definition::consul_check;
+pub use check_definition::{consul_check, consul_check_ignored};
 use conversion::ConsulShapes;
 use digest::digest;
 use query::ConsulQuery;

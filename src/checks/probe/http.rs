@@ -7,13 +7,13 @@ use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, COOKIE, HOST, HeaderName, HeaderValue, LOCATION, PROXY_AUTHORIZATION};
-use hyper::http::uri::{Scheme, Uri};
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::{NotRun, RunError, tls};
+use crate::checks::url::{CheckUrl, UrlOrigin};
 use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX, without_user};
 
 /// The maximum number of redirections that one run follows.
@@ -39,20 +39,19 @@ pub(super) async fn probe(http: &HttpCheck) -> Result<CheckOutcome, NotRun> {
 
 /// Sends the request and follows redirections. Returns the status and the start of the body of the last response.
 async fn follow(http: &HttpCheck) -> Result<(StatusCode, Vec<u8>), RunError> {
-    let mut uri: Uri = http.url.parse().map_err(|error| format!("the URL is invalid: {error}"))?;
+    let first = CheckUrl::parse(&http.url).map_err(|fault| format!("the URL is not {}", fault.allowed()))?;
     let mut method = Method::from_bytes(http.method.as_bytes()).map_err(|error| error.to_string())?;
-    let first = uri.clone();
+    let mut url = first.clone();
     for _ in 0..=REDIRECTS_MAX {
-        let request = request(http, &uri, &method, &first)?;
-        let (status, location, body) = exchange(http, &uri, request).await?;
+        let request = request(http, &url, &method, &first)?;
+        let (status, location, body) = exchange(http, &url.origin, request).await?;
         let Some(location) = location.filter(|_| http.follows_redirects && is_redirect(status)) else {
             return Ok((status, body));
         };
-        uri =
-            resolve(&uri, &location).ok_or_else(|| format!("{status} leads nowhere: {:?}", without_user(&location)))?;
-        let asks_anew = status == StatusCode::SEE_OTHER
-            || (method == Method::POST && matches!(status, StatusCode::FOUND | StatusCode::MOVED_PERMANENTLY));
-        if asks_anew && method != Method::HEAD {
+        url = url.resolve(&location).map_err(|_| format!("{status} leads nowhere: {:?}", without_user(&location)))?;
+        // As in Go, and so in Consul.
+        let keeps_method = matches!(status, StatusCode::TEMPORARY_REDIRECT | StatusCode::PERMANENT_REDIRECT);
+        if !keeps_method && method != Method::HEAD {
             method = Method::GET;
         }
     }
@@ -63,54 +62,26 @@ fn is_redirect(status: StatusCode) -> bool {
     matches!(status.as_u16(), 301 | 302 | 303 | 307 | 308)
 }
 
-/// Returns the address that a `Location` header leads to. The header holds a URL or a path. `None` if it is invalid or
-/// not HTTP.
-fn resolve(from: &Uri, location: &str) -> Option<Uri> {
-    let to: Uri = location.parse().ok()?;
-    if to.scheme().is_some() {
-        return matches!(to.scheme_str(), Some("http" | "https")).then_some(to);
-    }
-    let path = match location.as_bytes().first()? {
-        b'/' => location.to_owned(),
-        _ => {
-            let base = from.path().rsplit_once('/').map_or("", |(base, _)| base);
-            format!("{base}/{location}")
-        }
-    };
-    Uri::builder().scheme(from.scheme()?.clone()).authority(from.authority()?.clone()).path_and_query(path).build().ok()
-}
-
-/// Identifies the server of an address by scheme, host and port. Returns whether it uses TLS, the host and the port.
-fn server(uri: &Uri) -> (bool, String, u16) {
-    let is_tls = uri.scheme() == Some(&Scheme::HTTPS);
-    let port = uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
-    (is_tls, uri.host().unwrap_or_default().to_ascii_lowercase(), port)
-}
-
-/// Splits the authority of an address into `USER:PASSWORD`, if there is one, and `HOST:PORT`.
-fn user_and_host(uri: &Uri) -> Option<(Option<&str>, &str)> {
-    let authority = uri.authority()?.as_str();
-    Some(authority.rsplit_once('@').map_or((None, authority), |(user, host)| (Some(user), host)))
-}
-
-/// Builds the request for `uri`. If `uri` is on another server than the `first` address, the request contains neither
+/// Builds the request for `url`. If `url` is on another server than the `first` address, the request contains neither
 /// the credentials nor the headers of [`CREDENTIAL_HEADERS`].
-fn request(http: &HttpCheck, uri: &Uri, method: &Method, first: &Uri) -> Result<Request<Full<Bytes>>, String> {
-    let is_for_us = server(uri) == server(first);
-    let path = uri.path_and_query().map_or("/", |path| path.as_str());
-    let (_, host) = user_and_host(uri).ok_or("the address has no host")?;
-    let user = user_and_host(first).and_then(|(user, _)| user).filter(|_| is_for_us);
+fn request(
+    http: &HttpCheck,
+    url: &CheckUrl,
+    method: &Method,
+    first: &CheckUrl,
+) -> Result<Request<Full<Bytes>>, String> {
+    let is_for_us = url.origin == first.origin;
     let body = if *method == Method::GET && http.method != "GET" { Bytes::new() } else { http.body.clone().into() };
     let mut request = Request::new(Full::new(body));
     *request.method_mut() = method.clone();
-    *request.uri_mut() = path.parse().map_err(|error| format!("the path is invalid: {error}"))?;
+    *request.uri_mut() = url.request_target().parse().map_err(|error| format!("the path is invalid: {error}"))?;
     let headers = request.headers_mut();
     let text = |value: &str| HeaderValue::from_str(value).map_err(|error| error.to_string());
-    headers.insert("host", text(host)?);
+    headers.insert("host", text(&url.origin.host_header())?);
     headers.insert("user-agent", HeaderValue::from_static(concat!("tidings/", env!("CARGO_PKG_VERSION"))));
     headers.insert("accept", HeaderValue::from_static("text/plain, text/*, */*"));
-    if let Some(user) = user {
-        let credentials = data_encoding::BASE64.encode(user.as_bytes());
+    if let Some(credentials) = first.credentials().filter(|_| is_for_us) {
+        let credentials = data_encoding::BASE64.encode(&credentials);
         headers.insert(AUTHORIZATION, text(&format!("Basic {credentials}"))?);
     }
     for (name, values) in &http.headers {
@@ -130,11 +101,14 @@ fn request(http: &HttpCheck, uri: &Uri, method: &Method, first: &Uri) -> Result<
 
 type HttpCheckResponse = (StatusCode, Option<String>, Vec<u8>);
 
-async fn exchange(http: &HttpCheck, uri: &Uri, request: Request<Full<Bytes>>) -> Result<HttpCheckResponse, RunError> {
-    let (is_tls, host, port) = server(uri);
-    let host = host.trim_start_matches('[').trim_end_matches(']');
-    let stream = TcpStream::connect((host, port)).await.map_err(|error| RunError::of(&error))?;
-    let answer = if is_tls {
+async fn exchange(
+    http: &HttpCheck,
+    to: &UrlOrigin,
+    request: Request<Full<Bytes>>,
+) -> Result<HttpCheckResponse, RunError> {
+    let host = to.host.trim_start_matches('[').trim_end_matches(']');
+    let stream = TcpStream::connect((host, to.port)).await.map_err(|error| RunError::of(&error))?;
+    let answer = if to.is_tls {
         let stream = tls::connect(&http.tls, host, stream, &[b"http/1.1"]).await?;
         send_request(TokioIo::new(stream), request).await
     } else {
@@ -151,8 +125,9 @@ where
         hyper::client::conn::http1::handshake(stream).await.map_err(|error| error.to_string())?;
     let mut exchange = pin!(async {
         let response = sender.send_request(request).await.map_err(|error| with_cause(&error))?;
-        let location = response.headers().get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned);
-        Ok((response.status(), location, read_start(response).await?))
+        let location = response.headers().get(LOCATION).filter(|value| !value.is_empty());
+        let location = location.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
+        Ok((response.status(), location, read_start(response).await))
     });
     tokio::select! {
         biased;
@@ -163,17 +138,18 @@ where
 }
 
 /// Reads at most [`OUTPUT_BYTES_MAX`] bytes of the body. Does not wait for the rest.
-async fn read_start(mut response: Response<Incoming>) -> Result<Vec<u8>, String> {
+///
+/// An error only ends the body, because the status decides. Many servers close TLS without `close_notify`.
+async fn read_start(mut response: Response<Incoming>) -> Vec<u8> {
     let mut body = Vec::new();
-    while let Some(frame) = response.frame().await {
-        let frame = frame.map_err(|error| with_cause(&error))?;
+    while let Some(Ok(frame)) = response.frame().await {
         let data = frame.data_ref().map_or(&[][..], |data| data);
         body.extend_from_slice(&data[..data.len().min(OUTPUT_BYTES_MAX - body.len())]);
         if body.len() == OUTPUT_BYTES_MAX {
             break;
         }
     }
-    Ok(body)
+    body
 }
 
 fn with_cause(error: &dyn std::error::Error) -> String {
@@ -185,29 +161,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_redirection_leads_to_an_address_or_a_path() {
-        let from: Uri = "http://h:8080/a/b?c".parse().unwrap();
-        let to = |location: &str| resolve(&from, location).map(|uri| uri.to_string());
-        assert_eq!(to("https://other/x"), Some("https://other/x".into()));
-        assert_eq!(to("/x?y"), Some("http://h:8080/x?y".into()));
-        assert_eq!(to("x"), Some("http://h:8080/a/x".into()));
-        assert_eq!(to("ftp://other/x"), None);
-        assert_eq!(to(""), None);
-    }
-
-    #[test]
     fn credentials_are_not_sent_to_another_server() {
         let mut http = HttpCheck::new("http://user:secret@h/");
         http.headers.insert("Authorization".into(), vec!["Bearer x".into()]);
         http.headers.insert("X-Mine".into(), vec!["1".into(), "2".into()]);
-        let first: Uri = http.url.parse().unwrap();
-        let to = |http: &HttpCheck, uri: &str| request(http, &uri.parse().unwrap(), &Method::GET, &first).unwrap();
+        let first = CheckUrl::parse(&http.url).unwrap();
+        let to =
+            |http: &HttpCheck, uri: &str| request(http, &first.resolve(uri).unwrap(), &Method::GET, &first).unwrap();
         let ours = to(&http, &http.url);
         assert_eq!(
             (&ours.headers()["host"], &ours.headers()["authorization"]),
             (&"h".parse().unwrap(), &"Bearer x".parse().unwrap())
         );
-        for other in ["http://other/", "https://h/", "http://h:8080/", "http://thief:x@other/"] {
+        for other in ["http://other/", "https://h/", "http://h:8080/", "http://thief:x@other/", "//other/"] {
             let other = to(&http, other);
             assert!(!other.headers().contains_key("authorization"), "{other:?}");
             assert_eq!(other.headers().get_all("x-mine").iter().count(), 2);
