@@ -2,6 +2,7 @@
 
 pub mod support;
 
+use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::process::Stdio;
 
@@ -9,6 +10,7 @@ use serde_json::Value;
 use support::blocking::{eventually, poll};
 use support::cluster;
 use support::process::{ANY_PORT, Process, node, outcome, output, tidings};
+use support::request::request;
 
 /// The second key of a key rotation. Its id is 34.
 const SECOND_KEY: &str = "tdk1_BwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwdLsG-O";
@@ -506,6 +508,83 @@ fn a_config_check_accepts_and_refuses_the_services_that_a_node_does() {
     let (code, _, stderr) = check(&service.repeat(2));
     assert_eq!(code, Some(2), "{stderr}");
     assert!(stderr.contains("two services have the id"), "{stderr}");
+}
+
+/// Imports a file with these bytes. Returns exit code, standard output, standard error.
+fn import(content: impl AsRef<[u8]>, more: &[&str]) -> (Option<i32>, String, String) {
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(file.path(), content).expect("it is written");
+    output(tidings(&["import", "consul"]).arg(file.path()).args(more))
+}
+
+#[test]
+fn an_agent_starts_with_the_services_and_check_ids_that_consul_would_have() {
+    let (code, tables, notes) = import(
+        r#"
+        service { name = "last" port = 2 }
+        services { name = "last" port = 1 check { id = "stays" ttl = "1h" } }
+        services = [
+            { name = "one" port = 3 check { ttl = "8760h" } weights { passing = 10 } },
+            { name = "three" port = 4 check { ttl = "1h" } checks = [{ h2ping = "h:1" }, { alias_service = "one" }] },
+            { name = "a" check { id = "shared" ttl = "1h" } tagged_addresses "lan" { address = "h" port = 6 } },
+            { name = "b" port = 7 check { id = "shared" ttl = "1h" } meta = [{ team = "shop" }] },
+        ]
+        check { name = "beat" service_id = "one" ttl = "1h" deregister_critical_service_after = "5s" }
+        "#,
+        &[],
+    );
+    assert_eq!((code, notes.lines().count()), (Some(0), 3), "{notes}");
+    for line in ["warning_weight = 1", r#"deregister_after = "60s""#, r#""lan" = "h:6""#, r#""team" = "shop""#] {
+        assert!(tables.contains(line), "{line}: {tables}");
+    }
+    let file = tempfile::NamedTempFile::new().expect("a temporary file");
+    std::fs::write(file.path(), tables).expect("it is written");
+    let config = file.path().to_str().expect("a plain path");
+    let (_agent, http) = Process::agent("a", &["--config", config, "--bind", ANY_PORT, "--http", ANY_PORT]);
+    let get = |path: &str| -> Value {
+        serde_json::from_str(&request(&http, "GET", path, "", &Value::Null).expect("an answer").1).expect("JSON")
+    };
+    assert_eq!(get("/v1/agent/services")["last"]["Port"], 2);
+    let checks = get("/v1/agent/checks");
+    let text =
+        |check: &Value| format!("{} {} {}", check["CheckID"], check["ServiceID"], check["Type"]).replace('"', "");
+    assert_eq!(
+        checks.as_object().expect("a map").values().map(text).collect::<BTreeSet<_>>(),
+        BTreeSet::from(
+            [
+                "beat one ttl",
+                "service:one one ttl",
+                "service:three:2 three alias",
+                "service:three:3 three ttl",
+                "shared b ttl",
+                "stays last ttl"
+            ]
+            .map(String::from)
+        )
+    );
+}
+
+#[test]
+fn a_strict_import_fails_and_prints_no_tables_if_anything_is_left_out() {
+    let whole = r#"{"service": {"name": "web", "port": 80, "check": {"ttl": "9s"}}}"#;
+    assert_eq!(import(whole, &["--strict"]), import(whole, &[]));
+    let partial = whole.replace(r#""ttl""#, r#""http": "http://user:secret@h/", "ttl""#);
+    assert_eq!(import(&partial, &[]).0, Some(0));
+    let (code, tables, notes) = import(&partial, &["--strict"]);
+    assert_eq!((code, tables.as_str()), (Some(1), ""));
+    assert!(notes.contains("http: not imported") && !notes.contains("secret"), "{notes}");
+}
+
+#[test]
+fn an_import_reads_files_of_windows_and_refuses_endless_ones() {
+    let clean = "service {\n  name = \"web\"\n}\n";
+    let windows = format!("\u{feff}{}", clean.replace('\n', "\r\n"));
+    let utf_16: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_eq!([import(windows, &[]), import(utf_16, &[])], [import(clean, &[]), import(clean, &[])]);
+    let (code, _, error) = import(format!("/* {clean}"), &[]);
+    assert!(code == Some(1) && error.contains("line 1: expected */"), "{error}");
+    let (code, _, error) = run(&["import", "consul", "/dev/zero"]);
+    assert!(code == Some(1) && error.contains("4 MiB"), "{error}");
 }
 
 #[test]

@@ -14,10 +14,12 @@ pub(crate) struct HclError {
     expected: &'static str,
 }
 
-/// Converts HCL to JSON. A key that occurs several times becomes a list.
+/// Converts HCL to JSON. The blocks and lists of a key that occurs several times become one list. Of other values, the
+/// last one counts.
 pub(crate) fn parse(text: &str) -> Result<Value, HclError> {
     let mut parser = Parser { rest: text, depth: 0 };
     parser.object("").map_err(|expected| {
+        let expected = if parser.rest.starts_with("/*") { "*/ at the end of the comment" } else { expected };
         let read = &text[..text.len() - parser.rest.len()];
         HclError { line: read.matches('\n').count() + 1, expected }
     })
@@ -32,16 +34,17 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    /// Skips white space and comments.
+    /// Skips white space and comments. Stops before a comment without an end, where no token fits.
     fn skip(&mut self) {
         loop {
             self.rest = self.rest.trim_start();
-            let end = match self.rest {
-                rest if rest.starts_with('#') || rest.starts_with("//") => "\n",
-                rest if rest.starts_with("/*") => "*/",
-                _ => return,
-            };
-            self.rest = self.rest.split_once(end).map_or("", |(_, rest)| rest);
+            if self.rest.starts_with('#') || self.rest.starts_with("//") {
+                self.rest = self.rest.split_once('\n').map_or("", |(_, rest)| rest);
+            } else if let Some((_, rest)) = self.rest.strip_prefix("/*").and_then(|comment| comment.split_once("*/")) {
+                self.rest = rest;
+            } else {
+                return;
+            }
         }
     }
 
@@ -63,29 +66,45 @@ impl<'a> Parser<'a> {
     fn object(&mut self, end: &str) -> Parsed<Value> {
         let mut object = Map::new();
         while !self.ends(end) {
-            let key = if self.rest.starts_with('"') { self.string()? } else { self.word("a key")?.to_owned() };
-            if !self.eat("=") && !self.rest.starts_with('{') {
-                return Err("= or { after the key");
-            }
-            let value = self.value()?;
+            let key = self.key("a key")?;
+            let value = if self.eat("=") { self.value()? } else { self.block()? };
             match object.get_mut(&key) {
-                None => drop(object.insert(key, value)),
-                Some(Value::Array(values)) => match value {
-                    Value::Array(more) => values.extend(more),
-                    one => values.push(one),
-                },
-                Some(first) => *first = Value::Array(vec![first.take(), value]),
+                Some(earlier @ (Value::Array(_) | Value::Object(_))) => {
+                    let mut values = into_list(earlier.take());
+                    values.extend(into_list(value));
+                    *earlier = Value::Array(values);
+                }
+                _ => drop(object.insert(key, value)),
             }
             self.eat(",");
         }
         Ok(Value::Object(object))
     }
 
-    fn value(&mut self) -> Parsed<Value> {
-        self.depth += 1;
-        if self.depth > DEPTH_MAX {
-            return Err("fewer nested objects and lists");
+    fn key(&mut self, expected: &'static str) -> Parsed<String> {
+        if self.rest.starts_with('"') { self.string() } else { self.word(expected).map(str::to_owned) }
+    }
+
+    /// Reads what follows a key without `=`. `a "b" { }` is the same as `a { b { } }`.
+    fn block(&mut self) -> Parsed<Value> {
+        self.skip();
+        if self.rest.starts_with('{') {
+            return self.value();
         }
+        self.descend()?;
+        let label = self.key("= or { after the key")?;
+        let block = self.block()?;
+        self.depth -= 1;
+        Ok(Value::Object(Map::from_iter([(label, block)])))
+    }
+
+    fn descend(&mut self) -> Parsed<()> {
+        self.depth += 1;
+        if self.depth > DEPTH_MAX { Err("fewer nested objects and lists") } else { Ok(()) }
+    }
+
+    fn value(&mut self) -> Parsed<Value> {
+        self.descend()?;
         let value = if self.eat("{") {
             self.object("}")?
         } else if self.eat("[") {
@@ -168,6 +187,13 @@ impl<'a> Parser<'a> {
     }
 }
 
+fn into_list(value: Value) -> Vec<Value> {
+    match value {
+        Value::Array(values) => values,
+        one => vec![one],
+    }
+}
+
 /// The character that an escape sequence stands for. The backslash was read already.
 fn escaped(characters: &mut std::str::CharIndices<'_>) -> Option<char> {
     let digits = match characters.next()?.1 {
@@ -200,6 +226,8 @@ mod tests {
             ("a { b = \"c\", d = -1.5 e = true }", json!({ "a": { "b": "c", "d": -1.5, "e": true } })),
             ("\"a\" = { \"b c\" = [1, [\"2\"], { d = 3 },] }", json!({ "a": { "b c": [1, ["2"], { "d": 3 }] } })),
             ("a { }\na { b-c.d = 1 }\r\na = [2]", json!({ "a": [{}, { "b-c.d": 1 }, 2] })),
+            ("a { }\na = [{ b = 1 }] c = 1 c = 2", json!({ "a": [{}, { "b": 1 }], "c": 2 })),
+            ("a \"b\" c { d = 1 } /*/ */", json!({ "a": { "b": { "c": { "d": 1 } } } })),
             (r#"a = "\"\\\n\u00e9 ${X:-"y"} %{x} $" b = 1"#, json!({ "a": "\"\\\né ${X:-\"y\"} %{x} $", "b": 1 })),
             ("a = <<END\n b\nEND\nb = <<-END\n   c\n  d\n  END\n", json!({ "a": " b\n", "b": " c\nd\n" })),
         ] {
@@ -212,7 +240,9 @@ mod tests {
         let nested = "a = ".to_owned() + &"[".repeat(1_000_000);
         for (text, line, needle) in [
             ("a = 1\nb", 2, "= or {"),
-            ("a \"b\" { }", 1, "= or {"),
+            ("a \"b\" = 1", 1, "= or {"),
+            ("a = 1\n/* b\nc = 2", 2, "*/"),
+            (&"a ".repeat(1_000), 1, "fewer nested"),
             ("a {\n b = c\n}", 2, "a text in quotes"),
             ("a {\n", 2, "a key"),
             ("a = [1\n2]", 2, ", or ]"),

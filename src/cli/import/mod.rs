@@ -2,20 +2,22 @@
 
 mod hcl;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Map, Value};
 use tidings::net::advertise::Advertise;
 use tidings_agent::checks::{Check, CheckKind, INTERVAL, Level, TIMEOUT, TlsVerification};
 use tidings_agent::http::body::JsonBody;
-use tidings_agent::http::{consul_check, consul_service};
+use tidings_agent::http::{consul_check, consul_check_ignored, consul_service};
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::records::Instance;
+use tidings_core::text_file::read_text_file;
 
 use super::exit::{CliFailure, Exit};
 
@@ -35,38 +37,16 @@ const SERVICE_KEYS: &[&str] = &[
     "checks",
 ];
 
-/// The keys of a Consul check that are imported, in lower case without underscores.
-const CHECK_KEYS: &[&str] = &[
-    "id",
-    "checkid",
-    "name",
-    "notes",
-    "serviceid",
-    "status",
-    "interval",
-    "timeout",
-    "successbeforepassing",
-    "failuresbeforewarning",
-    "failuresbeforecritical",
-    "deregistercriticalserviceafter",
-    "args",
-    "scriptargs",
-    "script",
-    "ttl",
-    "http",
-    "method",
-    "header",
-    "body",
-    "disableredirects",
-    "tlsskipverify",
-    "tlsservername",
-    "tcp",
-    "udp",
-    "grpc",
-    "grpcusetls",
-    "aliasservice",
-    "aliasnode",
-];
+/// Largest size of a file of definitions. It has room for 4 KiB for each service that a configuration file can hold.
+const DEFINITION_FILE_BYTES_MAX: u64 = 4_194_304;
+
+/// The keys of services and of checks, in the order in which Consul reads them. That order numbers the checks, and
+/// decides which of two definitions with one id is the later one.
+const SERVICE_LISTS: [&str; 2] = ["services", "service"];
+const CHECK_LISTS: [&str; 2] = ["checks", "check"];
+
+/// The warning weight of a service that has `weights` without it.
+const WARNING_WEIGHT_DEFAULT: u32 = 1;
 
 /// Convert service definitions of Consul for tidings.toml.
 #[derive(Debug, clap::Args)]
@@ -90,15 +70,19 @@ enum ImportSource {
         /// The address of services that have none: auto (that of their member), ADDR, iface:NAME or cidr:NET
         #[arg(long, value_name = "ADDR", default_value = "auto")]
         address: Advertise,
+        /// Print no tables, and end with code 1, if anything is left out
+        #[arg(long)]
+        strict: bool,
     },
 }
 
 /// Runs `tidings import` and returns the text to print. Writes what was left out to standard error.
 ///
 /// # Errors
-/// A file cannot be read or is malformed, or there is no address for a service without one. Nothing is converted then.
+/// A file cannot be read or is malformed, there is no address for a service without one, or `--strict` is given and
+/// something is left out. Nothing is converted then.
 pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
-    let ImportSource::Consul { paths, address } = &args.from;
+    let ImportSource::Consul { paths, address, strict } = &args.from;
     let mut files = Vec::new();
     for path in paths {
         for file in definition_files(path)? {
@@ -106,13 +90,16 @@ pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
             files.push((file.display().to_string(), content));
         }
     }
-    let mut import = ConsulImport { address, ids: BTreeSet::new(), text: String::new(), notes: Vec::new() };
-    import.files(&files)?;
+    let import = ConsulImport::of(&files, address)?;
     for note in &import.notes {
         // Standard error may be closed. The notes are also comments in the output.
         let _ = writeln!(std::io::stderr(), "{note}");
     }
-    Ok(import.text)
+    if *strict && !import.notes.is_empty() {
+        let text = "nothing is imported, because --strict allows nothing to be left out; see the lines above";
+        return Err(CliFailure::new(Exit::Failed, text));
+    }
+    Ok(import.text())
 }
 
 /// The files that a Consul agent reads at this path. It ignores subdirectories, and files with other endings.
@@ -123,70 +110,106 @@ fn definition_files(path: &Path) -> Result<Vec<PathBuf>, CliFailure> {
     let entries = std::fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     let mut files: Vec<PathBuf> = entries.map_err(|error| failed(path, &error))?;
     let is_definition = |file: &PathBuf| file.extension().is_some_and(|ending| ending == "json" || ending == "hcl");
-    files.retain(|file| file.is_file() && is_definition(file));
+    files.retain(|file| !file.is_dir() && is_definition(file));
     files.sort();
     if files.is_empty() { Err(failed(path, &"no file ends with .json or .hcl")) } else { Ok(files) }
 }
 
 fn read(file: &Path) -> Result<Value, CliFailure> {
-    let text = std::fs::read_to_string(file).map_err(|error| failed(file, &error))?;
+    let text = read_text_file(file, DEFINITION_FILE_BYTES_MAX).map_err(|error| failed(file, &error))?;
     // Consul also reads JSON from a .hcl file, and accepts an empty .json file.
-    let content: Value = match text.trim_start().starts_with(['{', '[']) {
+    let mut content: Value = match text.trim_start().starts_with(['{', '[']) {
         true => serde_json::from_str(&text).map_err(|error| failed(file, &error))?,
         false => hcl::parse(&text).map_err(|error| failed(file, &error))?,
     };
+    unwrap_blocks(&mut content);
     if content.is_object() { Ok(content) } else { Err(failed(file, &"the file is not an object")) }
+}
+
+/// Turns each list of objects into one object, except for the lists of services and checks. HCL allows several blocks
+/// for one map, and programs that convert it to JSON write every block as a list: `"meta": [{"a": "b"}]`.
+fn unwrap_blocks(value: &mut Value) {
+    match value {
+        Value::Array(values) => values.iter_mut().for_each(unwrap_blocks),
+        Value::Object(fields) => {
+            for (key, value) in fields {
+                let is_list = SERVICE_LISTS.iter().chain(&CHECK_LISTS).any(|list| key.eq_ignore_ascii_case(list));
+                if !is_list && let Some(merged) = merged_blocks(value) {
+                    *value = Value::Object(merged);
+                }
+                unwrap_blocks(value);
+            }
+        }
+        _ => {}
+    }
+}
+
+/// The fields of all objects in a list. `None` for any other value, and if a field would replace another.
+fn merged_blocks(value: &Value) -> Option<Map<String, Value>> {
+    let mut merged = Map::new();
+    for block in value.as_array().filter(|blocks| !blocks.is_empty())? {
+        for (key, value) in block.as_object()? {
+            if merged.insert(key.clone(), value.clone()).is_some() {
+                return None;
+            }
+        }
+    }
+    Some(merged)
 }
 
 fn failed(path: &Path, error: &dyn Display) -> CliFailure {
     CliFailure::new(Exit::Failed, format!("{}: {error}", path.display()))
 }
 
-/// The state of an import: the output, and what was left out.
+/// The state of an import: what a Consul agent would have registered so far, and what was left out.
 struct ConsulImport<'a> {
     /// The address of services that have none.
     address: &'a Advertise,
-    /// The ids of the services so far.
-    ids: BTreeSet<String>,
-    text: String,
+    services: LatestById<ServiceDefinition>,
+    /// Each check with the id of its service. As in Consul, a check stays when its service is replaced.
+    checks: LatestById<(String, Check)>,
     notes: Vec<String>,
 }
 
-impl ConsulImport<'_> {
-    fn files(&mut self, files: &[(String, Value)]) -> Result<(), CliFailure> {
-        let (mut services, mut checks) = (Vec::new(), Vec::new());
+impl<'a> ConsulImport<'a> {
+    fn of(files: &[(String, Value)], address: &'a Advertise) -> Result<Self, CliFailure> {
+        let mut import = Self { address, services: LatestById::new(), checks: LatestById::new(), notes: Vec::new() };
+        let mut checks = Vec::new();
         for (file, content) in files {
             let body = JsonBody::of(content).map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
-            services
-                .extend(self.objects(file, body, ["service", "services"]).into_iter().map(|service| (file, service)));
-            checks.extend(self.objects(file, body, ["check", "checks"]).into_iter().map(|check| (file, check)));
-            let settings: Vec<_> =
-                body.unknown(&["service", "services", "check", "checks"]).map(|(key, _)| key).collect();
+            let known = [SERVICE_LISTS, CHECK_LISTS].concat();
+            let settings: Vec<_> = body.unknown(&known).map(|(key, _)| key).collect();
             if !settings.is_empty() {
                 let what = "not imported, because these are settings of Consul's agent";
-                self.note(file, &format!("{what}: {}", settings.join(", ")));
+                import.note(file, &format!("{what}: {}", settings.join(", ")));
             }
-        }
-        for (file, service) in services {
-            self.service(file, service, &checks)?;
+            for service in import.objects(file, body, SERVICE_LISTS) {
+                import.service(file, service)?;
+            }
+            checks.extend(import.objects(file, body, CHECK_LISTS).into_iter().map(|check| (file, check)));
         }
         for (file, check) in checks {
-            let id = check.text("serviceid").ok().flatten();
-            if !id.is_some_and(|id| self.ids.contains(id)) {
-                let place = format!("{file}: check {}", label(check));
-                self.note(&place, &"not imported, because it belongs to no imported service");
-            }
+            import.outer_check(file, check);
         }
-        Ok(())
+        Ok(import)
     }
 
-    /// Converts a service. `checks` are those that are defined outside of services.
-    fn service(
-        &mut self,
-        file: &str,
-        body: JsonBody<'_>,
-        checks: &[(&String, JsonBody<'_>)],
-    ) -> Result<(), CliFailure> {
+    /// The notes as comments, and the tables.
+    fn text(&self) -> String {
+        let mut checks: BTreeMap<&str, String> = BTreeMap::new();
+        for (service, check) in self.checks.in_order() {
+            checks.entry(service).or_default().push_str(&check_table(check));
+        }
+        let mut text: String = self.notes.iter().map(|note| format!("# {note}\n")).collect();
+        for service in self.services.in_order() {
+            text += &service_table(service);
+            text += checks.get(service.instance.id.as_str()).map_or("", String::as_str);
+        }
+        text
+    }
+
+    /// Converts a service with the checks inside of it.
+    fn service(&mut self, file: &str, body: JsonBody<'_>) -> Result<(), CliFailure> {
         let place = format!("{file}: service {}", label(body));
         let host = match body.text("address") {
             Ok(None) => self.own_host(&place)?,
@@ -199,27 +222,58 @@ impl ConsulImport<'_> {
                 return Ok(());
             }
         };
-        let id = definition.instance.id.as_str().to_owned();
-        if !self.ids.insert(id.clone()) {
-            self.note(&place, &format!("not imported, because an earlier service has the id {id:?}"));
-            return Ok(());
-        }
         self.unknown_keys(&place, body, SERVICE_KEYS);
-        let own = self.objects(&place, body, ["check", "checks"]).into_iter().map(|check| (place.clone(), check));
-        let of_service = |check: &JsonBody<'_>| check.text("serviceid").is_ok_and(|of| of == Some(id.as_str()));
-        let outside = checks.iter().filter(|(_, check)| of_service(check));
-        for (place, check) in own.chain(outside.map(|(file, check)| ((*file).clone(), *check))) {
-            let place = format!("{place}: check {}", label(check));
-            match consul_check(check) {
-                Ok(converted) => {
-                    self.unknown_keys(&place, check, CHECK_KEYS);
-                    definition.checks.push(converted);
-                }
-                Err(error) => self.note(&place, &format!("not imported: {error}")),
+        if let Ok(Some(weights)) = body.object("weights") {
+            self.unknown_keys(&format!("{place}: weights"), weights, &["passing", "warning"]);
+            if weights.field("warning").is_none() {
+                definition.warning_weight = Some(WARNING_WEIGHT_DEFAULT);
             }
         }
-        self.text += &service_table(&definition);
+        for (tag, address) in body.entries("taggedaddresses").unwrap_or_default() {
+            if let Ok(address) = JsonBody::of(address) {
+                self.unknown_keys(&format!("{place}: tagged address {tag}"), address, &["address", "port"]);
+            }
+        }
+        let id = definition.instance.id.as_str().to_owned();
+        if let Some(earlier) = self.services.insert(&id, &place, definition) {
+            self.note(&earlier, &format!("not imported, because a later service has the id {id:?}: {place}"));
+        }
+        // The checks that are left out have a number too.
+        let checks = self.objects(&place, body, CHECK_LISTS);
+        for (number, check) in (1..).zip(&checks) {
+            let default_id = if checks.len() == 1 { format!("service:{id}") } else { format!("service:{id}:{number}") };
+            self.check(&format!("{place}: check {}", label(*check)), *check, &id, &default_id);
+        }
         Ok(())
+    }
+
+    /// Converts a check that is defined outside of its service. Without an id, its name is the id.
+    fn outer_check(&mut self, file: &str, body: JsonBody<'_>) {
+        let place = format!("{file}: check {}", label(body));
+        let Some(service) = body.text("serviceid").ok().flatten().filter(|id| self.services.contains(id)) else {
+            return self.note(&place, &"not imported, because it belongs to no imported service");
+        };
+        // Consul refuses a check without both. The id for it must not be that of another check.
+        let nameless = format!("service:{service}:check-{}", self.checks.inserted);
+        self.check(&place, body, service, body.text("name").ok().flatten().unwrap_or(&nameless));
+    }
+
+    fn check(&mut self, place: &str, body: JsonBody<'_>, service: &str, default_id: &str) {
+        let with_id = |check: Check| if check.id.is_empty() { check.with_id(default_id) } else { check };
+        let check = match consul_check(body).map(with_id) {
+            Ok(check) => check,
+            Err(error) => return self.note(place, &format!("not imported: {error}")),
+        };
+        if let Err(error) = check.check() {
+            return self.note(place, &format!("not imported: {error}"));
+        }
+        for (key, reason) in consul_check_ignored(body) {
+            self.note(&format!("{place}: {key}"), &format!("not imported, because {reason}"));
+        }
+        let id = Arc::clone(&check.id);
+        if let Some(earlier) = self.checks.insert(&id, place, (service.to_owned(), check)) {
+            self.note(&earlier, &format!("not imported, because a later check has the id {id:?}: {place}"));
+        }
     }
 
     /// The host of a service without one. In Consul, such a service has the address of the agent.
@@ -262,9 +316,44 @@ impl ConsulImport<'_> {
 
     fn note(&mut self, place: &str, what: &dyn Display) {
         // A line break in a name would end the comment.
-        let note = format!("{place}: {what}").replace(char::is_control, " ");
-        self.text += &format!("# {note}\n");
-        self.notes.push(note);
+        self.notes.push(format!("{place}: {what}").replace(char::is_control, " "));
+    }
+}
+
+/// Definitions by their ids. A later one replaces an earlier one.
+struct LatestById<T> {
+    by_id: BTreeMap<String, PlacedDefinition<T>>,
+    inserted: usize,
+}
+
+struct PlacedDefinition<T> {
+    number: usize,
+    /// The file and the name, for notes.
+    place: String,
+    definition: T,
+}
+
+impl<T> LatestById<T> {
+    const fn new() -> Self {
+        Self { by_id: BTreeMap::new(), inserted: 0 }
+    }
+
+    /// Returns the place of the definition that this one replaces.
+    fn insert(&mut self, id: &str, place: &str, definition: T) -> Option<String> {
+        self.inserted += 1;
+        let placed = PlacedDefinition { number: self.inserted, place: place.to_owned(), definition };
+        self.by_id.insert(id.to_owned(), placed).map(|earlier| earlier.place)
+    }
+
+    fn contains(&self, id: &str) -> bool {
+        self.by_id.contains_key(id)
+    }
+
+    /// The definitions in the order of the files.
+    fn in_order(&self) -> impl Iterator<Item = &T> {
+        let mut all: Vec<_> = self.by_id.values().collect();
+        all.sort_by_key(|placed| placed.number);
+        all.into_iter().map(|placed| &placed.definition)
     }
 }
 
@@ -274,7 +363,7 @@ fn label(body: JsonBody<'_>) -> String {
     found.map_or_else(|| "without a name".to_owned(), |name| name.chars().take(64).collect())
 }
 
-/// The tables of a service and its checks in the configuration file.
+/// The table of a service, without its checks, in the configuration file.
 fn service_table(definition: &ServiceDefinition) -> String {
     let instance = &definition.instance;
     let mut table = TomlTable::new("[[service]]");
@@ -296,8 +385,7 @@ fn service_table(definition: &ServiceDefinition) -> String {
     table.set_unless(definition.warning_weight.is_none(), "warning_weight", definition.warning_weight);
     table.set_map("address", instance.addresses.iter().map(|(tag, address)| (tag, address.to_string())));
     table.set_map("meta", instance.meta.iter());
-    let checks = definition.checks.iter().map(check_table);
-    table.text + "\n" + &checks.collect::<String>()
+    table.text + "\n"
 }
 
 fn check_table(check: &Check) -> String {
@@ -420,10 +508,8 @@ mod tests {
     fn imported(files: &[(&str, Value)]) -> ConsulImport<'static> {
         static ADDRESS: std::sync::LazyLock<Advertise> =
             std::sync::LazyLock::new(|| "10.0.0.5".parse().expect("an address"));
-        let mut import = ConsulImport { address: &ADDRESS, ids: BTreeSet::new(), text: String::new(), notes: vec![] };
         let files: Vec<_> = files.iter().map(|(file, content)| ((*file).to_owned(), content.clone())).collect();
-        import.files(&files).expect("there is an address");
-        import
+        ConsulImport::of(&files, &ADDRESS).expect("there is an address")
     }
 
     /// What the configuration file with this text registers.
@@ -460,11 +546,14 @@ mod tests {
         ];
         let mut expected = consul_service(JsonBody::of(&service).unwrap(), "").expect("it is right");
         expected.checks = checks.iter().map(|check| consul_check(JsonBody::of(check).unwrap()).unwrap()).collect();
+        for (index, check) in expected.checks.iter_mut().enumerate().skip(1) {
+            check.id = format!("service:web-1:{}", index + 1).into();
+        }
         let mut content = service;
         content["checks"] = checks.into();
         let import = imported(&[("web.json", json!({ "service": content }))]);
         assert_eq!(import.notes, Vec::<String>::new());
-        assert_eq!(configured(&import.text), [expected], "{}", import.text);
+        assert_eq!(configured(&import.text()), [expected], "{}", import.text());
     }
 
     #[test]
@@ -490,25 +579,25 @@ mod tests {
         ]);
         let needles = [
             "agent.json: not imported, because these are settings of Consul's agent: datacenter, server",
-            "late.json: not imported: services is a list of objects",
             "services.json: service web: enable_tag_override: ",
             "services.json: service web: token: ",
             "services.json: service web: check h2: not imported: not implemented: a check of kind H2PING",
             "services.json: service web: check in: not imported: not implemented: a check of kind DockerContainerID",
             "services.json: service web: check without a name: tcp_use_tls: ",
-            "services.json: service web: not imported, because an earlier service has the id",
+            "services.json: service web: not imported, because a later service has the id",
             "services.json: service web-proxy: not imported: ",
             "services.json: service a [[service]]: not imported: ",
             "services.json: service without a name: not imported: ",
+            "late.json: not imported: services is a list of objects",
             "agent.json: check disk: ",
         ];
         assert_eq!(import.notes.len(), needles.len(), "{:#?}", import.notes);
         for (note, needle) in import.notes.iter().zip(needles) {
             assert!(note.starts_with(needle), "{note}");
-            assert!(import.text.contains(&format!("# {note}\n")), "{}", import.text);
+            assert!(import.text().contains(&format!("# {note}\n")), "{}", import.text());
         }
-        assert!(!import.text.contains("s3cret"));
-        let [web] = &configured(&import.text)[..] else { panic!("one service: {}", import.text) };
-        assert_eq!((web.instance.address.to_string().as_str(), web.checks.len()), ("10.0.0.5:80", 2));
+        assert!(!import.text().contains("s3cret"));
+        let [web] = &configured(&import.text())[..] else { panic!("one service: {}", import.text()) };
+        assert_eq!((web.instance.address.to_string().as_str(), web.checks.len()), ("10.0.0.5:81", 2));
     }
 }
