@@ -396,6 +396,10 @@ async fn an_address_names_a_host_and_an_ordinary_registration_needs_no_private_m
     let plain = json!({"Name": "web", "Tags": ["a", "b"], "Port": 80, "Weights": {"Passing": 1, "Warning": 1}});
     a.put("/v1/agent/service/register", plain).await;
     assert_eq!(a.offers.instances()[0].instance.meta, BTreeMap::new());
+    // These fill most of a record, and their order must not take that room again.
+    let tags: Vec<_> = (0..200).rev().map(|number| format!("{number:0256}")).collect();
+    a.put("/v1/agent/service/register", json!({"Name": "web", "Tags": tags, "EnableTagOverride": "no"})).await;
+    assert_eq!(a.get("/v1/agent/service/web").await.json()["Tags"], json!(tags));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -19,7 +19,7 @@ pub(crate) struct ConsulOriginal {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) name: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) tags: Option<Vec<String>>,
+    pub(crate) tags: Option<Vec<OriginalTag>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) address: Option<ConsulAddress>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -34,6 +34,15 @@ pub(crate) struct ConsulOriginal {
     pub(crate) node_meta: BTreeMap<String, String>,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) node_addresses: BTreeMap<String, String>,
+}
+
+/// A registered tag. Most differ only in their order, and writing them twice would halve the room for tags.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(untagged)]
+pub(crate) enum OriginalTag {
+    /// The position of the tag among those of the record.
+    InRecord(usize),
+    Text(String),
 }
 
 /// An address in Consul's shape. Its text is a host, `HOST:PORT` or a URL.
@@ -59,7 +68,9 @@ impl ConsulOriginal {
         let mut original = Self::stored(instance);
         let is_warning = instance.status == InstanceStatus::Warning;
         original.name.take_if(|name| nearest_name(name) != *instance.service);
-        original.tags.take_if(|tags| nearest_tags(tags) != instance.tags);
+        if original.tags.is_some() && nearest_tags(&original.tags(instance)) != instance.tags {
+            original.tags = None;
+        }
         original.address.take_if(|address| !address.stands_for(&instance.address));
         original
             .addresses
@@ -88,6 +99,17 @@ impl ConsulOriginal {
         }
     }
 
+    /// Gives the record its nearest tags, and keeps the registered ones if they differ.
+    pub(crate) fn set_tags(&mut self, instance: &mut Instance, tags: &[&str]) {
+        instance.tags = nearest_tags(tags);
+        let in_record: Vec<&str> = instance.tags.iter().map(|tag| &**tag).collect();
+        let original = |tag: &&str| match in_record.binary_search(tag) {
+            Ok(position) => OriginalTag::InRecord(position),
+            Err(_) => OriginalTag::Text((*tag).to_owned()),
+        };
+        self.tags = (in_record != tags).then(|| tags.iter().map(original).collect());
+    }
+
     /// The name of the service as it was registered.
     pub(crate) fn name<'a>(&self, instance: &'a Instance) -> Cow<'a, str> {
         self.name.clone().map_or(Cow::Borrowed(&instance.service), Cow::Owned)
@@ -95,10 +117,13 @@ impl ConsulOriginal {
 
     /// The tags as they were registered.
     pub(crate) fn tags<'a>(&self, instance: &'a Instance) -> Vec<Cow<'a, str>> {
-        match &self.tags {
-            Some(tags) => tags.iter().cloned().map(Cow::Owned).collect(),
-            None => instance.tags.iter().map(|tag| Cow::Borrowed(&**tag)).collect(),
-        }
+        let in_record: Vec<_> = instance.tags.iter().map(|tag| Cow::Borrowed(&**tag)).collect();
+        let Some(tags) = &self.tags else { return in_record };
+        let text = |tag: &OriginalTag| match tag {
+            OriginalTag::InRecord(position) => in_record.get(*position).cloned(),
+            OriginalTag::Text(text) => Some(Cow::Owned(text.clone())),
+        };
+        tags.iter().filter_map(text).collect()
     }
 
     /// The weights as they were registered, whatever the status is.
@@ -166,7 +191,7 @@ pub(crate) fn nearest_name(name: &str) -> Cow<'_, str> {
 }
 
 /// The tags for the record: without white space at their ends, and only those that it can hold.
-pub(crate) fn nearest_tags(tags: &[impl AsRef<str>]) -> BTreeSet<Arc<str>> {
+fn nearest_tags(tags: &[impl AsRef<str>]) -> BTreeSet<Arc<str>> {
     let fits = |tag: &&str| (1..=limits::TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control);
     tags.iter().map(|tag| tag.as_ref().trim()).filter(fits).take(limits::TAGS_MAX).map(Arc::from).collect()
 }

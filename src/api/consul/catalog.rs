@@ -150,12 +150,14 @@ pub(super) async fn datacenters(State(api): State<ConsulApi>, query: ConsulQuery
 
 /// Registers an instance on an external node. For this agent's own node it works like a registration at the agent.
 pub(super) async fn register(
-    State(http): State<Arc<HttpState>>,
+    State(ConsulApi { http, warnings, .. }): State<ConsulApi>,
     query: Result<ConsulQuery, ErrorResponse>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let query = query?;
-    let offer = register::catalog(&http, JsonBody::of(&said)?, query.parameters.value("ns"))?;
+    let body = JsonBody::of(&said)?;
+    let offer = register::catalog(&http, body, query.parameters.value("ns"))?;
+    warnings.examine_node(body);
     // A check that is registered again keeps its level. But clients of the catalog report a new level by registering
     // the check again, so the level is applied separately.
     let told = |check: &Check| {

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use super::conversion::{META_GROUP, META_PROTOCOL, META_VERSION, META_ZONE};
 use super::{NAMESPACE_DEFAULT, check_definition};
 use crate::api::state::HttpState;
-use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal, nearest_name, nearest_tags};
+use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal, nearest_name};
 use crate::http::body::{BodyError, JsonBody};
 use crate::http::error_response::ErrorResponse;
 use crate::services::{ExternalNode, Origin, ServiceDefinition};
@@ -77,7 +77,7 @@ pub(super) fn catalog(
         (true, _) => None,
         (false, address) => address,
     };
-    let of_node = if is_ours { ConsulOriginal::default() } else { node_original(body)? };
+    let of_node = if is_ours { ConsulOriginal::default() } else { node_original(body) };
     let instance = instance(said, "service", address.unwrap_or(OWN_HOST), of_node)?;
     let mut offer = ServiceDefinition::new(instance, Origin::Client);
     offer.instance.namespace = self::namespace(&[said, body], namespace)?;
@@ -91,13 +91,13 @@ pub(super) fn catalog(
     Ok(offer)
 }
 
-/// What a registration in the catalog says about its external node.
-fn node_original(body: JsonBody<'_>) -> Result<ConsulOriginal, BodyError> {
+/// What a registration in the catalog says about its external node. A malformed part only gets a warning.
+fn node_original(body: JsonBody<'_>) -> ConsulOriginal {
     let map = |name| {
-        let pairs = body.map(name)?.into_iter();
-        Ok::<_, BodyError>(pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())
+        let pairs = body.map(name).into_iter().flatten();
+        pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
     };
-    Ok(ConsulOriginal { node_meta: map("nodemeta")?, node_addresses: map("taggedaddresses")?, ..Default::default() })
+    ConsulOriginal { node_meta: map("nodemeta"), node_addresses: map("taggedaddresses"), ..ConsulOriginal::default() }
 }
 
 /// Converts an instance. `name` is the key of the name of the service. `node` is the host if there is no address.
@@ -120,12 +120,8 @@ fn instance(
     instance = instance.with_id(body.text("id")?.unwrap_or(service));
     original.name = (*instance.service != *service).then(|| service.to_owned());
     original.address = address.is_lost_in(&instance.address).then_some(address);
-    original.enable_tag_override = body.flag("enabletagoverride")?;
-    let tags = body.texts("tags")?;
-    instance.tags = nearest_tags(&tags);
-    if !instance.tags.iter().map(|tag| &**tag).eq(tags.iter().copied()) {
-        original.tags = Some(tags.into_iter().map(str::to_owned).collect());
-    }
+    original.enable_tag_override = body.flag("enabletagoverride").unwrap_or_default();
+    original.set_tags(&mut instance, &body.texts("tags")?);
     for (key, value) in body.map("meta")? {
         let value = Arc::from(value);
         match key {

@@ -50,9 +50,20 @@ impl RegistrationWarnings {
             let field = shortened(field);
             self.warn(format!("service {name:?}: the unknown field {field:?} is ignored; Consul refuses it"));
         }
+        if let Err(error) = body.flag("enabletagoverride") {
+            self.warn(format!("service {name:?}: {error}, so it is ignored; Consul refuses it"));
+        }
         let address = text("address").trim_matches(['[', ']']);
         if address.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
             self.warn(format!("service {name:?}: Address {address} stands for the agent's address; Consul refuses it"));
+        }
+    }
+
+    /// Logs what Consul would refuse about the node of a registration in the catalog.
+    pub(super) fn examine_node(&self, body: JsonBody<'_>) {
+        let node = shortened(body.text("node").ok().flatten().unwrap_or_default());
+        for error in ["nodemeta", "taggedaddresses"].into_iter().filter_map(|field| body.map(field).err()) {
+            self.warn(format!("node {node:?}: {error}, so it is ignored; Consul refuses it"));
         }
     }
 
