@@ -292,6 +292,25 @@ fn what_consul_refuses_is_logged_once_and_a_client_cannot_flood_the_log() {
 }
 
 #[test]
+fn what_is_ignored_in_a_check_is_logged_once_and_without_its_value() {
+    let log = tempfile::NamedTempFile::new().expect("a temporary file");
+    let mut command = node("a", &["--http", ANY_PORT]);
+    let node = Process::start(command.stdin(Stdio::piped()).stderr(log.reopen().expect("it opens")));
+    let http = node.ready("http");
+    let check = serde_json::json!({ "Name": "beat", "TTL": "1h", "HTTP": "http://user:secret@localhost/",
+        "Timeuot": "1s", "Shell": "", "DeregisterCriticalServiceAfter": "5s" });
+    for _ in 0..2 {
+        put(&http, "/v1/agent/service/register", &serde_json::json!({ "Name": "web", "Check": check }));
+        put(&http, "/v1/agent/check/register", &check);
+    }
+    node.signal("TERM");
+    node.end();
+    let log = std::fs::read_to_string(log.path()).expect("it is text");
+    let counts = ["also has ttl", "Timeuot", "raised to 60s", "Shell", "secret"].map(|text| log.matches(text).count());
+    assert_eq!(counts, [2, 2, 2, 0, 0], "{log}");
+}
+
+#[test]
 fn a_sighup_reads_the_tokens_again_and_wrong_ones_change_nothing() {
     const OLD: &str = "0123456789abcdef-old";
     const NEW: &str = "0123456789abcdef-new";

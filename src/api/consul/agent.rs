@@ -15,6 +15,7 @@ use super::conversion::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, uuid, worst};
 use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
+use super::warnings::shortened;
 use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
 use crate::api::operations;
 use crate::api::state::HttpState;
@@ -354,7 +355,7 @@ pub(super) async fn maintenance(
 }
 
 pub(super) async fn register_check(
-    State(http): State<Arc<HttpState>>,
+    State(api): State<ConsulApi>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
     let body = JsonBody::of(&said)?;
@@ -364,10 +365,12 @@ pub(super) async fn register_check(
         check = check.with_id(name);
     }
     let key = match body.text("serviceid")? {
-        Some(id) => Some(local_key(&http, id)?),
+        Some(id) => Some(local_key(&api.http, id)?),
         None => None,
     };
-    http.services.add_check(key.as_ref(), check, Origin::Client).await?;
+    let place = format!("check {:?}", shortened(&check.id));
+    api.http.services.add_check(key.as_ref(), check, Origin::Client).await?;
+    api.warnings.examine_check(body, &place);
     Ok(empty_ok())
 }
 

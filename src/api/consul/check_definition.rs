@@ -26,7 +26,7 @@ const CONSUL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 
 /// Consul raises a shorter time until a deregistration to this one. Programs rely on it: many ask for a few seconds,
 /// and need longer to start.
-const DEREGISTER_AFTER_MIN: Duration = Duration::from_secs(60);
+pub(super) const DEREGISTER_AFTER_MIN: Duration = Duration::from_secs(60);
 
 /// The fields that hold a command.
 const COMMAND_FIELDS: [&str; 3] = ["args", "scriptargs", "script"];

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::check_definition::{DEREGISTER_AFTER_MIN, consul_check_ignored};
 use crate::http::body::JsonBody;
 use crate::http::config::HTTP_LOG;
 
@@ -57,6 +58,21 @@ impl RegistrationWarnings {
         if address.parse().is_ok_and(|ip: IpAddr| ip.is_unspecified()) {
             self.warn(format!("service {name:?}: Address {address} stands for the agent's address; Consul refuses it"));
         }
+        for check in ["check", "checks"].iter().flat_map(|field| body.objects(field).unwrap_or_default()) {
+            self.examine_check(check, &format!("a check of service {name:?}"));
+        }
+    }
+
+    /// Logs the fields of a check that do not have the effect that they ask for. `place` names the check.
+    pub(super) fn examine_check(&self, body: JsonBody<'_>, place: &str) {
+        for (field, reason) in consul_check_ignored(body).into_iter().take(WARNINGS_MAX) {
+            self.warn(format!("{place}: the field {:?} is ignored, because {reason}", shortened(field)));
+        }
+        let deregister_after = body.duration("deregistercriticalserviceafter").ok().flatten();
+        if deregister_after.is_some_and(|after| after < DEREGISTER_AFTER_MIN) {
+            let raised = format!("DeregisterCriticalServiceAfter is raised to {DEREGISTER_AFTER_MIN:?}, as in Consul");
+            self.warn(format!("{place}: {raised}"));
+        }
     }
 
     /// Logs what Consul would refuse about the node of a registration in the catalog.
@@ -86,6 +102,6 @@ impl RegistrationWarnings {
     }
 }
 
-fn shortened(text: &str) -> String {
+pub(super) fn shortened(text: &str) -> String {
     text.chars().take(64).collect()
 }
