@@ -33,6 +33,7 @@ const SERVICE_KEYS: &[&str] = &[
     "tags",
     "meta",
     "weights",
+    "enabletagoverride",
     "check",
     "checks",
 ];
@@ -523,10 +524,11 @@ mod tests {
     #[test]
     fn an_imported_service_is_the_one_that_consul_would_register() {
         let service = json!({
-            "name": "web", "id": "web-1", "port": 8080, "tags": ["v1", "a,b"], "address": "fd00::1",
+            "name": "web", "id": "web-1", "port": 8080, "tags": ["v1", "a,b", ""], "address": "fd00::1",
             "meta": { "owner": "a \"team\", \\ \u{7f}", "tidings-version": "1.2.3", "with space": "" },
             "weights": { "passing": 10, "warning": 2 },
             "tagged_addresses": { "wan": { "address": "web.example", "port": 80 } },
+            "enable_tag_override": true,
         });
         let checks = [
             json!({ "id": "api", "name": "API", "notes": "a\nb", "http": "https://h/x,y", "method": "POST",
@@ -579,7 +581,6 @@ mod tests {
         ]);
         let needles = [
             "agent.json: not imported, because these are settings of Consul's agent: datacenter, server",
-            "services.json: service web: enable_tag_override: ",
             "services.json: service web: token: ",
             "services.json: service web: check h2: not imported: not implemented: a check of kind H2PING",
             "services.json: service web: check in: not imported: not implemented: a check of kind DockerContainerID",
