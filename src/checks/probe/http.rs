@@ -39,7 +39,7 @@ pub(super) async fn probe(http: &HttpCheck) -> Result<CheckOutcome, NotRun> {
 
 /// Sends the request and follows redirections. Returns the status and the start of the body of the last response.
 async fn follow(http: &HttpCheck) -> Result<(StatusCode, Vec<u8>), RunError> {
-    let first = CheckUrl::parse(&http.url).map_err(|fault| format!("the URL is not {}", fault.allowed()))?;
+    let first = CheckUrl::parse(&http.url).map_err(|fault| format!("the target is not {}", fault.allowed()))?;
     let mut method = Method::from_bytes(http.method.as_bytes()).map_err(|error| error.to_string())?;
     let mut url = first.clone();
     for _ in 0..=REDIRECTS_MAX {

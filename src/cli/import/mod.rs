@@ -118,9 +118,15 @@ fn definition_files(path: &Path) -> Result<Vec<PathBuf>, CliFailure> {
 fn read(file: &Path) -> Result<Value, CliFailure> {
     let text = read_text_file(file, DEFINITION_FILE_BYTES_MAX).map_err(|error| failed(file, &error))?;
     // Consul also reads JSON from a .hcl file, and accepts an empty .json file.
-    let mut content: Value = match text.trim_start().starts_with(['{', '[']) {
-        true => serde_json::from_str(&text).map_err(|error| failed(file, &error))?,
-        false => hcl::parse(&text).map_err(|error| failed(file, &error))?,
+    let as_json = || serde_json::from_str::<Value>(&text).map_err(|error| failed(file, &error));
+    let mut content = match text.trim_start().starts_with(['{', '[']) {
+        true => as_json()?,
+        false => match hcl::parse(&text) {
+            Ok(content) => content,
+            // The error of the language that the user has meant helps more.
+            Err(_) if file.extension().is_some_and(|ending| ending == "json") => as_json()?,
+            Err(error) => return Err(failed(file, &error)),
+        },
     };
     unwrap_blocks(&mut content);
     if content.is_object() { Ok(content) } else { Err(failed(file, &"the file is not an object")) }
