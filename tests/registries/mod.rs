@@ -1,0 +1,5 @@
+//! The tests of each API by itself.
+
+mod etcd;
+mod eureka;
+mod xds;
