@@ -728,7 +728,7 @@ async fn eureka_clients_can_read_applications_as_xml_and_json() {
         assert_eq!(a.send("GET", path, &json, "").await.status, 200, "{path}");
     }
     assert_eq!(a.send("GET", "/eureka/instances/a:w", &json, "").await.json()["instance"]["metadata"]["k"], "<&>");
-    for path in ["/eureka/apps/none", "/eureka/apps/web/none", "/eureka/instances/none", "/eureka/vips/none"] {
+    for path in ["/eureka/apps/none", "/eureka/apps/web/none", "/eureka/instances/none"] {
         assert_eq!(a.get(path).await.status, 404, "{path}");
     }
     let xml = a.get("/eureka/apps").await;

@@ -59,6 +59,10 @@ pub(super) async fn authorize_and_count(
     if has_json_errors && !is_head && (status.is_client_error() || status.is_server_error()) {
         return as_json(response);
     }
+    // Spring's client throws at a body of text, and so misses the status that tells it to register again.
+    if status == StatusCode::NOT_FOUND && api.is_some_and(|api| api.style == Style::Eureka) {
+        return status.into_response();
+    }
     response
 }
 
@@ -117,8 +121,7 @@ fn authorize(
     let query = query?;
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
     api.map_or(Ok(()), |api| require_open(http, api, is_read))?;
-    let basic =
-        basic_token(request.headers()).filter(|_| api.is_some_and(|api| api.style == Style::BasicAuthentication));
+    let basic = basic_token(request.headers()).filter(|_| api.is_some_and(|api| api.style == Style::Eureka));
     let token = token(request.headers(), &query).or(basic.as_deref());
     // Foreign web pages know no token, so a request with a valid one cannot come from such a page.
     let tokens = http.config.tokens();

@@ -54,7 +54,7 @@ const APIS: &[Api] = &[
     },
     Api {
         paths: &["/eureka/"],
-        style: Style::BasicAuthentication,
+        style: Style::Eureka,
         switch: Some(Switch { name: "eureka", is_on: |apis| apis.eureka, closes_reads: false }),
         routes: if_built!("eureka", eureka::router),
     },
@@ -86,8 +86,8 @@ enum Style {
     Plain,
     /// Errors are JSON.
     JsonErrors,
-    /// The token may also be the user part of a URL.
-    BasicAuthentication,
+    /// The token may also be the user part of a URL, and status 404 has no body.
+    Eureka,
     /// The handlers check tokens or certificates themselves, and errors are statuses of gRPC.
     Grpc,
 }

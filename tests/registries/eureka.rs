@@ -71,3 +71,52 @@ async fn a_eureka_instance_is_changed_and_cancelled_at_any_agent() {
     assert!(a.services.instances().is_empty() && b.services.instances().is_empty());
     assert_eq!(status("DELETE", "apps/WEB/i"), 404);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_instance_without_an_id_gets_the_one_that_its_client_expects() {
+    let a = agent("a", &[]).await;
+    let center = |name| json!({ "name": name, "metadata": { "instance-id": "i-0abc" } });
+    for (mut instance, id) in [
+        (json!({ "dataCenterInfo": center("MyOwn") }), "h"),
+        (json!({ "dataCenterInfo": center("Amazon") }), "i-0abc"),
+        (json!({ "dataCenterInfo": center("Amazon"), "metadata": { "instanceId": "web:81" } }), "h:web:81"),
+        (json!({ "metadata": { "instanceId": "h:82" } }), "h:82"),
+        (json!({ "metadata": { "instanceId": 83 } }), "h:83"),
+        (json!({ "metadata": { "instanceId": " " }, "dataCenterInfo": "Amazon" }), "h"),
+        (json!({ "instanceId": "own", "metadata": { "instanceId": "other" } }), "own"),
+    ] {
+        instance["hostName"] = "h".into();
+        assert_eq!(a.eureka("POST", "apps/WEB", &json!({ "instance": instance })).0, 204);
+        for method in ["PUT", "DELETE"] {
+            assert_eq!(a.eureka(method, &format!("apps/WEB/{id}"), &Value::Null).0, 200, "{method} {id}");
+        }
+    }
+}
+
+#[test]
+fn a_registration_is_read_with_a_byte_order_mark_and_with_true_in_any_case() {
+    for body in [
+        r#"{"instance": {"hostName": "h", "port": {"$": 80, "@enabled": "True"}}}"#,
+        r#"<?xml version="1.0"?><instance><hostName>h</hostName><port enabled="TRUE">80</port></instance>"#,
+    ] {
+        let marked = format!("\u{feff}{body}");
+        let utf16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        for bytes in [body.as_bytes(), marked.as_bytes(), &utf16] {
+            let instance = tidings_agent::http::eureka::parse_registration("web", bytes).unwrap();
+            assert_eq!(instance.address.to_string(), "h:80");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn status_404_has_no_body_and_an_unknown_virtual_address_has_an_empty_list() {
+    let a = agent("a", &[]).await;
+    for (method, path) in [("PUT", "apps/WEB/i"), ("DELETE", "v2/apps/WEB/i"), ("GET", "apps/WEB"), ("GET", "asg")] {
+        assert_eq!(a.eureka(method, path, &Value::Null), (404, String::new()), "{method} {path}");
+    }
+    for path in ["vips/none", "svips/none"] {
+        let (status, body) = a.eureka("GET", path, &Value::Null);
+        let list: Value = serde_json::from_str(&body).unwrap();
+        assert_eq!((status, &list["applications"]["application"]), (200, &json!([])));
+    }
+}

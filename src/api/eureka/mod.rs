@@ -234,11 +234,8 @@ async fn vip<const IS_SECURE: bool>(
         let vips = if IS_SECURE { &info.details.secure_vip } else { &info.details.vip };
         vips.split(',').any(|vip| vip.eq_ignore_ascii_case(&named.app))
     });
-    let apps = EurekaApplications::of(found);
-    if apps.by_name.is_empty() {
-        return Err(ErrorResponse::not_found(format!("no application at {:?} is known", named.app)));
-    }
-    Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
+    // The list may be empty: Eureka's client takes status 404 for a failed server.
+    Ok(EurekaResponse::Apps(EurekaApplications::of(found)).to_response(EurekaFormat::of(&headers)))
 }
 
 #[cfg(test)]

@@ -1,12 +1,15 @@
 //! What a client of Eureka registers, and the instance that follows from it.
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::shape::{DURATION_S, RENEWAL_S};
 use super::xml_body;
 use crate::checks::CHECK_SPAN_MAX;
+use crate::http::BODY_BYTES_MAX;
 use crate::http::body::{self, BodyError, JsonBody};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};
+use tidings_core::text_file::read_text;
 
 /// The metadata key with the [`EurekaDetails`] of an instance, as JSON.
 pub(super) const DETAILS: &str = "tidings-eureka";
@@ -94,7 +97,8 @@ pub(super) fn local_id(app: &str, id: &str) -> Key {
 /// # Errors
 /// The error names the field that is missing or wrong.
 pub fn parse_registration(app: &str, bytes: &[u8]) -> Result<Instance, BodyError> {
-    let json = if bytes.trim_ascii_start().starts_with(b"<") { xml_body::parse(bytes) } else { body::parse(bytes) }?;
+    let text = read_text(bytes, BODY_BYTES_MAX as u64).map_err(|error| BodyError(format!("the body: {error}")))?;
+    let json = if text.trim_start().starts_with('<') { xml_body::parse(&text) } else { body::parse(text.as_bytes()) }?;
     let fields = JsonBody::of(&json)?.object("instance")?.ok_or_else(|| BodyError("instance is missing".into()))?;
     if fields.text("app")?.is_some_and(|named| named.to_lowercase() != app.to_lowercase()) {
         return Err(BodyError(format!("app in the body must be that of the path, {app:?}")));
@@ -110,8 +114,7 @@ pub fn parse_registration(app: &str, bytes: &[u8]) -> Result<Instance, BodyError
     instance.ports.extend(secure.map(|port| ("https".into(), port)));
     // Java clients name the class of an empty map under `@class`.
     for (key, value) in fields.entries("metadata")?.into_iter().filter(|(key, _)| !key.starts_with('@')) {
-        let text = value.as_str().or(value.is_null().then_some(""));
-        set_metadata(&mut instance, key, &text.map_or_else(|| value.to_string(), str::to_owned));
+        set_metadata(&mut instance, key, &as_text(value));
     }
     details.write(&mut instance);
     Ok(instance)
@@ -138,12 +141,12 @@ fn parse_details(fields: &JsonBody<'_>) -> Result<EurekaDetails, BodyError> {
         let given = lease.as_ref().map_or(Ok(None), |lease| lease.number(name, CHECK_SPAN_MAX.as_secs()));
         given.map(|given| given.filter(|seconds| *seconds > 0).unwrap_or(default))
     };
-    let (id, host) = (text("instanceId")?, text("hostName")?);
+    let host = text("hostName")?;
     if host.is_empty() {
         return Err(BodyError("hostName is missing".into()));
     }
     Ok(EurekaDetails {
-        id: if id.is_empty() { host.clone() } else { id },
+        id: instance_id(fields, &host)?,
         host,
         vip: text("vipAddress")?,
         secure_vip: text("secureVipAddress")?,
@@ -158,6 +161,30 @@ fn parse_details(fields: &JsonBody<'_>) -> Result<EurekaDetails, BodyError> {
     })
 }
 
+/// The id by which the client names its instance later, by the rules of Spring Cloud's `CloudJacksonJson` and of
+/// Eureka's `InstanceInfo.getId`.
+fn instance_id(fields: &JsonBody<'_>, host: &str) -> Result<String, BodyError> {
+    let stated = fields.text("instanceId")?.map(str::to_owned);
+    Ok(stated.or_else(|| id_in_metadata(fields, host)).or_else(|| id_at_amazon(fields)).unwrap_or_else(|| host.into()))
+}
+
+fn id_in_metadata(fields: &JsonBody<'_>, host: &str) -> Option<String> {
+    let (_, id) = fields.entries("metadata").ok()?.into_iter().find(|(key, _)| *key == "instanceId")?;
+    let id = Some(as_text(id)).filter(|id| !id.trim().is_empty())?;
+    Some(if id.starts_with(host) { id } else { format!("{host}:{id}") })
+}
+
+fn id_at_amazon(fields: &JsonBody<'_>) -> Option<String> {
+    let center = fields.object("dataCenterInfo").ok()??;
+    let id = center.field("metadata")?.get("instance-id")?.as_str().filter(|id| !id.is_empty())?;
+    (center.text("name").ok()?? == "Amazon").then(|| id.to_owned())
+}
+
+/// A value of the metadata, which Eureka reads as text.
+fn as_text(value: &Value) -> String {
+    value.as_str().or(value.is_null().then_some("")).map_or_else(|| value.to_string(), str::to_owned)
+}
+
 /// Reads a port: a number, or `{"$": 80, "@enabled": "true"}`. `None` if it is absent or not enabled.
 fn enabled_port(fields: &JsonBody<'_>, name: &str, is_enabled_by_default: bool) -> Result<Option<u16>, BodyError> {
     let (number, enabled) = match fields.object(name) {
@@ -165,7 +192,7 @@ fn enabled_port(fields: &JsonBody<'_>, name: &str, is_enabled_by_default: bool) 
         _ => (fields.number(name, u16::MAX.into()), None),
     };
     let number = number.map_err(|error| BodyError(error.0.replacen('$', name, 1)))?;
-    let is_enabled = enabled.map_or(is_enabled_by_default, |enabled| enabled == true || enabled == "true");
+    let is_enabled = enabled.map_or(is_enabled_by_default, |enabled| as_text(enabled).eq_ignore_ascii_case("true"));
     Ok(number.filter(|_| is_enabled).map(|number| number as u16))
 }
 

@@ -13,11 +13,10 @@ use crate::http::body::BodyError;
 const DEPTH_MAX: usize = 16;
 
 /// Elements become fields. The attribute `enabled` becomes the field `@enabled`, and the text beside it the field `$`.
-pub(super) fn parse(bytes: &[u8]) -> Result<Value, BodyError> {
-    let failed = |error: &dyn Error| BodyError(format!("the body is not valid XML: {error}"));
-    let mut reader = Reader::from_str(str::from_utf8(bytes).map_err(|error| failed(&error))?);
+pub(super) fn parse(text: &str) -> Result<Value, BodyError> {
+    let mut reader = Reader::from_str(text);
     reader.config_mut().expand_empty_elements = true;
-    content(&mut reader, Map::new(), 0).map_err(|error| failed(&*error))
+    content(&mut reader, Map::new(), 0).map_err(|error| BodyError(format!("the body is not valid XML: {error}")))
 }
 
 /// Reads up to the end of the element whose attributes are `fields`.
