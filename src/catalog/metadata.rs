@@ -10,7 +10,7 @@ pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
 /// The key that says when and where a client has registered an instance that another agent has taken over since.
 pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
 
-/// The key that marks a leased instance whose agent requires a token for changes.
+/// The key that marks an instance that can move, and whose agent requires a token for changes.
 pub(crate) const GUARDED: &str = "tidings-guarded";
 
 /// The key with the parts of a registration through Consul's API that the record cannot hold.

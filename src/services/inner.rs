@@ -20,7 +20,7 @@ use super::registered_instance::RegisteredInstance;
 use super::saved_levels::{self, SavedLevel};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::session::Sessions;
-use super::session::copies::Succession;
+use super::session::copies::{Succession, can_move};
 use super::session::ended::EndedRegistrations;
 use super::session::lease;
 use super::state::LocalServicesState;
@@ -147,7 +147,7 @@ impl LocalServicesInner {
         // The log names each instance that the member refused. The others are published.
         let _ = shared.publish_or_retry(&ids).await;
         shared.update_check_tasks();
-        if ids.iter().any(|id| shared.state().registered(id).is_some_and(RegisteredInstance::has_lease)) {
+        if ids.iter().any(|id| shared.state().registered(id).is_some_and(RegisteredInstance::can_move)) {
             shared.follow_copies();
         }
         let keep_time = run_due_work(Arc::downgrade(&shared), Arc::clone(&shared.wake));
@@ -313,14 +313,14 @@ impl LocalServicesInner {
         Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
     }
 
-    /// Ranks each instance that has a lease among its earlier copies.
+    /// Ranks each instance that can move among its earlier copies.
     fn with_successions(
         &self,
         offers: Vec<ServiceDefinition>,
     ) -> Result<Vec<(ServiceDefinition, Option<Succession>)>, BatchError> {
         let rank = |(index, offer): (usize, ServiceDefinition)| {
-            let has_lease = offer.checks.iter().any(|check| check.is_lease);
-            let succession = has_lease.then(|| self.succession(&offer.instance, unix_ms())).transpose();
+            let can_move = can_move(&offer.instance, offer.checks.iter());
+            let succession = can_move.then(|| self.succession(&offer.instance, unix_ms())).transpose();
             Ok((offer, succession.map_err(|error| BatchError::at(index, error))?))
         };
         offers.into_iter().enumerate().map(rank).collect()
@@ -443,7 +443,7 @@ impl LocalServicesInner {
             return Err(LocalServiceError::IdChanged { before: id.clone(), after: after.id });
         }
         after.check()?;
-        if self.state().registered(id).is_some_and(RegisteredInstance::has_lease) {
+        if self.state().registered(id).is_some_and(RegisteredInstance::can_move) {
             lease::check_room(&after)?;
         }
         external_node::check_reserved_keys_unchanged(&before, &after)?;

@@ -7,6 +7,7 @@ use super::check_state::CheckState;
 use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use super::service_definition::Origin;
+use super::session::copies::can_move;
 use crate::catalog::consul_original::ConsulOriginal;
 use crate::checks::Level;
 use tidings_core::records::{Instance, InstanceStatus};
@@ -46,8 +47,8 @@ impl RegisteredInstance {
         self.has_started |= self.health_checks().next().is_some() && self.worst_level(members) != Level::Critical;
     }
 
-    pub(super) fn has_lease(&self) -> bool {
-        self.checks.values().any(|state| state.check.is_lease)
+    pub(super) fn can_move(&self) -> bool {
+        can_move(&self.stated, self.checks.values().map(|state| &*state.check))
     }
 
     pub(super) fn is_lease_expired(&self) -> bool {

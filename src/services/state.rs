@@ -17,9 +17,10 @@ use super::saved::{SavedCheck, SavedInstance, SavedWildcards, WeightOverride};
 use super::saved_levels::SavedLevel;
 use super::schedule::{DueWork, WorkSchedule};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
-use super::session::copies::{OperatorChanges, Succession};
+use super::session::copies::{OperatorChanges, Succession, can_move};
 use super::stats::LocalServiceStats;
 use super::{CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX};
+use crate::catalog::listing::has_cluster_wide_id;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use tidings::net::name_counters::NameCounters;
 use tidings::net::state_file::StateFileContent;
@@ -89,7 +90,7 @@ impl LocalServicesState {
     pub(super) fn effective_instance(&self, id: &Key) -> Option<Instance> {
         let entry = self.table.instances().get(id)?;
         let mut instance = entry.effective(self.maintenance.applying_to(id), self.table.member_level());
-        if entry.has_lease() {
+        if entry.can_move() {
             let changes = OperatorChanges {
                 weight: self.set_weights.get(id).copied(),
                 maintenance: self.maintenance.of_instance(id).cloned(),
@@ -162,6 +163,10 @@ impl LocalServicesState {
             }
             _ => BTreeMap::new(),
         };
+        // The last registration of such an instance says whether it has a lease.
+        if has_cluster_wide_id(&offer.instance) {
+            checks.retain(|_, state| !state.check.is_lease);
+        }
         for check in defined {
             let replaced = before.as_ref().and_then(|before| before.checks.get(&check.id)).cloned();
             let check = self.new_check_state(check, offer.origin, replaced, now, unix_ms);
@@ -347,8 +352,8 @@ impl LocalServicesState {
             self.waiting.insert(id, checks);
             return;
         };
-        // With a new time, a leased instance would replace the one that its client has registered elsewhere since.
-        if !checks.iter().any(|saved| saved.check.is_lease) {
+        // With a new time, an instance would replace the one that its client has registered elsewhere since.
+        if !can_move(&instance, checks.iter().map(|saved| &saved.check)) {
             instance.registered_at = 0;
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));

@@ -397,7 +397,6 @@ async fn what_is_no_registration_is_refused_with_its_reason() {
     let a = agent("a", &[]).await;
     let id = a.grant(60).await;
     assert_refused(a.put("web", "h:1", id).await, "SERVICE/INSTANCE");
-    assert_refused(a.put("web/1", "h:1", 0).await, "needs a lease");
     assert_refused(a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", id), put("a/b", "on", id)])).await, "no address");
     assert_refused(a.etcd::<()>("KV/Txn", TxnRequest { compare: vec![()], ..txn([]) }).await, "consensus");
     assert_refused(a.stream::<_, ()>("/v3lockpb.Lock/Lock", tokio_stream::once(())).await, "consensus");
@@ -418,4 +417,59 @@ async fn a_token_allows_only_its_scope() {
         assert_refused(a.etcd::<()>(method, ()).await, "scope write");
     }
     assert_refused(a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", 1)])).await, "scope write");
+}
+
+#[tokio::test]
+async fn a_key_without_a_lease_is_replaced_and_deleted_at_any_agent() {
+    let [a, b, c] = three_agents().await;
+    a.put("web/1", "h:1", 0).await.unwrap();
+    a.services.set_weight(&"web/1".into(), 9).await.unwrap();
+    b.until_web(|web| web.all().iter().any(|one| one.instance.weight == 9)).await;
+    assert_eq!(b.keep_alive(0).await, 0);
+    assert_refused(b.revoke(0).await, "lease not found");
+    b.put("web/1", "h:2", 0).await.unwrap();
+    c.until_web_at(&["b"]).await;
+    assert_eq!((c.keys().await, b.services.instances()[0].weight), (vec!["web/1=h:2".to_owned()], 9));
+    assert_eq!(c.delete("web/1").await.unwrap().deleted, 1);
+    a.until_web_at(&[]).await;
+}
+
+#[tokio::test]
+async fn the_last_put_says_whether_a_key_has_a_lease() {
+    let a = agent("a", &[]).await;
+    let id = a.grant(60).await;
+    for (lease, checks) in [(0, 0), (id, 1), (0, 0)] {
+        a.put("web/1", "h:1", lease).await.unwrap();
+        assert_eq!(a.services.checks().len(), checks);
+    }
+    a.revoke(id).await.unwrap();
+    assert_eq!(a.keys().await, ["web/1=h:1"]);
+}
+
+#[tokio::test]
+async fn a_key_without_a_lease_outlasts_a_restart_but_not_a_later_put() {
+    let dir = tempfile::tempdir().unwrap();
+    let b = agent("b", &[]).await;
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    a.etcd::<()>("KV/Txn", txn([put("web/1", "h:1", 0), put("web/2", "h:1", 0)])).await.unwrap();
+    b.until_web_at(&["a", "a"]).await;
+    soon(a.registry.leave()).await.unwrap();
+    a.http.close().await;
+    b.put("web/1", "h:2", 0).await.unwrap();
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    a.until_web_at(&["a", "b"]).await;
+    assert_eq!(a.keys().await, ["web/1=h:2", "web/2=h:1"]);
+}
+
+#[tokio::test]
+async fn a_key_without_a_lease_is_guarded_by_the_tokens_of_its_agent() {
+    let mut guarded = agent_with(|config| config.tokens = Tokens::parse("writer-0123456789 write").ok()).await;
+    guarded.token = "writer-0123456789";
+    let open = agent("open", &[&guarded.registry]).await;
+    guarded.put("web/1", "h:1", 0).await.unwrap();
+    open.until_web_at(&["a"]).await;
+    for lease in [0, open.grant(60).await] {
+        assert_refused(open.put("web/1", "other:1", lease).await, "requires a token");
+    }
+    assert_refused(open.delete("web/1").await, "requires a token");
 }

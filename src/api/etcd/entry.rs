@@ -15,6 +15,9 @@ const VALUE: &str = "tidings-etcd-value";
 /// The metadata key with the lease: its id in hexadecimal, a slash, and its TTL in seconds.
 const LEASE: &str = "tidings-etcd-lease";
 
+/// The lease of a key that lasts until it is deleted.
+pub(super) const NO_LEASE: i64 = 0;
+
 /// A key with its value and its lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EtcdEntry<'a> {

@@ -7,7 +7,7 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::entry::{EtcdEntry, service_of};
+use super::entry::{EtcdEntry, NO_LEASE, service_of};
 use super::keyspace::KeyRange;
 use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
@@ -68,17 +68,24 @@ fn sort(found: &mut [&KeyValue], request: &RangeRequest) {
 pub(super) async fn put(api: &EtcdApi, request: &PutRequest) -> Result<PutResponse, Status> {
     let (instance, previous) = check_put(api, request)?;
     if !would_undo_drain(api, &instance) {
-        api.sessions.register(instance).await.map_err(|error| lease::failed(api, error))?;
+        let registered = match lease_of(&instance) {
+            Some(NO_LEASE) => api.http.services.register_lasting(instance).await.map_err(Into::into),
+            _ => api.sessions.register(instance).await,
+        };
+        registered.map_err(|error| lease::failed(api, error))?;
     }
     Ok(PutResponse { header: api.keyspace.read().header(), prev_kv: previous.filter(|_| request.prev_kv) })
 }
 
 /// go-zero puts its key again when it sees the deletion that a drain causes.
 fn would_undo_drain(api: &EtcdApi, instance: &Instance) -> bool {
-    let lease = |instance: &Instance| EtcdEntry::of(instance).map(|entry| entry.lease);
     api.http.services.instance(&instance.id).is_some_and(|local| {
-        local.instance.status == InstanceStatus::Draining && lease(&local.instance) == lease(instance)
+        local.instance.status == InstanceStatus::Draining && lease_of(&local.instance) == lease_of(instance)
     })
+}
+
+fn lease_of(instance: &Instance) -> Option<i64> {
+    EtcdEntry::of(instance).map(|entry| entry.lease)
 }
 
 /// Returns the instance that a put registers, and the key that it replaces.
@@ -91,11 +98,8 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
     let (Ok(key), Ok(value)) = (str::from_utf8(&request.key), str::from_utf8(value)) else {
         return Err(refused("key and value must be UTF-8"));
     };
-    let ttl_s = if lease == 0 { 0 } else { lease::ttl_s(api, lease)? };
+    let ttl_s = if lease == NO_LEASE { 0 } else { lease::ttl_s(api, lease)? };
     let instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
-    if lease == 0 {
-        return Err(refused("it needs a lease, so that the instance ends with its program"));
-    }
     if api.http.services.instance(&instance.id).is_some_and(|local| EtcdEntry::of(&local.instance).is_none()) {
         return Err(lease::failed(api, LocalServiceError::IdInUse { id: key.to_owned() }.into()));
     }

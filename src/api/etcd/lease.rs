@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tonic::Status;
 
-use super::entry::EtcdEntry;
+use super::entry::{EtcdEntry, NO_LEASE};
 use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest};
 use super::{EtcdApi, not_joined};
 use crate::api::state::HttpState;
@@ -30,7 +30,7 @@ const ID_TTL_MASK: i64 = (1 << 22) - 1;
 
 pub(super) fn start_sessions(http: &HttpState) -> Arc<Sessions> {
     let terms_of = |instance: &Instance| {
-        let entry = EtcdEntry::of(instance)?;
+        let entry = EtcdEntry::of(instance).filter(|entry| entry.lease != NO_LEASE)?;
         Some(SessionTerms { id: entry.lease, ttl: Duration::from_secs(entry.ttl_s.into()) })
     };
     Sessions::start(http.services.clone(), &http.changes, terms_of, http.apis.deregister_after)

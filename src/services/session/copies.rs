@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::ended::{EndedRegistrations, RegistrationId};
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::{copies, has_lost_its_lease, is_renewed, replaced};
+use crate::catalog::listing::{copies, has_cluster_wide_id, has_lost_its_lease, is_renewed, replaced};
 use crate::catalog::metadata::{GUARDED, OPERATOR_CHANGES, TAKEN_OVER};
+use crate::checks::Check;
 use crate::fallback::Fallback;
 use crate::services::inner::LocalServicesInner;
 use crate::services::registered_instance::RegisteredInstance;
@@ -24,7 +25,7 @@ use tidings_core::view::{ServiceInstance, ViewReader};
 /// The time in which gossip usually brings a change to all members.
 pub(super) const GOSSIP_WAIT: Duration = Duration::from_millis(250);
 
-/// What an operator has changed of a leased instance. It is published with the instance, so that it moves along.
+/// What an operator has changed of an instance that can move. It is published with the instance, and moves along.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(in crate::services) struct OperatorChanges {
@@ -50,12 +51,17 @@ impl OperatorChanges {
     }
 }
 
-/// How a registration with a lease follows the earlier copies of its instance.
+/// How a registration follows the earlier copies of its instance.
 #[derive(Debug)]
 pub(in crate::services) struct Succession {
     pub(in crate::services) registered_at: u64,
     /// `None` unless the instance comes from another agent.
     pub(in crate::services) inherited: Option<OperatorChanges>,
+}
+
+/// Whether a registration of this instance at another agent replaces it.
+pub(in crate::services) fn can_move<'c>(instance: &Instance, mut checks: impl Iterator<Item = &'c Check>) -> bool {
+    has_cluster_wide_id(instance) || checks.any(|check| check.is_lease)
 }
 
 impl LocalServices {

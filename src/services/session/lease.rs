@@ -1,4 +1,4 @@
-//! The lease of one instance: a registration that lasts while its program renews it.
+//! The lease of one instance: a registration that lasts while its program renews it, or else until it is withdrawn.
 
 use std::time::Duration;
 
@@ -36,6 +36,17 @@ impl LocalServices {
         self.start_lease(instance, lease).await
     }
 
+    /// Registers an instance with a cluster-wide id that lasts until it is withdrawn. It moves between agents like one
+    /// with a lease, and ends the lease of the instance that it replaces.
+    pub(crate) async fn register_lasting(&self, instance: Instance) -> Result<(), LocalServiceError> {
+        let definition = ServiceDefinition::new(self.prepare_for_moves(instance)?, Origin::Client);
+        match self.register(definition, ExistingInstance::KeepChecks).await {
+            // Another request has withdrawn the instance in the meantime, and counts as the later one.
+            Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => Ok(()),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Starts the lease of an instance anew, even if it has run out.
     ///
     /// # Errors
@@ -52,15 +63,8 @@ impl LocalServices {
         self.report(&check_id(id), CheckOutcome::new(Level::Critical, "the connection of the client has ended")).await
     }
 
-    pub(super) async fn start_lease(&self, mut instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
-        instance.meta.remove(Instance::LEASE_EXPIRED);
-        instance.meta.remove(OPERATOR_CHANGES);
-        instance.meta.remove(GUARDED);
-        if self.registry().operator_desk().guards_changes() {
-            instance = instance.with_meta(GUARDED, "");
-        }
-        check_room(&instance)?;
-        self.shared.follow_copies();
+    pub(super) async fn start_lease(&self, instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
+        let instance = self.prepare_for_moves(instance)?;
         let id = instance.id.clone();
         let mut check = Check::ttl(lease.ttl).with_id(&check_id(&id)).with_name("lease").with_initial(Level::Passing);
         check.is_lease = true;
@@ -76,6 +80,19 @@ impl LocalServices {
             Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. }) => Ok(()),
             result => result,
         }
+    }
+
+    /// Replaces the metadata that another agent has added by that of this agent, and begins to follow copies.
+    fn prepare_for_moves(&self, mut instance: Instance) -> Result<Instance, LocalServiceError> {
+        instance.meta.remove(Instance::LEASE_EXPIRED);
+        instance.meta.remove(OPERATOR_CHANGES);
+        instance.meta.remove(GUARDED);
+        if self.registry().operator_desk().guards_changes() {
+            instance = instance.with_meta(GUARDED, "");
+        }
+        check_room(&instance)?;
+        self.shared.follow_copies();
+        Ok(instance)
     }
 }
 
