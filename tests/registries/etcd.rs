@@ -473,3 +473,62 @@ async fn a_key_without_a_lease_is_guarded_by_the_tokens_of_its_agent() {
     }
     assert_refused(open.delete("web/1").await, "requires a token");
 }
+
+#[tokio::test]
+async fn each_layout_is_an_instance_and_comes_back_unchanged() {
+    let a = agent("a", &[]).await;
+    let micro = r#"{"version":"v1","endpoints":[{"name":"Hi"}],"nodes":[{"address":"h:4","metadata":{"zone":"z"}}]}"#;
+    for (key, value, service, address) in [
+        ("/micro/registry/greeter/greeter-1", micro, "greeter", "h:4"),
+        ("/services/web/10.0.0.1:80", "", "web", "10.0.0.1:80"),
+        ("/services/web/h:1", "h:2", "web", "h:2"),
+        ("/services/web/[::1]:80", r#"{"weight":1}"#, "web", "[::1]:80"),
+        ("/services/web/http://h:80", "1", "web", "h:80"),
+        ("/services/web/http://h:80/", "http://h:80/", "web", "h:80"),
+        ("etcd:///web/h:80", "h:80", "web", "h:80"),
+        ("/services/web/1", ":8080", "web", "127.0.0.1:8080"),
+        ("foo/bar/10.0.0.1", r#"{"Op":0,"Addr":"10.0.0.1","Metadata":null}"#, "bar", "10.0.0.1:0"),
+        ("/microservices//h1", r#"{"name":"","endpoints":["grpc://h:90"]}"#, "microservices", "h:90"),
+    ] {
+        a.put(key, value, 0).await.unwrap();
+        let instance = &a.services.instances()[0].instance;
+        assert_eq!((&*instance.service, &*instance.address.to_string()), (service, address), "{key}");
+        assert_eq!(instance.zone.is_some(), value == micro);
+        assert_eq!(a.keys().await, [format!("{key}={value}")]);
+        assert_eq!(a.delete(key).await.unwrap().deleted, 1);
+    }
+    for (key, value) in [
+        ("web/a;b:80", ""),
+        ("web/1", r#"{"Addr":"a;b"}"#),
+        ("web/1", r#"{"nodes":[{"address":"a b:1"}]}"#),
+        ("web/1", r#"{"host":"h","port":70000}"#),
+    ] {
+        assert_refused(a.put(key, value, 0).await, "no address");
+    }
+}
+
+#[tokio::test]
+async fn the_health_of_a_value_is_the_status_of_its_instance_and_the_key_stays() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let id = a.grant(60).await;
+    for (health, status) in [
+        (json!({ "status": "healthy" }), "passing"),
+        (json!("DOWN"), "critical"),
+        (json!("degraded"), "warning"),
+        (json!(false), "critical"),
+        (json!("http://h:1/health"), "passing"),
+        (json!({ "status": "unhealthy" }), "critical"),
+    ] {
+        let value = json!({ "address": "h", "port": 1, "health": health }).to_string();
+        a.put("web/1", &value, id).await.unwrap();
+        assert_eq!(a.services.instances()[0].instance.status.as_str(), status, "{health}");
+        eventually("b has the value", async || b.keys().await == [format!("web/1={value}")]).await;
+    }
+    b.keep_alive(id).await;
+    a.until_web_at(&["b"]).await;
+    assert!(a.registry.lookup("web").is_err(), "the move has made it passing");
+    assert_eq!(a.keys().await.len(), 1);
+    b.services.expire_lease(&"web/1".into()).await.unwrap();
+    assert!(b.keys().await.is_empty());
+}

@@ -2,10 +2,8 @@
 
 use std::borrow::Cow;
 
-use serde_json::Value;
-
-use crate::http::body::JsonBody;
-use tidings_core::records::{Endpoint, Instance, limits};
+use super::layout::{self, KeyParts};
+use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum size of a value, in bytes.
 const ETCD_VALUE_BYTES_MAX: usize = 15 * 1024;
@@ -61,17 +59,13 @@ impl<'a> EtcdEntry<'a> {
     /// # Errors
     /// The error says why the entry describes no instance.
     pub fn to_instance(&self) -> Result<Instance, String> {
-        let service = service_of(self.key).ok_or("it must end in SERVICE/INSTANCE, such as /services/web/1")?;
+        let parts = KeyParts::of(self.key).ok_or("it must end in SERVICE/INSTANCE, such as /services/web/1")?;
         if self.value.len() > ETCD_VALUE_BYTES_MAX {
             return Err(format!("its value has {} bytes, the limit is {ETCD_VALUE_BYTES_MAX}", self.value.len()));
         }
-        let instance = match serde_json::from_str::<Value>(self.value) {
-            Ok(json) => from_json(service, &json),
-            Err(_) => from_address(service, self.value),
-        };
-        let instance = instance.ok_or(
-            "its value holds no address, and tidings stores only service instances; write HOST:PORT, or JSON with \
-             \"endpoints\", \"Addr\", or \"address\" and \"port\"",
+        let instance = layout::instance(parts, self.value).ok_or(
+            "it holds no address, and tidings stores only service instances; end the key in HOST:PORT, or write as its \
+             value HOST:PORT, or JSON with \"endpoints\", \"nodes\", \"Addr\", or \"address\" and \"port\"",
         )?;
         let lease = format!("{:x}/{}", self.lease, self.ttl_s);
         let instance = instance.with_id(self.key).with_meta(VALUE, self.value).with_meta(LEASE, lease);
@@ -80,54 +74,14 @@ impl<'a> EtcdEntry<'a> {
     }
 }
 
+/// The status that the value of an instance states.
+pub(super) fn stated_status(instance: &Instance) -> InstanceStatus {
+    instance.meta.get(VALUE).map_or(InstanceStatus::Passing, |value| layout::status(value))
+}
+
 /// The service that a key names; `None` if it is no key of an instance.
 pub(super) fn service_of(key: &str) -> Option<&str> {
-    let mut parts = key.rsplit('/');
-    let (instance, service) = (parts.next()?, parts.next()?);
-    (!instance.is_empty() && tidings_core::records::check_name("service", service).is_ok()).then_some(service)
-}
-
-/// Reads `HOST:PORT`, as go-zero writes it, or a URL with a port.
-fn from_address(service: &str, text: &str) -> Option<Instance> {
-    let (scheme, rest) = text.trim().split_once("://").unwrap_or(("", text.trim()));
-    let address: Endpoint = rest.split(['/', '?']).next()?.parse().ok()?;
-    let instance = Instance::new(service, address).ok()?;
-    Some(if scheme.is_empty() { instance } else { instance.with_protocol(scheme) })
-}
-
-fn from_json(service: &str, json: &Value) -> Option<Instance> {
-    let fields = JsonBody::of(json).ok()?;
-    let mut instance = from_endpoints(service, &fields).or_else(|| from_host_and_port(service, &fields))?;
-    instance.version = fields.text("version").ok().flatten().filter(|version| !version.is_empty()).map(Into::into);
-    for (key, value) in fields.entries("metadata").unwrap_or_default() {
-        let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        match key {
-            _ if key.starts_with("tidings-") => continue,
-            "weight" => instance.weight = text.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
-            "zone" if !text.is_empty() => instance.zone = Some(text.as_str().into()),
-            _ => {}
-        }
-        instance = instance.with_meta(key, text);
-    }
-    Some(instance)
-}
-
-/// Reads a list of URLs, as go-kratos writes it. That for gRPC is the address, and each gives a named port.
-fn from_endpoints(service: &str, fields: &JsonBody<'_>) -> Option<Instance> {
-    let all: Vec<_> = fields.texts("endpoints").ok()?.iter().filter_map(|url| from_address(service, url)).collect();
-    let grpc = all.iter().find(|one| matches!(one.protocol.as_deref(), Some("grpc" | "grpcs")));
-    let mut instance = grpc.or(all.first())?.clone();
-    instance.ports = all.into_iter().filter_map(|one| Some((one.protocol?, one.address.port))).collect();
-    Some(instance)
-}
-
-/// Reads `Addr`, as etcd's endpoints manager writes it, or a host with a separate port.
-fn from_host_and_port(service: &str, fields: &JsonBody<'_>) -> Option<Instance> {
-    let host = ["addr", "address", "host", "ip"].into_iter().find_map(|name| fields.text(name).ok().flatten())?;
-    from_address(service, host).or_else(|| {
-        let port = fields.number("port", u16::MAX.into()).ok()??;
-        from_address(service, &if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") })
-    })
+    KeyParts::of(key).map(|parts| parts.service)
 }
 
 #[cfg(test)]

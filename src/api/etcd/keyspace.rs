@@ -10,11 +10,12 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
-use super::entry::EtcdEntry;
+use super::entry::{EtcdEntry, stated_status};
 use super::messages::{KeyValue, ResponseHeader};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::listed;
+use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
+use tidings_core::records::InstanceStatus;
 use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
 /// Maximum number of deleted keys that are remembered for watchers that return.
@@ -144,7 +145,7 @@ impl Keyspace {
         let known = before.into_iter().chain([&**service]).flat_map(Service::all);
         let mut sources: BTreeMap<&str, Option<&ServiceInstance>> =
             known.filter_map(|one| Some((EtcdEntry::of(&one.instance)?.key, None))).collect();
-        for one in listed(service).filter(|one| one.gets_calls).map(|listed| listed.one) {
+        for one in listed(service).filter(has_its_key).map(|listed| listed.one) {
             if let Some(entry) = EtcdEntry::of(&one.instance) {
                 sources.insert(entry.key, Some(one));
             }
@@ -204,6 +205,14 @@ impl Keyspace {
         self.latest_revisions.push_back(self.header.revision);
         self.header.revision
     }
+}
+
+/// Whether clients of etcd find the key of an instance. A value that says that it is unhealthy stays, because its
+/// readers judge that themselves, and its writer reads it to change it.
+fn has_its_key(listed: &ListedInstance<'_>) -> bool {
+    let instance = &listed.instance;
+    let is_critical = instance.status == InstanceStatus::Critical && !has_lost_its_lease(instance);
+    listed.gets_calls || (is_critical && listed.is_accounted_for() && stated_status(instance) == instance.status)
 }
 
 /// A range of keys.

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tonic::Status;
 
-use super::entry::{EtcdEntry, NO_LEASE};
+use super::entry::{EtcdEntry, NO_LEASE, stated_status};
 use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest};
 use super::{EtcdApi, not_joined};
 use crate::api::state::HttpState;
@@ -33,7 +33,7 @@ pub(super) fn start_sessions(http: &HttpState) -> Arc<Sessions> {
         let entry = EtcdEntry::of(instance).filter(|entry| entry.lease != NO_LEASE)?;
         Some(SessionTerms { id: entry.lease, ttl: Duration::from_secs(entry.ttl_s.into()) })
     };
-    Sessions::start(http.services.clone(), &http.changes, terms_of, http.apis.deregister_after)
+    Sessions::start(http.services.clone(), &http.changes, terms_of, stated_status, http.apis.deregister_after)
 }
 
 pub(super) fn grant(api: &EtcdApi, request: &LeaseGrantRequest) -> Result<LeaseResponse, Status> {

@@ -6,6 +6,7 @@
 pub mod entry;
 mod keyspace;
 mod kv;
+mod layout;
 mod lease;
 pub mod messages;
 mod watch;

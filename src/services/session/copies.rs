@@ -71,12 +71,17 @@ impl LocalServices {
     }
 
     /// Registers the copy of another agent here, because its client now renews it here.
-    pub(super) async fn take_over(&self, copy: &ServiceInstance, lease: Lease) -> Result<(), LocalServiceError> {
+    pub(super) async fn take_over(
+        &self,
+        copy: &ServiceInstance,
+        stated: InstanceStatus,
+        lease: Lease,
+    ) -> Result<(), LocalServiceError> {
         let changes = OperatorChanges::of(&copy.instance);
         if changes.is_draining {
             return Ok(());
         }
-        let mut instance = Instance::clone(&copy.instance).with_status(InstanceStatus::Passing);
+        let mut instance = Instance::clone(&copy.instance).with_status(stated);
         instance.meta.insert(TAKEN_OVER.into(), RegistrationId::of(copy).origin);
         instance.weight = changes.weight.map_or(instance.weight, |set| set.instead_of);
         self.start_lease(instance, lease).await

@@ -25,7 +25,7 @@ use self::index::{SessionIndex, SessionInstance};
 use super::owner::{Asker, ChangeError};
 use super::{Lease, LocalServiceError, LocalServices};
 use crate::catalog::changes::{Changes, Topic};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// Maximum number of sessions of one protocol at one agent.
 pub(crate) const SESSIONS_MAX: usize = 16_384;
@@ -42,6 +42,10 @@ pub(crate) struct SessionTerms {
 
 /// Reads the terms that a protocol has stored in an instance; `None` for the instances of other protocols.
 pub(crate) type TermsReader = fn(&Instance) -> Option<SessionTerms>;
+
+/// Reads the status that a client has stated. The published one also follows from the checks and the maintenance at
+/// its agent, which do not move along.
+pub(crate) type StatusReader = fn(&Instance) -> InstanceStatus;
 
 /// A renewal of a session.
 #[derive(Clone, Copy, Debug)]
@@ -73,6 +77,7 @@ impl From<LocalServiceError> for SessionError {
 pub(crate) struct Sessions {
     services: LocalServices,
     terms_of: TermsReader,
+    status_of: StatusReader,
     deregister_after: Duration,
     table: Mutex<SessionTable>,
 }
@@ -84,6 +89,7 @@ impl Sessions {
         services: LocalServices,
         changes: &Arc<Changes>,
         terms_of: TermsReader,
+        status_of: StatusReader,
         deregister_after: Duration,
     ) -> Arc<Self> {
         let saved = services.instances().into_iter().filter_map(|local| terms_of(&local.instance));
@@ -92,7 +98,7 @@ impl Sessions {
             index: SessionIndex::new(Arc::clone(changes), services.registry(), terms_of),
         };
         let panics = services.registry().panics().clone();
-        let sessions = Arc::new(Self { services, terms_of, deregister_after, table: Mutex::new(table) });
+        let sessions = Arc::new(Self { services, terms_of, status_of, deregister_after, table: Mutex::new(table) });
         let following = Arc::downgrade(&sessions);
         let mut all = lock(&sessions.services.shared.sessions);
         all.retain(|others| others.strong_count() > 0);
@@ -176,7 +182,8 @@ impl Sessions {
         }
         let elsewhere: Vec<_> = self.current(&self.table(), id).filter(|one| !one.is_here).cloned().collect();
         for one in elsewhere {
-            self.services.take_over(&one.copy, self.lease(one.terms)).await?;
+            let status = (self.status_of)(&one.copy.instance);
+            self.services.take_over(&one.copy, status, self.lease(one.terms)).await?;
         }
         self.note_instances(terms).await?;
         let at = Instant::now();
