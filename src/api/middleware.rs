@@ -115,7 +115,7 @@ fn authorize(
     query: Result<QueryString, QueryError>,
 ) -> Result<(), ErrorResponse> {
     let path = request.uri().path();
-    if path == "/livez" || path == "/readyz" {
+    if is_probe(http, path) {
         return Ok(());
     }
     let query = query?;
@@ -145,6 +145,11 @@ fn authorize(
         }
         None => Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, "this token is not known here")),
     }
+}
+
+/// Whether a path is for probes, which have no token. etcd answers its two without one too.
+fn is_probe(http: &HttpState, path: &str) -> bool {
+    matches!(path, "/livez" | "/readyz") || (http.apis.etcd && matches!(path, "/health" | "/version"))
 }
 
 /// Refuses a request for an API that this agent lacks, or has not opened for it.

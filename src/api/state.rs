@@ -44,6 +44,8 @@ pub(crate) struct HttpState {
     pub(crate) config: Arc<ReloadableConfig>,
     /// The address on which the HTTP server listens.
     pub(crate) addr: SocketAddr,
+    #[cfg(feature = "etcd")]
+    pub(crate) has_tls: bool,
     pub(crate) closing: watch::Receiver<bool>,
     pub(crate) connections: Arc<ClientConnections>,
     pub(crate) counters: Arc<HttpCounters>,
@@ -76,6 +78,8 @@ impl HttpState {
             datacenter: config.datacenter,
             config: ReloadableConfig::new(config.tokens, config.settings, config.drain_timeout),
             addr,
+            #[cfg(feature = "etcd")]
+            has_tls: config.https.is_some(),
             closing,
             connections: ClientConnections::new(CONNECTIONS_MAX.min(max_connections().0)),
             counters: Arc::default(),

@@ -532,3 +532,48 @@ async fn the_health_of_a_value_is_the_status_of_its_instance_and_the_key_stays()
     b.services.expire_lease(&"web/1".into()).await.unwrap();
     assert!(b.keys().await.is_empty());
 }
+
+/// The members that a client gets if its request names this URL, each as `NAME=URL,URL`.
+async fn member_list(at: &Agent, called: &str) -> Vec<String> {
+    let channel = Channel::from_shared(at.http.url()).unwrap().origin(called.parse().unwrap()).connect_lazy();
+    let mut client = tonic::client::Grpc::new(channel);
+    client.ready().await.unwrap();
+    let path = "/etcdserverpb.Cluster/MemberList".parse().unwrap();
+    let list = soon(client.unary(tonic::Request::new(()), path, tonic_prost::ProstCodec::default())).await;
+    let list: MemberListResponse = list.unwrap().into_inner();
+    let mut all: Vec<_> =
+        list.members.iter().map(|one| format!("{}={}", one.name, one.client_urls.join(","))).collect();
+    all.sort();
+    all
+}
+
+#[tokio::test]
+async fn the_member_list_has_the_living_agents_that_the_client_can_use() {
+    let [a, b, c] = three_agents().await;
+    let _library = member("library", &[&a.registry]).await;
+    let services = async |name| LocalServices::start(member(name, &[&a.registry]).await, None).await.unwrap();
+    let _closed = open(services("closed").await, |config| config.apis.etcd = false).await;
+    let tokens = Tokens::parse("writer-0123456789 write\nanonymous read").unwrap();
+    let _guarded = open(services("guarded").await, |config| config.tokens = Some(tokens)).await;
+    let all = [("a", &a), ("b", &b), ("c", &c)].map(|(name, agent)| format!("{name}={}", agent.http.url()));
+    eventually("all three are listed", async || member_list(&a, &a.http.url()).await == all).await;
+    assert!(a.registry.tags().is_empty() && a.registry.reader().services().is_empty());
+    soon(c.registry.leave()).await.unwrap();
+    eventually("c is left out", async || member_list(&a, &b.http.url()).await == all[..2]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn health_and_version_need_no_token() {
+    let mut a = agent_with(|config| config.tokens = Tokens::parse("reader-0123456789 read").ok()).await;
+    let addr = a.http.addr().to_string();
+    let get = |path| {
+        let (status, body) = support::request::request(&addr, "GET", path, "", &Value::Null).unwrap();
+        (status, serde_json::from_str::<Value>(&body).unwrap())
+    };
+    assert_eq!(get("/health"), (200, json!({ "health": "true", "reason": "" })));
+    assert_eq!(get("/version"), (200, json!({ "etcdserver": "3.6.0", "etcdcluster": "3.6.0" })));
+    a.token = "reader-0123456789";
+    assert_eq!(a.etcd::<StatusResponse>("Maintenance/Status", ()).await.unwrap().version, "3.6.0");
+    soon(a.registry.leave()).await.unwrap();
+    eventually("it is unhealthy", async || get("/health").0 == 503).await;
+}

@@ -3,6 +3,7 @@
 //! Each key is an instance. Its value travels in the metadata of the instance, so every agent can derive
 //! all keys from its view. The module is public only for tests and fuzzing.
 
+mod agents;
 pub mod entry;
 mod keyspace;
 mod kv;
@@ -16,22 +17,25 @@ use std::sync::atomic::Ordering;
 
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, Uri};
+use axum::http::{HeaderMap, StatusCode, Uri};
 use axum::response::Response;
-use axum::routing::post;
+use axum::routing::{get, post};
+use serde_json::json;
 use tokio::time::Instant;
 use tonic::Status;
 
+use self::agents::EtcdAgents;
 use self::keyspace::SharedKeyspace;
-use self::messages::{AuthenticateRequest, AuthenticateResponse, EtcdMember, MemberListResponse, StatusResponse};
+use self::messages::{AuthenticateRequest, AuthenticateResponse, MemberListResponse, StatusResponse};
 use super::state::HttpState;
 use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
+use crate::http::error_response::json;
 use crate::http::grpc::{self, reply, request};
 use crate::services::session::Sessions;
 
-/// The version of etcd whose API this agent follows. Some clients refuse servers with an old one.
-const ETCD_VERSION: &str = "3.5.0";
+/// The version of etcd whose API this agent follows. With `RejectOldCluster`, client 3.7 refuses an older one.
+const ETCD_VERSION: &str = "3.6.0";
 
 /// Maximum size of a request on a stream of watches or keep-alives.
 const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
@@ -39,11 +43,14 @@ const STREAM_REQUEST_BYTES_MAX: usize = 4_096;
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let keyspace = SharedKeyspace::start(http);
     let sessions = lease::start_sessions(http);
+    let agents = EtcdAgents::start(http);
     Router::new()
         .route("/etcdserverpb.{*method}", post(call))
         .route("/v3lockpb.{*method}", post(call))
         .route("/v3electionpb.{*method}", post(call))
-        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, sessions }))
+        .route("/health", get(health))
+        .route("/version", get(version))
+        .with_state(Arc::new(EtcdApi { http: Arc::clone(http), keyspace, sessions, agents }))
 }
 
 /// What all calls share.
@@ -51,6 +58,7 @@ struct EtcdApi {
     http: Arc<HttpState>,
     keyspace: Arc<SharedKeyspace>,
     sessions: Arc<Sessions>,
+    agents: EtcdAgents,
 }
 
 async fn call(State(api): State<Arc<EtcdApi>>, call: Request) -> Response {
@@ -71,6 +79,7 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
     if method == "Watch/Watch" && http.knows_nothing() {
         return Err(not_joined());
     }
+    let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
     Ok(match method {
         "KV/Range" => reply(&kv::range(&api, &request(&http.counters, body).await?)?),
         "KV/Put" => reply(&kv::put(&api, &request(&http.counters, body).await?).await?),
@@ -84,17 +93,17 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         "Lease/LeaseGrant" => reply(&lease::grant(&api, &request(&http.counters, body).await?)?),
         "Lease/LeaseRevoke" => reply(&lease::revoke(&api, request(&http.counters, body).await?).await?),
         "Lease/LeaseTimeToLive" => reply(&lease::time_to_live(&api, &request(&http.counters, body).await?)),
-        "Lease/LeaseKeepAlive" => {
-            let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
-            grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| {
-                lease::keep_alive(api, stream, origin)
-            })
-        }
+        "Lease/LeaseKeepAlive" => grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| {
+            lease::keep_alive(api, stream, origin)
+        }),
         "Lease/LeaseLeases" => request(&http.counters, body).await.map(|()| reply(&lease::list(&api)))?,
         "Maintenance/Status" => request(&http.counters, body).await.map(|()| reply(&api.status()))?,
         // `etcdctl endpoint health` asks for alarms. There are none.
         "Maintenance/Alarm" => request(&http.counters, body).await.map(|()| reply(&()))?,
-        "Cluster/MemberList" => request(&http.counters, body).await.map(|()| reply(&api.members(&head.uri)))?,
+        "Cluster/MemberList" => {
+            let () = request(&http.counters, body).await?;
+            reply(&api.members(&head.uri, origin).await)
+        }
         _ if method.starts_with("/v3") => return Err(needs_consensus("locks and elections")),
         _ => return Err(Status::unimplemented(format!("tidings is only a service registry: it has no {method}"))),
     })
@@ -137,17 +146,20 @@ impl EtcdApi {
         StatusResponse { header, version: ETCD_VERSION.to_owned(), leader: self.http.registry.id().0, raft_term: 1 }
     }
 
-    /// Lists only this agent. Clients replace their endpoints by this list, so its address must work for the caller.
-    fn members(&self, called: &Uri) -> MemberListResponse {
-        let authority = called.authority().filter(|authority| authority.port().is_some());
-        let authority = authority.map_or_else(|| self.http.addr.to_string(), ToString::to_string);
-        let member = EtcdMember {
-            id: self.http.registry.id().0,
-            name: self.http.registry.name().to_string(),
-            client_urls: vec![format!("{}://{authority}", called.scheme_str().unwrap_or("http"))],
-        };
-        MemberListResponse { header: self.keyspace.read().header(), members: vec![member] }
+    async fn members(&self, called: &Uri, origin: ClientOrigin) -> MemberListResponse {
+        let members = self.agents.usable_by(&self.http, called, origin).await;
+        MemberListResponse { header: self.keyspace.read().header(), members }
     }
+}
+
+async fn health(State(api): State<Arc<EtcdApi>>) -> Response {
+    let why = api.http.why_outdated();
+    let status = if why.is_none() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+    json(status, &json!({ "health": why.is_none().to_string(), "reason": why.unwrap_or_default() }))
+}
+
+async fn version() -> Response {
+    json(StatusCode::OK, &json!({ "etcdserver": ETCD_VERSION, "etcdcluster": ETCD_VERSION }))
 }
 
 fn needs_consensus(what: &str) -> Status {
