@@ -6,6 +6,7 @@
 //! - [`spellings`] finds services by their name in any case.
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
+//! - [`prefixes`] maps the keys of other registries to namespaces, and gives instances keys.
 
 pub(crate) mod changes;
 pub(crate) mod consul_original;
@@ -14,4 +15,6 @@ pub(crate) mod index_updater;
 pub(crate) mod listing;
 pub(crate) mod metadata;
 mod pace;
+pub mod prefixes;
 pub(crate) mod spellings;
+mod value_format;

@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::auth::{Tokens, TokensError};
+use crate::catalog::prefixes::PrefixTable;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
 use tidings::net::operator::{ShownSetting, TokenRule};
@@ -41,12 +42,21 @@ pub struct OptionalApis {
     pub xds_client_authority: Option<PathBuf>,
     /// How long after the end of its lease an instance is withdrawn.
     pub deregister_after: Duration,
+    /// The namespaces and the formats of values, by the prefix of a key.
+    #[doc(hidden)]
+    pub prefixes: PrefixTable,
 }
 
 impl Default for OptionalApis {
     fn default() -> Self {
-        let deregister_after = Duration::from_secs(600);
-        Self { etcd: false, eureka: false, xds: false, xds_client_authority: None, deregister_after }
+        Self {
+            etcd: false,
+            eureka: false,
+            xds: false,
+            xds_client_authority: None,
+            deregister_after: Duration::from_secs(600),
+            prefixes: PrefixTable::default(),
+        }
     }
 }
 

@@ -51,3 +51,5 @@ pub use crate::api::v2::STREAMS_MAX;
 #[doc(hidden)]
 pub use crate::api::xds;
 pub use crate::catalog::index::VANISHED_SERVICES_MAX;
+#[doc(hidden)]
+pub use crate::catalog::prefixes;

@@ -2,4 +2,5 @@
 
 mod etcd;
 mod eureka;
+mod prefixes;
 mod xds;

@@ -3,6 +3,7 @@
 //! Only the latest state of each key is kept, so a slow watcher costs no memory. Revisions are microseconds since the
 //! Unix epoch, so that they go on growing after a restart.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::{Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,19 +11,25 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
-use super::entry::{EtcdEntry, stated_status};
+use super::entry::{EtcdEntry, NO_LEASE, stated_status};
 use super::messages::{KeyValue, ResponseHeader};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
-use tidings_core::records::InstanceStatus;
-use tidings_core::view::{Service, ServiceInstance, ViewReader};
+use crate::catalog::prefixes::{PREFIX_BYTES_MAX, PrefixTable, ValueFormat};
+use tidings_core::records::limits::{HOST_BYTES_MAX, NAME_BYTES_MAX};
+use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{Service, ViewReader};
 
 /// Maximum number of deleted keys that are remembered for watchers that return.
 const DELETED_KEYS_MAX: usize = 16_384;
 
 /// How many of its latest revisions the agent can tell from those of other agents.
 const REVISIONS_KEPT: usize = 16_384;
+
+/// The longest key is a generated one.
+const KEY_BYTES_MAX: usize = PREFIX_BYTES_MAX + NAME_BYTES_MAX + HOST_BYTES_MAX + "/:65535".len();
 
 /// The keyspace of this agent. It follows the view.
 pub(super) struct SharedKeyspace {
@@ -36,13 +43,14 @@ impl SharedKeyspace {
     pub(super) fn start(http: &HttpState) -> Arc<Self> {
         let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
         let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
-        let mut keyspace = Keyspace { header, ..Keyspace::default() };
+        let mut keyspace = Keyspace { header, prefixes: http.apis.prefixes.clone(), ..Keyspace::default() };
         keyspace.next_revision();
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
-        keyspace.update(http.registry.saved_view().map(|saved| saved.reader().services()).unwrap_or_default());
-        let (reader, revision) = (http.registry.reader(), watch::Sender::new(0));
+        let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
+        keyspace.update(saved.unwrap_or_default());
+        let revision = watch::Sender::new(0);
         let shared = Arc::new(Self {
-            reader,
+            reader: http.reader.clone(),
             view_changes: Arc::clone(&http.changes),
             keyspace: Mutex::new(keyspace),
             revision,
@@ -81,11 +89,14 @@ pub(super) struct StoredKey {
     /// What the last change replaced.
     pub(super) previous: Option<KeyValue>,
     pub(super) is_deleted: bool,
+    /// Whether the key shows an instance that no client of etcd has registered.
+    pub(super) is_generated: bool,
 }
 
 #[derive(Default)]
 pub(super) struct Keyspace {
     header: ResponseHeader,
+    prefixes: PrefixTable,
     keys: BTreeMap<Vec<u8>, StoredKey>,
     /// All keys, by the revision of their last change.
     by_revision: BTreeMap<i64, Vec<u8>>,
@@ -136,18 +147,22 @@ impl Keyspace {
     }
 
     fn update_service(&mut self, before: Option<&Service>, service: &Arc<Service>) {
-        for one in service.unhealthy().iter().filter(|one| EtcdEntry::of(&one.instance).is_some()) {
+        let prefixes = self.prefixes.clone();
+        for (key, source) in service.unhealthy().iter().flat_map(|one| KeySource::all_of(&one.instance, &prefixes)) {
             // A deletion must have a previous value, even if this agent has never listed the key.
-            if !self.keys.contains_key(one.instance.id.as_str().as_bytes()) {
-                self.set(one.instance.id.as_str().as_bytes(), Some(one));
+            if !self.keys.contains_key(key.as_bytes()) {
+                self.set(key.as_bytes(), Some(source));
             }
         }
         let known = before.into_iter().chain([&**service]).flat_map(Service::all);
-        let mut sources: BTreeMap<&str, Option<&ServiceInstance>> =
-            known.filter_map(|one| Some((EtcdEntry::of(&one.instance)?.key, None))).collect();
-        for one in listed(service).filter(has_its_key).map(|listed| listed.one) {
-            if let Some(entry) = EtcdEntry::of(&one.instance) {
-                sources.insert(entry.key, Some(one));
+        let known = known.flat_map(|one| KeySource::all_of(&one.instance, &prefixes));
+        let mut sources: BTreeMap<_, Option<KeySource<'_>>> = known.map(|(key, _)| (key, None)).collect();
+        let present = listed(service).filter(has_its_key).map(|listed| listed.one);
+        for (key, source) in present.flat_map(|one| KeySource::all_of(&one.instance, &prefixes)) {
+            let chosen = sources.entry(key).or_default();
+            // What a client has put hides a generated key.
+            if chosen.is_none() || !source.is_generated() {
+                *chosen = Some(source);
             }
         }
         for (key, source) in sources {
@@ -156,15 +171,14 @@ impl Keyspace {
     }
 
     /// Stores a key, or its deletion if `source` is `None`. That takes a revision only if clients see a difference.
-    fn set(&mut self, key: &[u8], source: Option<&ServiceInstance>) {
-        let read = |one: &ServiceInstance| {
-            EtcdEntry::of(&one.instance).map(|entry| (entry.value_for_readers(&one.instance).into_owned(), entry.lease))
-        };
-        let entry = source.and_then(read);
+    fn set(&mut self, key: &[u8], source: Option<KeySource<'_>>) {
+        let is_generated = source.is_some_and(KeySource::is_generated);
+        let entry = source.map(KeySource::value_and_lease);
         let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
         if let Some(stored) = self.keys.get_mut(key)
             && (!stored.is_deleted).then_some((&stored.kv.value[..], stored.kv.lease)) == content
         {
+            stored.is_generated = is_generated;
             return;
         }
         let previous = self.remove(key).filter(|stored| !stored.is_deleted).map(|stored| stored.kv);
@@ -178,7 +192,7 @@ impl Keyspace {
             self.note_deletion(revision);
         }
         self.by_revision.insert(revision, key.to_vec());
-        self.keys.insert(key.to_vec(), StoredKey { kv, previous, is_deleted: content.is_none() });
+        self.keys.insert(key.to_vec(), StoredKey { kv, previous, is_deleted: content.is_none(), is_generated });
     }
 
     fn note_deletion(&mut self, revision: i64) {
@@ -207,6 +221,33 @@ impl Keyspace {
     }
 }
 
+/// The instance that a key shows.
+#[derive(Clone, Copy)]
+enum KeySource<'a> {
+    Put(&'a Instance, EtcdEntry<'a>),
+    Generated(&'a Instance, ValueFormat),
+}
+
+impl<'a> KeySource<'a> {
+    /// The keys of an instance. One that was put has only its own, so it stays within its prefix.
+    fn all_of(instance: &'a Instance, prefixes: &'a PrefixTable) -> impl Iterator<Item = (Cow<'a, str>, Self)> {
+        let put = EtcdEntry::of(instance).map(|entry| (entry.key.into(), Self::Put(instance, entry)));
+        let generated = put.is_none().then(|| prefixes.keys_of(instance)).into_iter().flatten();
+        put.into_iter().chain(generated.map(move |(key, format)| (key.into(), Self::Generated(instance, format))))
+    }
+
+    const fn is_generated(self) -> bool {
+        matches!(self, Self::Generated(..))
+    }
+
+    fn value_and_lease(self) -> (Cow<'a, str>, i64) {
+        match self {
+            Self::Put(instance, entry) => (entry.value_for_readers(instance), entry.lease),
+            Self::Generated(instance, format) => (format.value_of(instance).into(), NO_LEASE),
+        }
+    }
+}
+
 /// Whether clients of etcd find the key of an instance. A value that says that it is unhealthy stays, because its
 /// readers judge that themselves, and its writer reads it to change it.
 fn has_its_key(listed: &ListedInstance<'_>) -> bool {
@@ -222,7 +263,7 @@ impl KeyRange {
     /// A range as etcd writes it: an empty `end` stands for the key alone, and a zero byte for no end.
     pub(super) fn new(key: &[u8], end: &[u8]) -> Self {
         // Bytes beyond the longest possible key change no comparison, and a watch would have to store them.
-        let cut = |bound: &[u8]| bound[..bound.len().min(tidings_core::records::limits::ID_BYTES_MAX + 1)].to_vec();
+        let cut = |bound: &[u8]| bound[..bound.len().min(KEY_BYTES_MAX + 1)].to_vec();
         let end = match end {
             [] => Bound::Included(cut(key)),
             [0] => Bound::Unbounded,

@@ -99,7 +99,8 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
         return Err(refused("key and value must be UTF-8"));
     };
     let ttl_s = if lease == NO_LEASE { 0 } else { lease::ttl_s(api, lease)? };
-    let instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
+    let mut instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
+    instance.namespace = api.http.apis.prefixes.namespace_of(key);
     if api.http.services.instance(&instance.id).is_some_and(|local| EtcdEntry::of(&local.instance).is_none()) {
         return Err(lease::failed(api, LocalServiceError::IdInUse { id: key.to_owned() }.into()));
     }
@@ -122,7 +123,13 @@ pub(super) async fn delete_range(
         return Err(not_joined());
     }
     let range = KeyRange::new(&request.key, &request.range_end);
-    let mut prev_kvs: Vec<_> = api.keyspace.read().range(&range).map(|stored| stored.kv.clone()).collect();
+    let is_generated = request.range_end.is_empty() && api.keyspace.read().range(&range).any(|key| key.is_generated);
+    if is_generated && instances.is_empty() {
+        let why = "it shows an instance that no client of etcd has registered; remove that with tidings deregister";
+        return Err(Status::failed_precondition(format!("cannot delete the key {}: {why}", quoted(&request.key))));
+    }
+    let mut prev_kvs: Vec<_> =
+        api.keyspace.read().range(&range).filter(|key| !key.is_generated).map(|key| key.kv.clone()).collect();
     api.http.services.withdraw_everywhere(instances, api.http.asker()).await.map_err(ErrorResponse::from)?;
     let deleted = prev_kvs.len() as i64;
     prev_kvs.retain(|_| request.prev_kv);

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::prefixes::{PrefixRule, PrefixTable};
 use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
 
@@ -53,6 +54,14 @@ pub(crate) struct HttpArgs {
     #[arg(long, env = "TIDINGS_ETCD")]
     etcd: bool,
 
+    /// Map a prefix of etcd keys, such as "/prod/ namespace=prod format=address"; repeatable or comma-separated
+    ///
+    /// Keys with the prefix are instances in the namespace. The longest prefix counts.
+    /// With a format, instances that were registered in another way also get keys there.
+    /// The formats are address (HOST:PORT), endpoints (etcd's endpoints manager), kratos and go-micro.
+    #[arg(long, env = "TIDINGS_MAP_PREFIX", value_name = "RULE", value_delimiter = ',')]
+    map_prefix: Vec<PrefixRule>,
+
     /// Let clients of Eureka register under /eureka; reading needs no flag
     #[arg(long, env = "TIDINGS_EUREKA")]
     eureka: bool,
@@ -95,6 +104,9 @@ impl HttpArgs {
             let text = "--etcd, --eureka and --xds use the HTTP port; add --http, such as --http 127.0.0.1:8500";
             return Err(CliFailure::new(Exit::Usage, text));
         }
+        if !self.etcd && !self.map_prefix.is_empty() {
+            return Err(CliFailure::new(Exit::Usage, "--map-prefix has no effect without --etcd; add that"));
+        }
         let Some(bind) = self.http else { return Ok(None) };
         let mut plan = HttpServerConfig::new(bind, cluster);
         plan.datacenter = Arc::from(self.datacenter.as_str());
@@ -104,6 +116,8 @@ impl HttpArgs {
         (plan.apis.etcd, plan.apis.eureka, plan.apis.xds) = (self.etcd, self.eureka, self.xds);
         plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
         plan.apis.deregister_after = self.deregister_after;
+        plan.apis.prefixes = PrefixTable::new(self.map_prefix.clone())
+            .map_err(|why| CliFailure::new(Exit::Usage, format!("--map-prefix: {why}")))?;
         plan.tokens = self.tokens()?;
         if let (Some(certificate), Some(key)) = (&self.http_cert, &self.http_key) {
             plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
