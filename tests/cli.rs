@@ -62,10 +62,10 @@ fn every_option_has_an_environment_variable() {
 fn a_wrong_argument_ends_with_code_2_and_says_what_is_wrong() {
     let base = ["node", "--name", "a", "--cluster", cluster()];
     let cases: &[(&[&str], &[&str])] = &[
-        (&["--bind", "localhost"], &["--bind", "localhost"]),
+        (&["--bind", "example.com"], &["--bind", "example.com"]),
         (&["--join", "7901"], &["--join", "\"7901\"", "HOST:PORT"]),
         (&["--join", "127.0.0.1:0"], &["--join", "HOST:PORT"]),
-        (&["--join-timeout", "30"], &["--join-timeout", "\"30\"", "ms, s or m"]),
+        (&["--join-timeout", "30"], &["--join-timeout", "\"30\"", "ms, s, m, h or d"]),
         (&["--join-policy", "maybe"], &["maybe", "require", "warn", "background"]),
         (&["--output", "xml"], &["xml", "table", "jsonl"]),
         (&["--control", "tcp"], &["tcp", "stdin"]),

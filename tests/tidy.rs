@@ -104,6 +104,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "sim/src/scenario/settings.rs",
     "sim/src/sweep.rs",
     "src/cli/settings/config.rs",
+    "src/cli/settings/merge.rs",
     "src/cli/member/control.rs",
     "src/cli/mod.rs",
     "src/cli/settings/node_args.rs",

@@ -11,6 +11,7 @@ use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFile
 use super::exit::{CliFailure, Exit, chain};
 use super::output::Output;
 use super::output::jsonl;
+use super::settings::spelling::variable;
 
 /// Environment variable that holds a cluster key. There is no option for the key itself, because every user of the
 /// machine can see the arguments of a process.
@@ -95,8 +96,8 @@ impl KeyArgs {
             Some(path) => read_key_file(path, self.allow_readable_key_file)?,
             None => Vec::new(),
         };
-        if let Ok(text) = std::env::var(KEY_VARIABLE) {
-            let key = text.trim().parse();
+        if let Some(text) = variable(KEY_VARIABLE) {
+            let key = text.to_string_lossy().parse();
             keys.push(key.map_err(|e| CliFailure::new(Exit::Usage, format!("{KEY_VARIABLE}: {e}")))?);
         }
         if keys.is_empty() && self.accept_plaintext.is_some() {

@@ -12,12 +12,10 @@ mod settings;
 use std::ffi::OsString;
 use std::time::Duration;
 
+use clap::CommandFactory as _;
 use clap::builder::styling::{AnsiColor, Styles};
-use clap::{CommandFactory as _, FromArgMatches as _};
 use tidings_agent::compat;
-use tidings_agent::http::ConfigEntry;
 use tidings_agent::log::{LogThread, LogWriter};
-use tidings_core::grammar::parse_span;
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::reload as reload_layer;
@@ -28,7 +26,10 @@ use self::exit::{CliFailure, Exit};
 use self::member::run;
 use self::member::{demo, dev, node};
 use self::output::Output;
-use self::settings::{config, node_args, spec};
+use self::settings::config::MemberSettings;
+use self::settings::log_level::LogLevel;
+use self::settings::spelling::{parse_span, variable};
+use self::settings::{config, merge, node_args, spec};
 
 const STYLES: Styles = Styles::styled()
     .header(AnsiColor::Green.on_default().bold())
@@ -60,7 +61,7 @@ pub(crate) struct Cli {
 
     /// What to log: error, warn, info, debug, trace or TARGET=LEVEL; comma-separated [default: RUST_LOG, or warn]
     #[arg(long, global = true, env = "TIDINGS_LOG_LEVEL", value_name = "LEVEL")]
-    log_level: Option<Targets>,
+    log_level: Option<LogLevel>,
 
     #[command(subcommand)]
     command: CliCommand,
@@ -126,12 +127,13 @@ pub(crate) fn run(arguments: &[OsString]) -> Exit {
     let command = compat::arguments::accepting_old_names(Cli::command());
     // It is dropped after the last message, and then waits until that is written.
     let mut log_thread = None;
-    let result = config::parse(command, arguments).and_then(|(matches, file)| {
-        if let Some(text) = compat::arguments::output(&matches) {
+    let result = merge::parse_flags(&command, arguments).and_then(|flags| {
+        // The process may run for long, and does not need the definitions of all commands again.
+        drop(command);
+        if let Some(text) = compat::arguments::output(&flags) {
             return output::print(text).map(|()| Exit::Success);
         }
-        let settings = config::effective(&Cli::command(), &matches, &file);
-        let cli = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+        let (cli, settings) = config::load(&flags)?;
         if cli.command.runs_member() {
             let failed = |error| CliFailure::new(Exit::Failed, format!("no thread for the log: {error}"));
             log_thread = Some(LogThread::start().map_err(failed)?);
@@ -172,9 +174,8 @@ static LOG_FILTER: std::sync::OnceLock<reload_layer::Handle<Targets, tracing_sub
 ///
 /// `EnvFilter` of `tracing_subscriber` is not used. It could also match fields, but it contains a regular expression
 /// engine, which costs each member a megabyte of memory.
-fn start_log(format: LogFormat, level: Option<&Targets>) {
-    let (filter, error) = log_filter(level);
-    let (filter, handle) = reload_layer::Layer::new(filter);
+fn start_log(format: LogFormat, level: Option<&LogLevel>) {
+    let (filter, handle) = reload_layer::Layer::new(LogLevel::default().targets);
     let _ = LOG_FILTER.set(handle);
     let ansi = anstream::AutoStream::choice(&std::io::stderr()) != anstream::ColorChoice::Never;
     let lines = tracing_subscriber::fmt::layer().with_writer(|| LogWriter);
@@ -183,23 +184,24 @@ fn start_log(format: LogFormat, level: Option<&Targets>) {
         LogFormat::Text => registry.with(lines.with_ansi(ansi)).init(),
         LogFormat::Json => registry.with(lines.json().flatten_event(true)).init(),
     }
-    if let Some(error) = error {
-        tracing::warn!("RUST_LOG is not understood ({error}); logging warnings");
-    }
+    set_log_level(level);
 }
 
 /// Changes the log filter of the running process to `level`, or to that of `RUST_LOG` if `level` is `None`.
-fn set_log_level(level: Option<&Targets>) {
+fn set_log_level(level: Option<&LogLevel>) {
+    let of_variable = || variable("RUST_LOG").unwrap_or_default().to_string_lossy().parse();
+    let asked: Result<LogLevel, String> = level.cloned().map_or_else(of_variable, Ok);
+    let LogLevel { targets, doubtful } = asked.clone().unwrap_or_default();
     if let Some(handle) = LOG_FILTER.get() {
         // This fails only if the logger has been dropped, and it is never dropped.
-        let _ = handle.reload(log_filter(level).0);
+        let _ = handle.reload(without_dns_warnings(compat::arguments::log_targets(targets)));
     }
-}
-
-/// Returns the log filter, and an error if `RUST_LOG` is invalid.
-fn log_filter(level: Option<&Targets>) -> (Targets, Option<String>) {
-    let (targets, error) = requested_targets(level);
-    (without_dns_warnings(compat::arguments::log_targets(targets)), error)
+    if let Err(error) = asked {
+        tracing::warn!("RUST_LOG is not understood ({error}); logging warnings");
+    }
+    for word in doubtful {
+        tracing::warn!("{word:?} is taken for a log target; the log levels are error, warn, info, debug and trace");
+    }
 }
 
 /// Turns the log lines of `hickory_proto` off, unless the filter names that target. hickory logs a warning for each DNS
@@ -213,18 +215,7 @@ fn without_dns_warnings(targets: Targets) -> Targets {
     }
 }
 
-fn requested_targets(level: Option<&Targets>) -> (Targets, Option<String>) {
-    let asked = std::env::var("RUST_LOG").ok().filter(|_| level.is_none());
-    let default = Targets::new().with_default(LevelFilter::WARN);
-    match (level, asked.as_deref().map(str::parse::<Targets>)) {
-        (Some(level), _) => (level.clone(), None),
-        (None, None) => (default, None),
-        (None, Some(Ok(filter))) => (filter, None),
-        (None, Some(Err(error))) => (default, Some(format!("{}: {error}", asked.unwrap_or_default()))),
-    }
-}
-
-fn run_in_runtime(cli: Cli, settings: Vec<ConfigEntry>) -> Result<Exit, CliFailure> {
+fn run_in_runtime(cli: Cli, settings: MemberSettings) -> Result<Exit, CliFailure> {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -239,7 +230,7 @@ fn run_in_runtime(cli: Cli, settings: Vec<ConfigEntry>) -> Result<Exit, CliFailu
             CliCommand::Dev(args) => dev::run(*args, settings, &output).await,
             CliCommand::Node(args) => node::run(*args, settings, &output).await,
             CliCommand::Demo(args) => demo::run(args, &output).await,
-            CliCommand::Config(args) => match config::run(&args, &Cli::command()) {
+            CliCommand::Config(args) => match config::run(&args) {
                 // It is no failure if the reader of standard output has gone. This applies to every command.
                 Ok(text) => output.text(text).await.or(Ok(())),
                 Err(failure) => Err(failure),

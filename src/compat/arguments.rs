@@ -36,6 +36,11 @@ pub fn check_setting(text: &str) -> Result<String, SettingError> {
     settings::parse(&[text]).map(|_| text.to_owned())
 }
 
+/// Today's name of the setting in one `NAME=VALUE` of `--tuning`. `None` if it sets nothing.
+pub fn setting_name(text: &str) -> Option<&'static str> {
+    Some(settings::parse(&[text]).ok()?.values.first()?.0.name)
+}
+
 /// Parses all values of `--tuning`, and logs a warning for each that is not used as it was given.
 ///
 /// # Errors

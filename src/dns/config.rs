@@ -5,6 +5,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidings_core::grammar::parse_span;
+
 use super::rate_limit::RATE_DEFAULT;
 use crate::fallback::Fallback;
 
@@ -151,7 +153,7 @@ impl ServiceTtls {
         let shape = || TtlsError::Shape(rule.chars().take(128).collect());
         let (name, time) = rule.rsplit_once('=').ok_or_else(shape)?;
         let seconds = seconds(time)?;
-        let name = name.to_ascii_lowercase();
+        let name = name.trim().to_ascii_lowercase();
         let (rules, name) = match name.strip_suffix('*') {
             Some(prefix) => (&mut self.prefixes, prefix),
             None if name.is_empty() => return Err(shape()),
@@ -189,15 +191,8 @@ impl FromStr for ServiceTtls {
 /// Parses a time such as `5s` or `10m` into seconds.
 fn seconds(text: &str) -> Result<u32, TtlsError> {
     let wrong = || TtlsError::Time(text.chars().take(64).collect());
-    let (number, unit) = match (text.strip_suffix('s'), text.strip_suffix('m')) {
-        (Some(number), _) => (number, 1),
-        (_, Some(number)) => (number, 60),
-        _ => return Err(wrong()),
-    };
-    let is_number = (1..=9).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit());
-    let number: u64 = number.parse().ok().filter(|_| is_number).ok_or_else(wrong)?;
-    let seconds = number * unit;
-    u32::try_from(seconds).ok().filter(|_| seconds <= TTL_MAX.as_secs()).ok_or_else(wrong)
+    let span = parse_span(text).ok().filter(|span| span.subsec_nanos() == 0 && *span <= TTL_MAX);
+    span.and_then(|span| u32::try_from(span.as_secs()).ok()).ok_or_else(wrong)
 }
 
 #[cfg(test)]
@@ -218,7 +213,8 @@ mod tests {
 
     #[test]
     fn a_rule_that_means_nothing_is_refused() {
-        for wrong in ["web", "=1s", "web=", "web=5", "web=1h", "web=-1s", "web=1.5s", "web=86401s", "web=9999999999s"] {
+        for wrong in ["web", "=1s", "web=", "web=5", "web=25h", "web=-1s", "web=1.5s", "web=86401s", "web=9999999999s"]
+        {
             assert!(wrong.parse::<ServiceTtls>().is_err(), "{wrong}");
         }
         assert!("web=1440m".parse::<ServiceTtls>().is_ok());

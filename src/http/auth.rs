@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::fs::File;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -11,6 +10,8 @@ use ring::rand::SystemRandom;
 
 pub use tidings::net::key_file::mode_if_exposed;
 use tidings::net::operator::TokenRule;
+use tidings_core::grammar::parse_word;
+use tidings_core::text_file::{TextFileError, read_text};
 
 /// Maximum size of a token file, in bytes.
 pub const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
@@ -137,19 +138,31 @@ impl Tokens {
     /// # Errors
     /// See [`TokensError`].
     pub fn read(path: &Path) -> Result<Self, TokensError> {
+        Self::read_unless(path, 0o066)
+    }
+
+    /// Like [`read`](Self::read), for a file that other users may read, but not write.
+    ///
+    /// # Errors
+    /// See [`TokensError`].
+    pub fn read_shared(path: &Path) -> Result<Self, TokensError> {
+        Self::read_unless(path, 0o022)
+    }
+
+    /// Refuses a file that is exposed by one of these permission bits.
+    fn read_unless(path: &Path, forbidden: u32) -> Result<Self, TokensError> {
         let failed = |error| TokensError::Read { path: path.to_owned(), error };
         let file = File::open(path).map_err(failed)?;
         // This is the mode of the open file, not that of the path, so that the checked file is the one that is read.
         let metadata = file.metadata().map_err(failed)?;
-        if let Some(mode) = mode_if_exposed(&metadata) {
+        if let Some(mode) = mode_if_exposed(&metadata).filter(|mode| mode & forbidden != 0 && !metadata.is_dir()) {
             return Err(TokensError::Readable { path: path.to_owned(), mode });
         }
-        let mut text = String::new();
-        file.take(TOKEN_FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(failed)?;
-        if text.len() as u64 > TOKEN_FILE_BYTES_MAX {
-            return Err(TokensError::TooLong { path: path.to_owned() });
+        match read_text(file, TOKEN_FILE_BYTES_MAX) {
+            Ok(text) => Self::parse(&text),
+            Err(TextFileError::TooLarge(_)) => Err(TokensError::TooLong { path: path.to_owned() }),
+            Err(error) => Err(failed(error.into())),
         }
-        Self::parse(&text)
     }
 
     /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read` or `write`; further words are ignored. `#`
@@ -164,11 +177,9 @@ impl Tokens {
             let wrong = |what: &str| TokensError::Line { line: index + 1, what: what.to_owned() };
             let mut words = line.split_whitespace();
             let Some(token) = words.next() else { continue };
-            let scope = match words.next() {
-                Some("read") => TokenScope::Read,
-                Some("write") => TokenScope::Write,
-                _ => return Err(wrong("the token must be followed by read or write")),
-            };
+            let scopes = [("read", TokenScope::Read), ("write", TokenScope::Write)];
+            let scope = parse_word(words.next().unwrap_or_default(), &scopes);
+            let scope = scope.map_err(|_| wrong("the token must be followed by read or write"))?;
             if token == ANONYMOUS {
                 tokens.anonymous = Some(scope);
                 continue;

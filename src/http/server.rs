@@ -119,10 +119,15 @@ impl HttpServer {
     /// The files cannot be used, or do not belong together. The previous certificate stays in use. The failure is
     /// logged and counted.
     pub fn reload_certificate(&self) -> Result<bool, HttpError> {
-        match &self.certificate {
-            Some(certificate) => Ok(certificate.reload(&self.counters)?),
-            None => Ok(false),
-        }
+        self.certificate_reloader()()
+    }
+
+    /// [`reload_certificate`](Self::reload_certificate) as a function that another thread can call.
+    #[doc(hidden)]
+    pub fn certificate_reloader(&self) -> impl FnOnce() -> Result<bool, HttpError> + Send + use<> {
+        let certificate = self.certificate.clone();
+        let counters = Arc::clone(&self.counters);
+        move || Ok(certificate.map_or(Ok(false), |certificate| certificate.reload(&counters))?)
     }
 
     /// The requests of `/v1/agent/reload`. Only the first caller gets them. Without a caller, they get status 501.

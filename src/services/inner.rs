@@ -13,6 +13,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::timeout_at;
 
 use super::check_tasks::CheckTasks;
+use super::completion::complete;
 use super::error::{BatchError, LocalServiceError};
 use super::local_instance::{LocalCheck, LocalInstance, failed_checks};
 use super::maintenance::Maintenance;
@@ -30,11 +31,9 @@ use tidings::net::data_dir::DataDirError;
 use tidings::net::driver::{MemberClock, unix_ms};
 use tidings::net::stats::STALL;
 use tidings::registry::{DrainedInstance, Registration, Registry, Story};
-use tidings_core::effect::InputError;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view;
-use tidings_core::wire::{WireError, encode_instance};
 
 /// Delay before a change that could not be published is tried again.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
@@ -331,31 +330,13 @@ impl LocalServicesInner {
         let mut ids = BTreeSet::new();
         let mut all = Vec::new();
         for (index, offer) in offers.into_iter().enumerate() {
-            let offer = self.complete(offer).map_err(|error| BatchError::at(index, error))?;
+            let offer = complete(offer, self.registry.name()).map_err(|error| BatchError::at(index, error))?;
             if !ids.insert(offer.instance.id.clone()) {
                 return Err(BatchError::at(index, LocalServiceError::IdRepeated { id: offer.instance.id }));
             }
             all.push(offer);
         }
         Ok(all)
-    }
-
-    /// Gives the instance its default id and the metadata of its external node, and checks it.
-    fn complete(&self, mut offer: ServiceDefinition) -> Result<ServiceDefinition, LocalServiceError> {
-        external_node::check_no_reserved_keys(&offer.instance)?;
-        if let Some(external) = &offer.external {
-            offer.instance = external.write_metadata(offer.instance);
-        }
-        let instance = &mut offer.instance;
-        if instance.id.is_member() {
-            instance.id = Instance::default_id(&instance.service, self.registry.name(), instance.address.port);
-        }
-        instance.check()?;
-        // The member checks this too, but only after it has published the earlier instances of a batch.
-        if let Err(WireError::TooLarge { bytes, limit, .. }) = encode_instance(instance) {
-            return Err(LocalServiceError::Refused(InputError::RecordTooLarge { bytes, limit }));
-        }
-        Ok(offer)
     }
 
     pub(super) async fn deregister(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {

@@ -29,6 +29,7 @@
 
 mod check_state;
 mod check_tasks;
+mod completion;
 mod error;
 mod external_node;
 mod inner;
@@ -58,6 +59,8 @@ use tidings::net::name_counters::NamedCounts;
 use tidings::registry::{DrainedInstance, Registry};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
+#[doc(hidden)]
+pub use self::completion::check_definitions;
 use self::error::BatchError;
 pub use self::error::LocalServiceError;
 pub use self::external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode};

@@ -14,11 +14,13 @@ use rustls::pki_types::ServerName;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tidings_agent::v2::ErrorJson;
+use tidings_core::grammar::{parse_word, with_default_port};
 use tidings_core::text_file::read_text_file;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
 use super::super::exit::{CliFailure, Exit, chain};
+use crate::cli::settings::http::HTTP_PORT;
 
 /// Largest response body in bytes. A view with 100,000 instances takes about 50 MiB.
 const ANSWER_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -83,17 +85,15 @@ impl std::str::FromStr for AgentAddress {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || format!("{text:?} is not HOST:PORT, http://HOST:PORT or https://HOST:PORT");
-        let (is_tls, rest) = match text.split_once("://") {
-            None => (false, text),
-            Some(("http", rest)) => (false, rest),
-            Some(("https", rest)) => (true, rest),
-            Some(_) => return Err(wrong()),
-        };
-        let (host, port) = rest.strip_suffix('/').unwrap_or(rest).rsplit_once(':').ok_or_else(wrong)?;
+        let (scheme, rest) = text.trim().split_once("://").unwrap_or(("http", text.trim()));
+        let is_tls = parse_word(scheme, &[("http", false), ("https", true)]).map_err(|_| wrong())?;
+        let address = with_default_port(rest.strip_suffix('/').unwrap_or(rest), HTTP_PORT);
+        let (host, port) = address.rsplit_once(':').ok_or_else(wrong)?;
+        let host = if host.is_empty() { "127.0.0.1" } else { host };
         let port = port.parse().ok().filter(|port| *port != 0).ok_or_else(wrong)?;
         let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
             Some(v6) if v6.parse::<std::net::Ipv6Addr>().is_ok() => v6,
-            None if !host.is_empty() && !host.contains([':', '/', '@', '?', '#', ' ', '[']) => host,
+            None if !host.contains([':', '/', '@', '?', '#', ' ', '[']) => host,
             _ => return Err(wrong()),
         };
         Ok(Self { is_tls, host: host.to_owned(), port })
@@ -141,7 +141,7 @@ impl AgentClient {
                 read_text_file(path, TOKEN_FILE_BYTES_MAX)
                     .map_err(|error| CliFailure::new(Exit::Failed, format!("token file {path:?}: {error}")))?,
             ),
-            (None, token) => token.ok().filter(|token| !token.is_empty()),
+            (None, token) => token.ok().filter(|token| !token.trim().is_empty()),
         };
         let token = token.map(|token| {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim())).map_err(|_| {
@@ -467,11 +467,13 @@ mod tests {
         for (text, shown) in [
             ("127.0.0.1:8500", "http://127.0.0.1:8500"),
             ("http://agent.internal:80/", "http://agent.internal:80"),
+            ("HTTP://agent", "http://agent:8500"),
+            (":80", "http://127.0.0.1:80"),
             ("https://[::1]:8501", "https://[::1]:8501"),
         ] {
             assert_eq!(text.parse::<AgentAddress>().map(|address| address.to_string()), Ok(shown.to_owned()));
         }
-        for wrong in ["", "agent", ":80", "agent:0", "agent:x", "ftp://a:1", "a:1/v2", "::1:80", "http://u@h:1"] {
+        for wrong in ["", "80", "agent:0", "agent:x", "ftp://a:1", "a:1/v2", "http://u@h:1"] {
             assert!(wrong.parse::<AgentAddress>().unwrap_err().contains("HOST:PORT"), "{wrong}");
         }
     }

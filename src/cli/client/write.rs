@@ -76,7 +76,7 @@ impl RegisterArgs {
     fn definition(&self) -> Result<ServiceDefinition, CliFailure> {
         let parsed = match &self.address {
             Some(address) => spec::parse_service_address(&self.service, address),
-            None if !self.service.contains('=') => {
+            None if !self.service.contains(['=', ':']) => {
                 let text = "a service needs a name and an address, as in: tidings register web 127.0.0.1:8080";
                 return Err(CliFailure::new(Exit::Usage, text));
             }
@@ -184,7 +184,7 @@ pub(in crate::cli) struct JoinArgs {
     common: Common,
 
     /// Where to find members: HOST:PORT or dns:NAME:PORT
-    #[arg(required = true, value_name = "TARGET")]
+    #[arg(required = true, value_name = "TARGET", value_delimiter = ',')]
     targets: Vec<String>,
 
     /// How long to wait until one of the members answers

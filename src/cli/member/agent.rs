@@ -13,7 +13,8 @@ use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
 
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::settings::node_args::{NodeArgs, ServerPlans};
+use crate::cli::settings::node_args::NodeArgs;
+use crate::cli::settings::validate::{MemberPlan, ServerPlans};
 use crate::cli::settings::{dns, http};
 
 /// Longest time that a member may take to leave the cluster.
@@ -31,10 +32,10 @@ pub(crate) struct Agent {
 
 impl Agent {
     /// Starts the member and registers the instances that are saved in its data directory.
-    pub(crate) async fn start(args: &NodeArgs) -> Result<Self, CliFailure> {
+    pub(crate) async fn start(args: &NodeArgs, plan: MemberPlan) -> Result<Self, CliFailure> {
         #[cfg(unix)]
         allow_descriptors();
-        let (builder, promise) = args.builder()?;
+        let MemberPlan { builder, promise } = plan;
         let fixed = args.isolation.fixed_list()?;
         // The node prints the instances of every namespace and group.
         let registry = builder.start_diagnosed().await?.scoped(LookupScope::all());

@@ -11,6 +11,7 @@ use tidings_agent::dns::{DnsCountersHandle, DnsStats};
 use tidings_agent::services::{
     ExistingInstance, LocalServiceError, LocalServices, Maintenance, Origin, ServiceDefinition,
 };
+use tidings_core::grammar::split_words;
 use tidings_core::membership::Member;
 use tidings_core::records::{Instance, Key, MemberTags, TagError};
 use tokio::sync::mpsc;
@@ -191,7 +192,8 @@ impl<'a> Control<'a> {
             Ok(line) => line,
             Err(error) => return (Some(jsonl::error(None, &error.to_string())), AfterCommand::Continue),
         };
-        let line = line.trim();
+        // PowerShell puts a byte order mark before the first line.
+        let line = line.trim_start_matches('\u{feff}').trim();
         if line.is_empty() {
             return (None, AfterCommand::Continue);
         }
@@ -338,9 +340,10 @@ impl ControlCommand {
             "maintenance" => Self::parse_maintenance(rest),
             "tags" => match split_word(rest) {
                 ("set", tags) if !tags.is_empty() => Ok(Self::Tags { set: tags.parse()?, remove: Vec::new() }),
-                ("remove", keys) if !keys.is_empty() => {
-                    Ok(Self::Tags { set: MemberTags::default(), remove: keys.split(',').map(str::to_owned).collect() })
-                }
+                ("remove", keys) if !keys.is_empty() => Ok(Self::Tags {
+                    set: MemberTags::default(),
+                    remove: split_words(keys).map(str::to_owned).collect(),
+                }),
                 _ => Err(ControlError::Arguments { command: "tags", takes: "set KEY=VALUE,... or remove KEY,..." }),
             },
             "drain" => alone("drain", Self::Drain),

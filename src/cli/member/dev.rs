@@ -16,7 +16,7 @@ use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::output::Output;
 use crate::cli::output::jsonl::OwnMember;
 use crate::cli::output::printer::PrintMode;
-use crate::cli::settings::config;
+use crate::cli::settings::config::{self, MemberSettings};
 use crate::cli::settings::node_args::{GOSSIP, NodeArgs, is_in_use};
 
 /// The default addresses. The client commands, the documentation and most clients of Consul use the same ports.
@@ -127,25 +127,25 @@ pub(crate) fn set(settings: &mut [ConfigEntry], key: &str, value: String) {
 }
 
 /// Runs `tidings dev` until the member has left.
-pub(crate) async fn run(mut args: NodeArgs, mut settings: Vec<ConfigEntry>, output: &Output) -> Result<(), CliFailure> {
-    let (neighbour, claim) = join_neighbour(&mut args, &mut settings).await;
-    if args.bind.port() == 0 && config::is_default(&settings, "name") {
+pub(crate) async fn run(mut args: NodeArgs, mut settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
+    let (neighbour, claim) = join_neighbour(&mut args, &mut settings.shown).await;
+    if args.bind.port() == 0 && config::is_default(&settings.shown, "name") {
         args.name = format!("{}-{}", args.name, std::process::id());
-        set(&mut settings, "name", args.name.clone());
+        set(&mut settings.shown, "name", args.name.clone());
     }
     if let Some(http) = &mut args.http.http
-        && config::is_default(&settings, "http")
+        && config::is_default(&settings.shown, "http")
         && is_in_use(TcpListener::bind(*http))
     {
         http.set_port(0);
-        set(&mut settings, "http", http.to_string());
+        set(&mut settings.shown, "http", http.to_string());
     }
     if let Some(dns) = &mut args.dns.dns
-        && config::is_default(&settings, "dns")
+        && config::is_default(&settings.shown, "dns")
         && (is_in_use(UdpSocket::bind(*dns)) || is_in_use(TcpListener::bind(*dns)))
     {
         dns.set_port(0);
-        set(&mut settings, "dns", dns.to_string());
+        set(&mut settings.shown, "dns", dns.to_string());
     }
     let mode = match args.print_mode() {
         // A table would overwrite the text at the start.

@@ -7,7 +7,6 @@ use std::time::Duration;
 use tidings::net::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
-use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::log::flush_log;
 use tidings_core::view::{Status, StopReason};
@@ -26,12 +25,14 @@ use crate::cli::output::changes::ClusterChange;
 use crate::cli::output::jsonl::{self, OwnMember};
 use crate::cli::output::printer::{PrintMode, Printer, REDRAW_EVERY};
 use crate::cli::output::{Closed, Output, print_to_stderr};
+use crate::cli::settings::config::MemberSettings;
 use crate::cli::settings::node_args::{ControlFrom, NodeArgs};
+use crate::cli::settings::validate::validate;
 
 /// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to end.
-pub(crate) async fn run(args: NodeArgs, shown: Vec<ConfigEntry>, output: &Output) -> Result<(), CliFailure> {
+pub(crate) async fn run(args: NodeArgs, settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
     let mode = args.print_mode();
-    run_in_mode(args, mode, shown, |_, _| String::new(), output).await
+    run_in_mode(args, mode, settings, |_, _| String::new(), output).await
 }
 
 /// Runs a member as [`run`] does, and prints its view in this mode. Once the member and its servers run, it prints the
@@ -39,12 +40,11 @@ pub(crate) async fn run(args: NodeArgs, shown: Vec<ConfigEntry>, output: &Output
 pub(crate) async fn run_in_mode(
     mut args: NodeArgs,
     mode: PrintMode,
-    shown: Vec<ConfigEntry>,
+    settings: MemberSettings,
     greeting: impl FnOnce(&OwnMember, &AgentServers) -> String,
     output: &Output,
 ) -> Result<(), CliFailure> {
-    args.check_ids()?;
-    let result = run_until_left(&mut args, mode, shown, greeting, output).await;
+    let result = run_until_left(&mut args, mode, settings, greeting, output).await;
     if let (Err(failure), PrintMode::Jsonl) = (&result, mode) {
         // The error is also written to standard output, because some programs read only that. If this fails, nothing is
         // lost, because standard error gets the same message.
@@ -56,19 +56,20 @@ pub(crate) async fn run_in_mode(
 async fn run_until_left(
     args: &mut NodeArgs,
     mode: PrintMode,
-    shown: Vec<ConfigEntry>,
+    settings: MemberSettings,
     greeting: impl FnOnce(&OwnMember, &AgentServers) -> String,
     output: &Output,
 ) -> Result<(), CliFailure> {
     let uncaught = |e| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {e}"));
     let mut signals = EndSignals::install().map_err(uncaught)?;
     let hangup = Hangup::install().map_err(uncaught)?;
-    let plans = args.plans(shown)?;
-    let settings = NodeSettings::of_process(args, plans.http.as_ref().and_then(|plan| plan.tokens.clone()))?;
+    let (member, plans) = validate(args, &settings.shown)?;
+    let tokens = plans.http.as_ref().and_then(|plan| plan.tokens.clone());
+    let settings = NodeSettings::new(args, settings.values, tokens)?;
     // `agent` must outlive the loop. If it were dropped before the member leaves, the member would first gossip that
     // each of its instances is deregistered.
     let agent = tokio::select! {
-        agent = Agent::start(args) => agent?,
+        agent = Agent::start(args, member) => agent?,
         // A restart waits until the start is complete. The others may keep instances that are yet to be registered.
         _ = signals.stop.next() => return Ok(()),
         () = output.closed() => return Ok(()),

@@ -2,22 +2,22 @@
 //! reports what changed. If anything in the file is wrong, nothing changes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
-
+use std::sync::Arc;
 use std::time::Duration;
 
-use clap::FromArgMatches as _;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use tidings_core::records::{Key, MemberTags};
-use tokio::time::Instant;
+use tokio::sync::{Semaphore, oneshot};
+use tokio::time::{Instant, timeout};
 
-use crate::cli::exit::CliFailure;
+use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::output::reloaded::Reloaded;
-use crate::cli::settings::config::{self, ReloadedConfig, Values};
+use crate::cli::settings::config::{self, MemberSettings, Values};
 use crate::cli::settings::node_args::{NodeArgs, instance_id};
 use crate::cli::settings::tags;
+use crate::cli::settings::validate::{check_changeable, validate};
 use crate::cli::{Cli, CliCommand, set_log_level};
 
 /// Settings that take effect in a running node, by their names in the file. All others need a restart.
@@ -34,10 +34,17 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// again.
 const RETRIES_MAX: u32 = 6;
 
+/// How long a reload waits for its files. A pipe without a writer, or a network disk, can block forever.
+const READ_WAIT_MAX: Duration = Duration::from_secs(3);
+
+/// The maximum number of threads that wait for such files.
+const READERS_MAX: usize = 16;
+
 /// The settings that are in effect in a running node.
 #[derive(Debug)]
 pub(crate) struct NodeSettings {
-    arguments: Vec<OsString>,
+    /// A permit for each thread that may read files.
+    readers: Arc<Semaphore>,
     values: Values,
     /// The instances from the configuration that are registered, with the values in effect.
     registered: BTreeMap<Key, ServiceDefinition>,
@@ -59,15 +66,13 @@ pub(crate) struct ReloadTarget<'a> {
 }
 
 impl NodeSettings {
-    /// Reads the settings of this process. All instances in `args` must be registered already.
-    pub(crate) fn of_process(args: &NodeArgs, tokens: Option<Tokens>) -> Result<Self, CliFailure> {
-        let arguments: Vec<OsString> = std::env::args_os().collect();
-        let ReloadedConfig { values, .. } = config::read_again(&arguments)?;
+    /// The settings of the start. All instances in `args` must be registered already.
+    pub(crate) fn new(args: &NodeArgs, values: Values, tokens: Option<Tokens>) -> Result<Self, CliFailure> {
         let tags = tags::merged(&args.tags)?;
         Ok(Self {
             applied_tags: tags.clone(),
             wanted_tags: tags,
-            arguments,
+            readers: Arc::new(Semaphore::new(READERS_MAX)),
             values,
             registered: configured_instances(args),
             tokens,
@@ -80,16 +85,15 @@ impl NodeSettings {
     /// effect.
     ///
     /// # Errors
-    /// The configuration file or the token file is invalid. Nothing changed.
+    /// The settings or the token file are invalid, or cannot be read in time. Nothing changed.
     pub(crate) async fn reload(&mut self, running: ReloadTarget<'_>) -> Result<Reloaded, CliFailure> {
         let ReloadTarget { args, offers, http: door } = running;
-        let ReloadedConfig { matches, values, shown } = config::read_again(&self.arguments)?;
-        let cli = Cli::from_arg_matches(&matches)
-            .map_err(|error| CliFailure::new(crate::cli::exit::Exit::Usage, error.to_string()))?;
-        let (CliCommand::Node(new) | CliCommand::Dev(new)) = cli.command else { return Ok(Reloaded::default()) };
-        new.check_ids()?;
+        let before = self.values.clone();
         // The token file is read from the path that is in use, because a new path needs a restart.
-        let tokens = args.http.tokens()?;
+        let http = args.http.clone();
+        let read = self.read_in_time(move || Ok((load_valid(&before)?, http.tokens()?)));
+        let ((cli, MemberSettings { values, shown, .. }), tokens) = read.await?;
+        let (CliCommand::Node(new) | CliCommand::Dev(new)) = cli.command else { return Ok(Reloaded::default()) };
         self.wanted_tags = tags::merged(&new.tags)?;
         let mut reloaded = Reloaded::default();
         for name in differing(&self.values, &values) {
@@ -104,7 +108,7 @@ impl NodeSettings {
             self.tokens = Some(tokens);
             reloaded.changed.push(TOKENS.to_owned());
         }
-        self.change_certificate(door, &mut reloaded);
+        self.change_certificate(door, &mut reloaded).await;
         set_log_level(cli.log_level.as_ref());
         args.drain_timeout = new.drain_timeout;
         let in_effect: Vec<_> = shown.into_iter().filter(|one| CHANGEABLE.contains(&one.key.as_str())).collect();
@@ -139,12 +143,33 @@ impl NodeSettings {
         let mut reloaded = Reloaded::default();
         let tries = self.retry.take().map_or(0, |(_, tries)| tries);
         if self.has_bad_certificate {
-            self.change_certificate(running.http, &mut reloaded);
+            self.change_certificate(running.http, &mut reloaded).await;
         }
         self.change_offers(running.args, running.offers, &mut reloaded).await;
         self.change_tags(running.offers, &mut reloaded).await;
         self.plan_retry(tries, &mut reloaded);
         reloaded
+    }
+
+    /// Calls `read` on a thread of its own, and gives up after [`READ_WAIT_MAX`].
+    async fn read_in_time<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> Result<T, CliFailure> + Send + 'static,
+    ) -> Result<T, CliFailure> {
+        let failed = |text: String| CliFailure::new(Exit::Failed, text);
+        let permit = Arc::clone(&self.readers).try_acquire_owned();
+        let permit = permit.map_err(|_| failed(format!("{READERS_MAX} earlier reloads still wait for their files")))?;
+        let (tell, result) = oneshot::channel();
+        let thread = std::thread::Builder::new().name("tidings reload".to_owned()).spawn(move || {
+            // This fails if the reload has given up.
+            let _ = tell.send(read());
+            drop(permit);
+        });
+        thread.map_err(|error| failed(format!("no thread to read the files: {error}")))?;
+        match timeout(READ_WAIT_MAX, result).await {
+            Ok(Ok(result)) => result,
+            _ => Err(failed(format!("a file of the settings could not be read within {READ_WAIT_MAX:?}"))),
+        }
     }
 
     fn plan_retry(&mut self, tries: u32, reloaded: &mut Reloaded) {
@@ -155,8 +180,9 @@ impl NodeSettings {
 
     /// Reads the certificate and its key again. While both files are being replaced, they may not match. Then the old
     /// certificate stays in use, and a retry follows.
-    fn change_certificate(&mut self, door: Option<&HttpServer>, reloaded: &mut Reloaded) {
-        let read = door.map_or(Ok(false), HttpServer::reload_certificate);
+    async fn change_certificate(&mut self, door: Option<&HttpServer>, reloaded: &mut Reloaded) {
+        let Some(reload) = door.map(HttpServer::certificate_reloader) else { return };
+        let read = self.read_in_time(|| reload().map_err(|error| CliFailure::caused(Exit::Failed, &error))).await;
         self.has_bad_certificate = read.is_err();
         match read {
             Ok(false) => {}
@@ -211,6 +237,19 @@ impl NodeSettings {
             }
         }
     }
+}
+
+/// Reads the settings again, and validates them as a start does. If those that need a restart are as `before`, they are
+/// not checked again: a key file that was removed after the start must not keep a token from being revoked.
+fn load_valid(before: &Values) -> Result<(Cli, MemberSettings), CliFailure> {
+    let (cli, settings) = config::load_again()?;
+    if let CliCommand::Node(args) | CliCommand::Dev(args) = &cli.command {
+        match differing(before, &settings.values).iter().all(|name| CHANGEABLE.contains(&name.as_str())) {
+            true => check_changeable(args, &settings.shown)?,
+            false => drop(validate(args, &settings.shown)?),
+        }
+    }
+    Ok((cli, settings))
 }
 
 fn differing(before: &Values, after: &Values) -> BTreeSet<String> {

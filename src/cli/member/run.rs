@@ -13,7 +13,6 @@ use rustix::process::{Pid, Signal, kill_process};
 use tidings::net::command::SECRET_VARIABLES;
 use tidings::registry::Registry;
 use tidings_agent::checks::Check;
-use tidings_agent::http::ConfigEntry;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::view::{Status, StopReason};
 use tokio::process::{Child, Command};
@@ -25,8 +24,10 @@ use super::notify::{Notify, ProcessLifetime};
 use super::{dev, init};
 use crate::cli::LogFormat;
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::settings::node_args::NodeArgs;
-use crate::cli::settings::{check, config, spec};
+use crate::cli::settings::config::{self, MemberSettings};
+use crate::cli::settings::node_args::{NodeArgs, instance_id};
+use crate::cli::settings::validate::validate;
+use crate::cli::settings::{check, spec};
 
 /// Interval of the TCP check that a service gets if it has no check.
 const LISTENS_EVERY: Duration = Duration::from_secs(1);
@@ -80,13 +81,41 @@ pub(crate) struct RunCommandArgs {
     #[arg(long, env = "TIDINGS_NO_CHECK", conflicts_with = "check", help_heading = "Services")]
     no_check: bool,
 
-    /// A service of the command: its name and port, such as web:8080; --service can say more
-    #[arg(value_name = "SERVICE:PORT", value_parser = spec::parse_service_port, help_heading = None::<&str>)]
+    /// A service of the command: its name and port, such as web:8080; or a SPEC as for --service
+    #[arg(value_name = "SERVICE:PORT", value_parser = parse_own_service, help_heading = None::<&str>)]
     service_port: Option<ServiceDefinition>,
 
     /// The command and its arguments, after --
     #[arg(last = true, required = true, value_name = "COMMAND", help_heading = None::<&str>)]
     command: Vec<OsString>,
+}
+
+fn parse_own_service(text: &str) -> Result<ServiceDefinition, String> {
+    let next = if text.contains('=') { "" } else { "; a command to run must follow --" };
+    spec::parse_offer(text).map_err(|error| format!("{error}{next}"))
+}
+
+impl RunCommandArgs {
+    /// Moves the first argument and `--check` into the services of the node. The last `of_file` services come from the
+    /// file. They give way to one with the same id, and get `--check` only if there is no other.
+    fn gather_services(&mut self, of_file: usize) -> Result<(), CliFailure> {
+        let NodeArgs { service: services, name, .. } = &mut self.node;
+        let mut of_file = services.split_off(services.len() - of_file);
+        if let Some(first) = self.service_port.take() {
+            of_file.retain(|other| instance_id(&other.instance, name) != instance_id(&first.instance, name));
+            services.insert(0, first);
+        }
+        match if services.is_empty() { of_file.as_mut_slice() } else { services.as_mut_slice() } {
+            _ if self.check.is_empty() => {}
+            [service] => service.checks.append(&mut self.check),
+            several => {
+                let message = format!("--check belongs to one --service, and there are {}", several.len());
+                return Err(CliFailure::new(Exit::Usage, message));
+            }
+        }
+        services.append(&mut of_file);
+        Ok(())
+    }
 }
 
 /// Adapts an option of `tidings node` to `tidings run`: its default, and where the help shows it.
@@ -101,7 +130,7 @@ fn option(option: Arg) -> Arg {
 /// Runs until the command has ended, and returns its exit code.
 pub(crate) async fn run(
     mut args: RunCommandArgs,
-    mut shown: Vec<ConfigEntry>,
+    settings: MemberSettings,
     log_format: LogFormat,
 ) -> Result<Exit, CliFailure> {
     if init::is_needed() {
@@ -116,15 +145,11 @@ pub(crate) async fn run(
     if args.node.restart_timeout.is_some() {
         return Err(CliFailure::new(Exit::Usage, "run has no --restart-timeout: its command ends with it"));
     }
-    args.node.service.splice(0..0, args.service_port.take());
-    match (args.node.service.as_mut_slice(), args.check.is_empty()) {
-        (_, true) => {}
-        ([service], false) => service.checks.append(&mut args.check),
-        (services, false) => {
-            let message = format!("--check belongs to one --service, and there are {}", services.len());
-            return Err(CliFailure::new(Exit::Usage, message));
-        }
+    let MemberSettings { mut shown, services_of_file, .. } = settings;
+    if !config::is_default(&shown, "output") {
+        tracing::warn!("output has no effect for run: standard output belongs to the command");
     }
+    args.gather_services(services_of_file)?;
     let (neighbour, claim) = dev::join_neighbour(&mut args.node, &mut shown).await;
     if config::is_default(&shown, "name") {
         // The port keeps the name unique on this machine, and the same after a restart.
@@ -132,12 +157,11 @@ pub(crate) async fn run(
         args.node.name = format!("{}-{}", args.node.name, port.unwrap_or_else(std::process::id));
         dev::set(&mut shown, "name", args.node.name.clone());
     }
-    args.node.check_ids()?;
-    let plans = args.node.plans(shown)?;
+    let (member, plans) = validate(&args.node, &shown)?;
     let mut signals = ForwardedSignals::install()
         .map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
     let agent = tokio::select! {
-        agent = Agent::start(&args.node) => agent.map_err(|failure| dev::explain_neighbour(failure, neighbour))?,
+        agent = Agent::start(&args.node, member) => agent.map_err(|error| dev::explain_neighbour(error, neighbour))?,
         signal = signals.end() => return Ok(Exit::Child(128 + code_of(signal))),
     };
     drop(claim);

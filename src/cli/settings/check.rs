@@ -6,6 +6,7 @@ use std::time::Duration;
 use tidings_agent::checks::{
     AliasCheck, Check, CheckError, CheckKind, CommandLine, GrpcCheck, HttpCheck, Level, TlsVerification, UdpCheck,
 };
+use tidings_core::grammar::parse_bool;
 
 use super::spec::nearest;
 use crate::cli::parse_span;
@@ -116,7 +117,7 @@ fn kind(target: &str) -> Result<CheckKind, CheckSpecError> {
         Some((first, second)) => (first.to_owned(), Some(second.to_owned())),
         None => (rest.to_owned(), None),
     };
-    Ok(match word {
+    Ok(match &*word.to_ascii_lowercase() {
         "tcp" => CheckKind::Tcp { addr: rest.to_owned() },
         "udp" => CheckKind::Udp(UdpCheck { addr: rest.to_owned(), payload: String::new(), must_answer: false }),
         "grpc" => {
@@ -142,7 +143,7 @@ fn set(check: &mut Check, key: &str, value: &str) -> Result<(), CheckSpecError> 
     match key {
         "interval" => check.interval = span(key, value)?,
         "timeout" => check.timeout = span(key, value)?,
-        "initial" => check.initial = value.parse::<Level>()?,
+        "initial" => check.initial = value.to_ascii_lowercase().parse::<Level>()?,
         "id" => check.id = value.into(),
         "name" => check.name = value.into(),
         "notes" => check.notes = value.into(),
@@ -185,7 +186,7 @@ fn set_of_kind(kind: &mut CheckKind, key: &str, value: &str) -> Result<(), Check
 }
 
 fn span(key: &str, value: &str) -> Result<Duration, CheckSpecError> {
-    parse_span(value).map_err(|_| refuse(key, value, "allowed is a whole number followed by ms, s or m, such as 30s"))
+    parse_span(value).map_err(|error| refuse(key, value, &error))
 }
 
 fn number(key: &str, value: &str) -> Result<u32, CheckSpecError> {
@@ -193,11 +194,7 @@ fn number(key: &str, value: &str) -> Result<u32, CheckSpecError> {
 }
 
 fn is_on(key: &str, value: &str) -> Result<bool, CheckSpecError> {
-    match value {
-        "on" | "true" => Ok(true),
-        "off" | "false" => Ok(false),
-        _ => Err(refuse(key, value, "allowed is on or off")),
-    }
+    parse_bool(value).map_err(|_| refuse(key, value, "allowed is on or off"))
 }
 
 fn refuse(key: &str, value: &str, allowed: &str) -> CheckSpecError {
@@ -250,7 +247,7 @@ mod tests {
             ("ttl:15", "ttl=\"15\""),
             ("tcp:h:1 intreval=1s", "did you mean interval?"),
             ("tcp:h:1 interval", "not key=value"),
-            ("tcp:h:1 interval=1", "followed by ms, s or m"),
+            ("tcp:h:1 interval=1", "is no duration"),
             ("tcp:h:1 method=GET", "method does not belong to a check of kind tcp"),
             ("tcp:h:1 failures=0", "failures_before"),
             ("tcp:h:1 initial=well", "passing, warning or critical"),

@@ -3,18 +3,18 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use clap::{Arg, Command};
+use clap::Arg;
 use tidings::MemberTags;
 use tidings_core::settings;
+use tidings_core::text_file::{TextFileError, read_text};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::config_location::mode_if_others_can_write;
-use super::setting::{is_list, is_switch, key};
-use super::spec;
+use super::setting::{is_boolean, is_list, is_table, key};
+use super::{spec, spelling};
 
 /// Largest size of a configuration file, in bytes. A larger file is refused.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
@@ -37,18 +37,13 @@ impl ConfigFile {
     /// # Errors
     /// Everything that is wrong with the file.
     pub(crate) fn read(path: &Path, settings: &[Arg]) -> Result<Self, Vec<FileError>> {
-        let failed = |error| vec![FileError::Read { path: path.to_owned(), error }];
-        let mut text = String::new();
-        let file = std::fs::File::open(path).map_err(failed)?;
-        let about = file.metadata().map_err(failed)?;
+        let failed = |error: TextFileError| vec![FileError::Read { path: path.to_owned(), error }];
+        let file = std::fs::File::open(path).map_err(|error| failed(error.into()))?;
+        let about = file.metadata().map_err(|error| failed(error.into()))?;
         if let Some(mode) = mode_if_others_can_write(&about).filter(|_| about.is_file()) {
             return Err(vec![FileError::Writable { path: path.to_owned(), mode }]);
         }
-        file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text).map_err(failed)?;
-        if text.len() as u64 > FILE_BYTES_MAX {
-            return Err(vec![FileError::TooLarge { path: path.to_owned() }]);
-        }
-        Self::parse(path, &text, settings)
+        Self::parse(path, &read_text(file, FILE_BYTES_MAX).map_err(failed)?, settings)
     }
 
     /// Parses the content of a configuration file. `path` only appears in errors.
@@ -77,7 +72,7 @@ impl ConfigFile {
 
 /// For fuzzing: whether `text` is a valid configuration file.
 #[cfg(fuzzing)]
-pub(crate) fn reads(text: &str, command: impl FnOnce() -> Command) -> bool {
+pub(crate) fn reads(text: &str, command: impl FnOnce() -> clap::Command) -> bool {
     static SETTINGS: std::sync::OnceLock<Vec<Arg>> = std::sync::OnceLock::new();
     ConfigFile::parse(Path::new("tidings.toml"), text, SETTINGS.get_or_init(|| super::setting::settings(&command())))
         .is_ok()
@@ -87,11 +82,9 @@ pub(crate) fn reads(text: &str, command: impl FnOnce() -> Command) -> bool {
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum FileError {
     #[error("{}: {error}", path.display())]
-    Read { path: PathBuf, error: std::io::Error },
+    Read { path: PathBuf, error: TextFileError },
     #[error("{}: other users can write this file (mode {mode:03o}) and add commands; chmod go-w it", path.display())]
     Writable { path: PathBuf, mode: u32 },
-    #[error("{}: longer than {FILE_BYTES_MAX} bytes", path.display())]
-    TooLarge { path: PathBuf },
     #[error("{place}: {message}")]
     Syntax { place: String, message: String },
     #[error("{place}: unknown key {key:?}{hint}")]
@@ -135,32 +128,28 @@ impl ConfigFileReader<'_> {
         if key(setting) == "service" {
             return self.services(value);
         }
-        if let (DeValue::Table(table), "tuning") = (value.get_ref(), key(setting).as_str()) {
-            return self.tuning(setting, table);
-        }
-        if let (DeValue::Table(table), "tags") = (value.get_ref(), key(setting).as_str()) {
-            return table.iter().map(|(name, value)| self.tag(name.get_ref(), value)).collect();
-        }
-        let values = match value.get_ref() {
-            DeValue::Array(array) if is_list(setting) => {
-                array.iter().map(|one| self.text_of(setting, one)).collect::<Result<Vec<_>, _>>()?
+        let of_one = |one: &Spanned<DeValue<'_>>| self.checked(setting, &self.text_of(setting, one)?, one.span().start);
+        let values: Result<Vec<_>, _> = match value.get_ref() {
+            DeValue::Table(table) if key(setting) == "tags" => {
+                return table.iter().map(|(name, value)| self.tag(name.get_ref(), value)).collect();
             }
-            _ => vec![self.text_of(setting, value)?],
+            DeValue::Table(table) if is_table(setting) => {
+                table.iter().map(|(name, value)| self.entry(setting, name, value)).collect()
+            }
+            DeValue::Array(array) if is_list(setting) => array.iter().map(of_one).collect(),
+            _ => return of_one(value),
         };
-        for one in &values {
-            self.check(setting, one, value.span().start)?;
-        }
-        Ok(values)
+        Ok(values?.concat())
     }
 
     fn text_of(&self, setting: &Arg, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
         match value.get_ref() {
-            DeValue::Boolean(is) if is_switch(setting) => Ok(is.to_string()),
-            DeValue::String(text) if !is_switch(setting) => Ok(text.to_string()),
-            DeValue::Integer(number) if !is_switch(setting) => Ok(number.to_string()),
+            DeValue::Boolean(is) if is_boolean(setting) => Ok(is.to_string()),
+            DeValue::String(text) => Ok(text.to_string()),
+            DeValue::Integer(number) => Ok(number.to_string()),
             other => {
                 let expected = match () {
-                    () if is_switch(setting) => "true or false",
+                    () if is_boolean(setting) => "true or false",
                     () if is_list(setting) => "a list of strings",
                     () => "a string",
                 };
@@ -170,22 +159,12 @@ impl ConfigFileReader<'_> {
         }
     }
 
-    /// Validates a value with the parser of the argument.
-    fn check(&self, setting: &Arg, value: &str, at: usize) -> Result<(), FileError> {
-        if is_switch(setting) {
-            return Ok(());
+    /// The valid values that a text gives to a setting.
+    fn checked(&self, setting: &Arg, text: &str, at: usize) -> Result<Vec<String>, FileError> {
+        match spelling::values(setting, text.as_ref()) {
+            Ok(values) => Ok(values.iter().map(|value| value.to_string_lossy().into_owned()).collect()),
+            Err(message) => Err(FileError::Value { place: self.place(at), key: key(setting), message }),
         }
-        let long = setting.get_long().expect("only arguments with a long name are settings").to_owned();
-        // The argument is parsed alone: arguments that it requires may come from the command line or the environment.
-        let alone = Arg::new("value").long(long.clone()).value_parser(setting.get_value_parser().clone());
-        let parsed =
-            Command::new("file").no_binary_name(true).arg(alone).try_get_matches_from([format!("--{long}={value}")]);
-        parsed.map(drop).map_err(|error| {
-            let text = error.to_string();
-            let first = text.lines().next().unwrap_or_default();
-            let message = first.strip_prefix("error: ").unwrap_or(first).to_owned();
-            FileError::Value { place: self.place(at), key: key(setting), message }
-        })
     }
 
     /// Converts each `[[service]]` table to the text that `--service` takes. A string is used as it is.
@@ -203,7 +182,7 @@ impl ConfigFileReader<'_> {
         for one in array {
             let at = one.span().start;
             let spec = match one.get_ref() {
-                DeValue::String(spec) => spec.to_string(),
+                DeValue::String(spec) => spec.trim().to_owned(),
                 DeValue::Table(table) => self.spec(table)?,
                 other => return Err(wrong(at, other.type_str())),
             };
@@ -217,25 +196,18 @@ impl ConfigFileReader<'_> {
         Ok(specs)
     }
 
-    /// Converts the `[tuning]` table to `NAME=VALUE` texts, as `--tuning` takes them.
-    fn tuning(&self, setting: &Arg, table: &DeTable<'_>) -> Result<Vec<String>, FileError> {
-        let mut values = Vec::new();
-        for (name, value) in table {
-            let text = match value.get_ref() {
-                DeValue::String(text) => text.to_string(),
-                DeValue::Integer(number) => number.to_string(),
-                DeValue::Float(number) => number.to_string(),
-                other => {
-                    let (place, key) = (self.place(value.span().start), format!("tuning.{}", name.get_ref()));
-                    let expected = "a string or a number";
-                    return Err(FileError::Type { place, key, expected, found: other.type_str() });
-                }
-            };
-            let value = format!("{}={text}", name.get_ref());
-            self.check(setting, &value, name.span().start)?;
-            values.push(value);
-        }
-        Ok(values)
+    /// Converts an entry of a table such as `[tuning]` to `NAME=VALUE`, as its flag takes it.
+    fn entry(
+        &self,
+        setting: &Arg,
+        name: &Spanned<Cow<'_, str>>,
+        value: &Spanned<DeValue<'_>>,
+    ) -> Result<Vec<String>, FileError> {
+        let text = match value.get_ref() {
+            DeValue::Float(number) => number.to_string(),
+            _ => self.scalar(&format!("{}.{}", key(setting), name.get_ref()), value)?,
+        };
+        self.checked(setting, &format!("{}={text}", name.get_ref()), name.span().start)
     }
 
     /// Converts an entry of the `[tags]` table to `KEY=VALUE`, as `--tags` takes it.
@@ -305,8 +277,9 @@ impl ConfigFileReader<'_> {
     fn append(&self, spec: &mut String, name: &str, text: &str) {
         let comma = if spec.is_empty() { "" } else { "," };
         // A line break would end the value: in the environment variable of `--service`, it separates two services.
-        let escaped = format!("{name}={text}").replace('\\', "\\\\").replace(',', "\\,").replace('\n', "\\n");
-        write!(spec, "{comma}{escaped}").expect("writing to a string does not fail");
+        let escaped = |text: &str| text.replace('\\', "\\\\").replace(',', "\\,").replace('\n', "\\n");
+        let name = escaped(name).replace('=', "\\=");
+        write!(spec, "{comma}{name}={}", escaped(text)).expect("writing to a string does not fail");
     }
 
     fn scalar(&self, key: &str, value: &Spanned<DeValue<'_>>) -> Result<String, FileError> {
@@ -366,7 +339,7 @@ mod tests {
     #[test]
     fn a_wrong_type_or_value_is_named_with_its_line() {
         assert_eq!(parsed("\nname = true").unwrap_err(), "t.toml:2: name must be a string, not boolean");
-        assert_eq!(parsed("insecure = \"yes\"").unwrap_err(), "t.toml:1: insecure must be true or false, not string");
+        assert_eq!(parsed("insecure = 1.5").unwrap_err(), "t.toml:1: insecure must be true or false, not float");
         assert_eq!(parsed("join = [1.5]").unwrap_err(), "t.toml:1: join must be a list of strings, not float");
         let error = parsed("bind = \"here\"").unwrap_err();
         assert!(error.starts_with("t.toml:1: bind: invalid value 'here'"), "{error}");

@@ -1,8 +1,8 @@
 //! Finds the configuration file, and refuses files that other users may have written.
 
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
+use super::spelling::variable;
 use crate::cli::exit::{CliFailure, Exit};
 
 /// Environment variable with the path of the configuration file. The flag `--config` wins over it.
@@ -11,39 +11,10 @@ pub(crate) const FILE_ENV: &str = "TIDINGS_CONFIG";
 /// Configuration file in the current directory. It is read if no other file is named.
 const LOCAL_FILE: &str = "tidings.toml";
 
-/// Finds the value of `--config` in the arguments. clap cannot be used for this: it parses the arguments only once, and
-/// needs the values of the file for that.
-pub(crate) fn config_argument(arguments: &[OsString]) -> Option<PathBuf> {
-    let mut left = arguments.iter().take_while(|argument| *argument != "--");
-    while let Some(argument) = left.next() {
-        let text = argument.to_string_lossy();
-        if text == "--config" {
-            return left.next().map(PathBuf::from);
-        }
-        if let Some(path) = text.strip_prefix("--config=") {
-            return Some(PathBuf::from(path));
-        }
-    }
-    None
-}
-
-fn set(variable: &str) -> Option<OsString> {
-    std::env::var_os(variable).filter(|value| !value.is_empty())
-}
-
-/// Returns the path that the user has named: the path `asked` for, else that in [`FILE_ENV`].
-pub(crate) fn named(asked: Option<PathBuf>) -> Option<PathBuf> {
-    asked.or_else(|| set(FILE_ENV).map(PathBuf::from))
-}
-
-/// Returns the path of the configuration file: the [`named`] one, else the first default location where a file exists.
-/// `None` if there is no file.
-pub(crate) fn find(asked: Option<PathBuf>) -> Result<Option<PathBuf>, CliFailure> {
-    if let Some(path) = named(asked) {
-        return Ok(Some(path));
-    }
-    let home = set("XDG_CONFIG_HOME").map(PathBuf::from);
-    let home = home.or_else(|| set("HOME").map(|home| Path::new(&home).join(".config")));
+/// Returns the first default location where a configuration file exists.
+pub(crate) fn find() -> Result<Option<PathBuf>, CliFailure> {
+    let home = variable("XDG_CONFIG_HOME").map(PathBuf::from);
+    let home = home.or_else(|| variable("HOME").map(|home| Path::new(&home).join(".config")));
     let places = [
         Some(PathBuf::from(LOCAL_FILE)),
         home.map(|home| home.join("tidings/tidings.toml")),

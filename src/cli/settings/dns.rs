@@ -9,9 +9,13 @@ use tidings_agent::dns::{
     DnsServer, DnsServerConfig, DomainError, EmptyServiceResponse, RATE_DEFAULT, ServiceTtls, TtlsError,
     UDP_BYTES_DEFAULT,
 };
+use tidings_core::grammar::parse_socket_addr;
 
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::parse_span;
+
+/// The port of `--dns` if its address has none.
+const DNS_PORT: u16 = 8600;
 
 /// The options of the DNS server.
 #[derive(Debug, clap::Args)]
@@ -24,6 +28,7 @@ pub(crate) struct DnsArgs {
     /// docs/dns.md shows how to configure a forwarder.
     /// Every host that can reach the address can send queries. Queries for other domains are refused.
     #[arg(long, env = "TIDINGS_DNS", value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:8600")]
+    #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(DNS_PORT)))]
     pub(crate) dns: Option<SocketAddr>,
 
     /// The domain at the end of all DNS names of services and members
@@ -49,7 +54,7 @@ pub(crate) struct DnsArgs {
     #[arg(long, env = "TIDINGS_DNS_TTL", value_name = "SERVICE=TIME", value_delimiter = ',', value_parser = rule)]
     dns_ttl: Vec<String>,
 
-    /// How long clients may cache responses about members; a number with s or m, in whole seconds
+    /// How long clients may cache responses about members, in whole seconds
     #[arg(long, env = "TIDINGS_DNS_NODE_TTL", value_name = "TIME", default_value = "0s", value_parser = parse_span)]
     dns_node_ttl: Duration,
 

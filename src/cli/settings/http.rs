@@ -5,18 +5,23 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidings::net::tls;
 use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent::http::ConfigEntry;
-use tidings_agent::http::auth::Tokens;
+use tidings_agent::http::auth::{Tokens, TokensError};
 use tidings_agent::http::prefixes::{PrefixRule, PrefixTable};
 use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
+use tidings_core::grammar::parse_socket_addr;
 
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::parse_span;
 
+/// The port of `--http` and `--api` if the address has none.
+pub(crate) const HTTP_PORT: u16 = 8500;
+
 /// The options of the HTTP server.
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "HTTP")]
 pub(crate) struct HttpArgs {
     /// Serve HTTP on this address, such as 127.0.0.1:8500: the API /v2, the API of Consul under /v1, and /metrics
@@ -24,6 +29,7 @@ pub(crate) struct HttpArgs {
     /// Without tokens, every client that can reach the address can read and change everything.
     /// An address other than loopback needs --http-tokens, --http-cert and --http-key, or --insecure.
     #[arg(long, env = "TIDINGS_HTTP", value_name = "ADDR")]
+    #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(HTTP_PORT)))]
     pub(crate) http: Option<SocketAddr>,
 
     /// A file with the tokens for HTTP clients: TOKEN read or TOKEN write, one per line; # begins a comment
@@ -32,8 +38,12 @@ pub(crate) struct HttpArgs {
     /// Other users must not be able to read the file. If it belongs to another user, its group may read it.
     /// SIGHUP reads it again.
     /// The client commands take their own token from --token-file or TIDINGS_HTTP_TOKEN.
-    #[arg(long, env = "TIDINGS_HTTP_TOKENS", value_name = "FILE", requires = "http")]
+    #[arg(long, env = "TIDINGS_HTTP_TOKENS", value_name = "FILE")]
     http_tokens: Option<PathBuf>,
+
+    /// Use a token file even if other users can read it
+    #[arg(long, env = "TIDINGS_ALLOW_READABLE_TOKEN_FILE")]
+    allow_readable_token_file: bool,
 
     /// Serve HTTPS with this certificate, in PEM, followed by the intermediate certificates
     ///
@@ -100,13 +110,6 @@ impl HttpArgs {
         drain_timeout: Duration,
         settings: Vec<ConfigEntry>,
     ) -> Result<Option<HttpServerConfig>, CliFailure> {
-        if self.http.is_none() && (self.etcd || self.eureka || self.xds) {
-            let text = "--etcd, --eureka and --xds use the HTTP port; add --http, such as --http 127.0.0.1:8500";
-            return Err(CliFailure::new(Exit::Usage, text));
-        }
-        if !self.etcd && !self.map_prefix.is_empty() {
-            return Err(CliFailure::new(Exit::Usage, "--map-prefix has no effect without --etcd; add that"));
-        }
         let Some(bind) = self.http else { return Ok(None) };
         let mut plan = HttpServerConfig::new(bind, cluster);
         plan.datacenter = Arc::from(self.datacenter.as_str());
@@ -123,13 +126,17 @@ impl HttpArgs {
             plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
         }
         plan.check().map_err(|error| refused(&error))?;
+        if let Some(HttpsFiles { certificate, key }) = &plan.https {
+            tls::https(certificate, key, self.xds_client_ca.as_deref()).map_err(|error| refused(&error.into()))?;
+        }
         Ok(Some(plan))
     }
 
     /// Reads the token file. `None` if `--http-tokens` is not set.
     pub(crate) fn tokens(&self) -> Result<Option<Tokens>, CliFailure> {
         let Some(path) = &self.http_tokens else { return Ok(None) };
-        Tokens::read(path).map(Some).map_err(|error| refused(&error.into()))
+        let read = if self.allow_readable_token_file { Tokens::read_shared } else { Tokens::read };
+        read(path).map(Some).map_err(|error| refused(&error.into()))
     }
 }
 
@@ -155,7 +162,10 @@ fn refused(error: &HttpError) -> CliFailure {
             let text = format!("cannot serve HTTP on {addr} without protection, because other machines can reach it");
             return CliFailure::new(Exit::Refused, format!("{text}; {next}"));
         }
-        HttpError::Tokens(tidings_agent::http::auth::TokensError::Readable { .. }) => Exit::Refused,
+        HttpError::Tokens(TokensError::Readable { .. }) => {
+            let next = "or use --allow-readable-token-file if they cannot write it";
+            return CliFailure::new(Exit::Refused, format!("{error}, {next}"));
+        }
         _ => Exit::Failed,
     };
     CliFailure::caused(exit, error)

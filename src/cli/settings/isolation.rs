@@ -48,7 +48,7 @@ impl IsolationArgs {
     }
 }
 
-fn parse_fixed(text: &str) -> Result<Instance, String> {
+pub(crate) fn parse_fixed(text: &str) -> Result<Instance, String> {
     let definition = spec::parse_offer(text).map_err(|error| error.to_string())?;
     if !definition.checks.is_empty() || definition.warning_weight.is_some() {
         return Err("a fallback instance is not checked; remove check and warning_weight".to_owned());

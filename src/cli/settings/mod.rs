@@ -7,9 +7,13 @@ pub(super) mod config_location;
 pub(super) mod dns;
 pub(super) mod http;
 pub(super) mod isolation;
+pub(super) mod log_level;
 #[cfg(unix)]
 mod machine_agent;
+pub(super) mod merge;
 pub(super) mod node_args;
 pub(super) mod setting;
 pub(super) mod spec;
+pub(super) mod spelling;
 pub(super) mod tags;
+pub(super) mod validate;

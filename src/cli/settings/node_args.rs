@@ -1,19 +1,17 @@
 //! The arguments of `tidings node`. They define all settings of a node.
 
-use std::collections::BTreeSet;
 use std::io::IsTerminal as _;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use tidings::MemberTags;
+use tidings::net::machine::DEFAULT_GOSSIP;
 use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
 use tidings_agent::compat;
-use tidings_agent::dns::DnsServerConfig;
-use tidings_agent::http::ConfigEntry;
-use tidings_agent::http::server::HttpServerConfig;
 use tidings_agent::services::ServiceDefinition;
+use tidings_core::grammar::parse_socket_addr;
 use tidings_core::node::RESTART_WAIT_MAX;
 use tidings_core::records::{Instance, InstanceError, Key, check_name};
 use tidings_core::settings::estimate::Estimate;
@@ -27,10 +25,6 @@ use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::keys::KeyArgs;
 use crate::cli::output::printer::PrintMode;
 use crate::cli::parse_span;
-
-/// The maximum number of `--service` options of a node. More instances can be registered by control commands or over
-/// HTTP.
-const SERVICES_MAX: usize = 1_024;
 
 /// The heading of the options for the protocol between members.
 const PROTOCOL: &str = "Protocol";
@@ -105,7 +99,7 @@ pub(crate) struct NodeArgs {
     pub(crate) cluster: String,
 
     /// The UDP address to listen on; without a cluster key it must be a loopback address
-    #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP)]
+    #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP, value_parser = parse_bind)]
     pub(crate) bind: SocketAddr,
 
     /// The address at which other members reach this one: auto, ADDR, ADDR:PORT, iface:NAME, cidr:NET or env:VAR
@@ -163,7 +157,7 @@ pub(crate) struct NodeArgs {
     zone: Option<String>,
 
     /// Tags of the member, such as role=db,rack=b7; repeatable or comma-separated; all members see them
-    #[arg(long, env = "TIDINGS_TAGS", value_name = "KEY=VALUE")]
+    #[arg(long, env = "TIDINGS_TAGS", value_name = "KEY=VALUE", value_delimiter = ',')]
     pub(crate) tags: Vec<MemberTags>,
 
     /// The kind of network between the members: lan, wan or local (one machine); the protocol settings depend on it
@@ -209,7 +203,7 @@ pub(crate) struct NodeArgs {
     ///
     /// The recording contains no keys, but all other data. An existing file is renamed to FILE.previous.
     #[arg(long, env = "TIDINGS_RECORD", value_name = "FILE", help_heading = PROTOCOL)]
-    record: Option<PathBuf>,
+    pub(super) record: Option<PathBuf>,
 
     /// The largest size of the recording in bytes; the recording then ends, and the member continues
     #[arg(long, env = "TIDINGS_RECORD_MAX_BYTES", value_name = "BYTES", default_value_t = RECORDING_BYTES_MAX)]
@@ -236,7 +230,7 @@ pub(crate) struct NodeArgs {
     pub(crate) isolation: IsolationArgs,
 
     #[command(flatten)]
-    keys: KeyArgs,
+    pub(super) keys: KeyArgs,
 
     #[command(flatten)]
     pub(crate) http: HttpArgs,
@@ -252,7 +246,7 @@ impl NodeArgs {
         self.bind.port() != 0 && served.into_iter().any(|addr| addr.port() == self.bind.port())
     }
 
-    /// Returns a builder for the member, and an estimate of how the member will work.
+    /// Returns a builder for the member without its keys, and an estimate of how the member will work.
     pub(crate) fn builder(&self) -> Result<(Builder, Estimate), CliFailure> {
         let explicit = compat::arguments::settings(&self.tuning);
         let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
@@ -280,13 +274,7 @@ impl NodeArgs {
         if let Some(path) = &self.record {
             builder = builder.record(RecordPlan { path: path.clone(), bytes_max: self.record_max_bytes });
         }
-        Ok((self.keys.apply(builder.tuning(tuning))?, estimate))
-    }
-
-    /// Returns the plans for the HTTP and DNS servers that the arguments ask for.
-    pub(crate) fn plans(&self, shown: Vec<ConfigEntry>) -> Result<ServerPlans, CliFailure> {
-        let http = self.http.plan(&self.cluster, self.keys.is_insecure(), self.drain_timeout, shown.clone())?;
-        Ok(ServerPlans { http, dns: self.dns.plan(self.http.datacenter())?, shown })
+        Ok((builder.tuning(tuning), estimate))
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.
@@ -301,29 +289,6 @@ impl NodeArgs {
             NodeOutputFormat::Table => PrintMode::Lines,
         }
     }
-
-    /// See [`check_ids`]. Checks the ids of the fixed list too.
-    pub(crate) fn check_ids(&self) -> Result<(), CliFailure> {
-        self.isolation.fixed_list()?;
-        check_ids(&self.service.iter().collect::<Vec<_>>(), &self.name)
-    }
-}
-
-/// Refuses two services with the same instance id, since one instance would replace the other. Also checks
-/// [`SERVICES_MAX`]. `member` is the name of the member.
-pub(crate) fn check_ids(services: &[&ServiceDefinition], member: &str) -> Result<(), CliFailure> {
-    if services.len() > SERVICES_MAX {
-        let message = format!("{} services in the settings, the limit is {SERVICES_MAX}", services.len());
-        return Err(CliFailure::new(Exit::Usage, message));
-    }
-    let mut ids = BTreeSet::new();
-    for ServiceDefinition { instance, .. } in services {
-        if let Some(id) = ids.replace(instance_id(instance, member)) {
-            let message = format!("two services have the id {:?}; give one of them id=...", id.as_str());
-            return Err(CliFailure::new(Exit::Usage, message));
-        }
-    }
-    Ok(())
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -370,13 +335,9 @@ fn checked(what: &'static str, name: &str) -> Result<String, InstanceError> {
     check_name(what, name).map(|()| name.to_owned())
 }
 
-/// The HTTP and DNS servers to start. `None` for a server that is not wanted.
-#[derive(Debug)]
-pub(crate) struct ServerPlans {
-    pub(crate) http: Option<HttpServerConfig>,
-    pub(crate) dns: Option<DnsServerConfig>,
-    /// The settings that other members may ask for, without secrets.
-    pub(crate) shown: Vec<ConfigEntry>,
+/// Parses `--bind`.
+pub(crate) fn parse_bind(text: &str) -> Result<SocketAddr, String> {
+    parse_socket_addr(text, Some(DEFAULT_GOSSIP.port()))
 }
 
 /// Returns the id of an instance at the member with this name: its own id, or the default one.

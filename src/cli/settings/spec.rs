@@ -1,7 +1,7 @@
 //! Parses the description of an instance, as `--service` and the command `update` take it: `key=value` pairs.
 //!
-//! Pairs are separated by commas, and in an update also by white space. A backslash before a separator or another
-//! backslash makes it part of the value. `\n` is a line break.
+//! Pairs are separated by commas, and in an update also by white space. A backslash before a separator, `=` or
+//! another backslash makes it part of the value. `\n` is a line break.
 
 use std::collections::BTreeSet;
 use std::num::NonZeroU16;
@@ -28,7 +28,8 @@ A service instance, as comma-separated key=value pairs. name and addr are requir
   check=CHECK          a health check; repeatable
   warning_weight=N     the weight while its status is warning
 
-Inside a value, \\, is a comma, \\\\ a backslash, and \\n a line break.";
+NAME:PORT and 'NAME HOST:PORT' are short for these two keys. \\, is a comma, \\\\ a backslash, \\n a line break, and \
+\\= an equals sign in a key.";
 
 /// The allowed keys, as error messages list them.
 const KEYS: &[&str] = &[
@@ -55,7 +56,7 @@ const KEYS: &[&str] = &[
 pub(crate) enum SpecError {
     #[error("{part:?} is not key=value; allowed keys: {}", KEYS.join(", "))]
     NoValue { part: String },
-    #[error("{text:?} is not SERVICE:PORT, such as web:8080; a command to run must follow --")]
+    #[error("{text:?} is not SERVICE:PORT, SERVICE HOST:PORT, or pairs such as name=web,addr=127.0.0.1:8080")]
     NoPort { text: String },
     #[error("unknown key {key:?}{}; allowed: {}", did_you_mean(.key), KEYS.join(", "))]
     UnknownKey { key: String },
@@ -65,7 +66,9 @@ pub(crate) enum SpecError {
     Missing { key: &'static str },
     #[error("{key}={value:?}: {allowed}")]
     Value { key: String, value: String, allowed: String },
-    #[error("\"\\{character}\" in {text:?}: after a backslash comes a separator, a backslash, or n for a line break")]
+    #[error(
+        "\"\\{character}\" in {text:?}: after a backslash comes a separator, =, a backslash, or n for a line break"
+    )]
     Escape { text: String, character: char },
     #[error("{text:?} ends with a single backslash; write two for a backslash")]
     EscapedEnd { text: String },
@@ -83,8 +86,13 @@ pub(crate) enum SpecError {
 
 /// Parses the description of an instance with its checks, and validates it.
 pub(crate) fn parse_offer(spec: &str) -> Result<ServiceDefinition, SpecError> {
-    let parts = split(spec, |c| c == ',')?;
-    let pairs = read_pairs(parts)?;
+    if !spec.contains('=') {
+        return match spec.trim().rsplit_once(char::is_whitespace) {
+            Some((service, address)) => parse_service_address(service.trim_end(), address),
+            None => parse_service_port(spec.trim()),
+        };
+    }
+    let pairs = read_pairs(split(spec, |c| c == ',')?)?;
     let find = |wanted: &SpecKey| pairs.iter().find(|(field, _)| field == wanted).map(|(_, value)| value);
     let name = find(&SpecKey::Name).ok_or(SpecError::Missing { key: "name" })?;
     let addr = find(&SpecKey::Addr).ok_or(SpecError::Missing { key: "addr" })?;
@@ -118,7 +126,7 @@ pub(crate) fn parse_service_address(service: &str, address: &str) -> Result<Serv
 }
 
 /// Parses the short form `SERVICE:PORT` of an instance at the address of the member.
-pub(crate) fn parse_service_port(text: &str) -> Result<ServiceDefinition, SpecError> {
+fn parse_service_port(text: &str) -> Result<ServiceDefinition, SpecError> {
     let port = text.split_once(':').and_then(|(service, port)| Some((service, port.parse::<NonZeroU16>().ok()?)));
     let (service, port) = port.ok_or_else(|| SpecError::NoPort { text: cut(text) })?;
     parse_service_address(service, &format!(":{port}"))
@@ -134,8 +142,8 @@ impl Update {
     /// Parses the arguments of the command `update`: the id of the instance and the pairs.
     pub(crate) fn parse(arguments: &str) -> Result<(String, Self), SpecError> {
         let parts = split(arguments, |c| c == ',' || c.is_whitespace())?;
-        let mut parts = parts.into_iter().filter(|part| !part.is_empty());
-        let id = parts.next().ok_or(SpecError::Missing { key: "INSTANCE" })?;
+        let mut parts = parts.into_iter();
+        let id = parts.next().ok_or(SpecError::Missing { key: "INSTANCE" })?.text;
         let pairs = read_pairs(parts.collect())?;
         if pairs.is_empty() {
             return Err(SpecError::Nothing);
@@ -260,10 +268,13 @@ fn set(instance: &mut Instance, field: &SpecKey, value: &str) -> Result<(), Spec
         SpecKey::Group => instance.group = Some(text()),
         SpecKey::Namespace => instance.namespace = Some(text()),
         SpecKey::Protocol => instance.protocol = Some(text()),
-        SpecKey::Status => instance.status = value.parse()?,
+        SpecKey::Status => {
+            let (word, reason) = value.split_at(value.find(':').unwrap_or(value.len()));
+            instance.status = (word.trim().to_ascii_lowercase() + reason).parse()?;
+        }
         SpecKey::Port(name) => {
             let allowed = || field.refuse(value, "a port is a number from 0 to 65535");
-            instance.ports.insert(Arc::from(name.as_str()), value.parse().map_err(|_| allowed())?);
+            instance.ports.insert(Arc::from(name.as_str()), value.trim().parse().map_err(|_| allowed())?);
         }
         SpecKey::Address(tag) => {
             instance.addresses.insert(Arc::from(tag.as_str()), endpoint(field, value)?);
@@ -294,42 +305,54 @@ fn unset(instance: &mut Instance, field: &SpecKey) {
 
 fn endpoint(field: &SpecKey, value: &str) -> Result<Endpoint, SpecError> {
     let allowed = "allowed is HOST:PORT, such as 127.0.0.1:8080, [::1]:8080 or db.example:5432, or :PORT at the member";
-    Endpoint::parse_with_wildcard(value).map_err(|_| field.refuse(value, allowed))
+    Endpoint::parse_with_wildcard(value.trim()).map_err(|_| field.refuse(value, allowed))
 }
 
 fn weight(field: &SpecKey, value: &str) -> Result<u32, SpecError> {
     let allowed = || format!("a weight is a whole number from 0 to {}", limits::WEIGHT_MAX);
-    let weight = value.parse().map_err(|_| field.refuse(value, allowed()))?;
+    let weight = value.trim().parse().map_err(|_| field.refuse(value, allowed()))?;
     if weight > limits::WEIGHT_MAX { Err(field.refuse(value, allowed())) } else { Ok(weight) }
 }
 
-/// Splits `text` at the separators and resolves escapes. Returns at least one part, which may be empty.
-fn split(text: &str, is_separator: impl Fn(char) -> bool) -> Result<Vec<String>, SpecError> {
-    let mut parts = vec![String::new()];
+/// The text between two separators, with its escapes resolved.
+#[derive(Default)]
+struct SpecPart {
+    text: String,
+    /// The position of the first `=` that was not escaped.
+    key_end: Option<usize>,
+}
+
+/// Splits `text` at the separators and resolves escapes. Blank parts are left out.
+fn split(text: &str, is_separator: impl Fn(char) -> bool) -> Result<Vec<SpecPart>, SpecError> {
+    let mut parts = vec![SpecPart::default()];
     let mut characters = text.chars();
     while let Some(c) = characters.next() {
         let part = parts.last_mut().expect("one from the start");
         if c == '\\' {
             match characters.next() {
-                Some(next) if next == '\\' || is_separator(next) => part.push(next),
-                Some('n') => part.push('\n'),
+                Some(next) if next == '\\' || next == '=' || is_separator(next) => part.text.push(next),
+                Some('n') => part.text.push('\n'),
                 Some(character) => return Err(SpecError::Escape { text: cut(text), character }),
                 None => return Err(SpecError::EscapedEnd { text: cut(text) }),
             }
         } else if is_separator(c) {
-            parts.push(String::new());
+            parts.push(SpecPart::default());
         } else {
-            part.push(c);
+            part.key_end = part.key_end.or((c == '=').then_some(part.text.len()));
+            part.text.push(c);
         }
     }
+    parts.retain(|part| !part.text.trim().is_empty());
     Ok(parts)
 }
 
-fn read_pairs(parts: Vec<String>) -> Result<Vec<(SpecKey, String)>, SpecError> {
+fn read_pairs(parts: Vec<SpecPart>) -> Result<Vec<(SpecKey, String)>, SpecError> {
     let mut seen = BTreeSet::new();
     let mut pairs = Vec::new();
-    for part in parts {
-        let (key, value) = part.split_once('=').ok_or_else(|| SpecError::NoValue { part: cut(&part) })?;
+    for SpecPart { text, key_end } in parts {
+        let key_end = key_end.ok_or_else(|| SpecError::NoValue { part: cut(&text) })?;
+        let key = text[..key_end].trim_start();
+        let value = &text[key_end + 1..];
         let field = SpecKey::parse(key)?;
         if !matches!(field, SpecKey::Tag | SpecKey::Check) && !seen.insert(field.clone()) {
             return Err(SpecError::Twice { key: key.to_owned() });
@@ -451,8 +474,7 @@ mod tests {
             ("name=web,addr=h:1,id=", vec!["instance id is empty"]),
             ("name=web,addr=h:1,name=api", vec!["name is given twice"]),
             ("name=web,addr=h:1,web", vec!["\"web\" is not key=value"]),
-            ("name=web,addr=h:1,", vec!["\"\" is not key=value"]),
-            ("", vec!["not key=value"]),
+            ("", vec!["not SERVICE:PORT"]),
             ("addr=h:1", vec!["name is missing"]),
             ("name=web", vec!["addr is missing"]),
             ("name=a/b,addr=h:1", vec!["\"a/b\"", "'/'"]),

@@ -243,22 +243,10 @@ impl Builder {
     /// # Errors
     /// See [`DiagnosedStartError`]; nothing is left running.
     pub async fn start_diagnosed(mut self) -> Result<Registry, DiagnosedStartError> {
-        for key in std::mem::take(&mut self.keys) {
-            match &mut self.plan.trust.ring {
-                Some(ring) => ring.add(key)?,
-                none => *none = Some(Keyring::new(key)?),
-            }
-        }
         let default_seed = self.default_seed.filter(|_| self.join.is_empty());
-        let join = default_seed.map_or(self.join, |(seed, _)| vec![seed.to_string()]);
         let default_wait = default_seed.filter(|_| self.policy.is_none()).map(|(_, wait)| wait);
-        if self.chooses_bind {
-            let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
-            self.plan.bind = choose_bind(&self.plan.advertise, &join, may_reach_out)?;
-        }
-        self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
-        self.plan.tuning = self.protocol.resolve()?;
-        self.plan.join = validate(&self.plan, &join, self.is_insecure)?;
+        let join = default_seed.map_or_else(|| self.join.clone(), |(seed, _)| vec![seed.to_string()]);
+        self.complete_plan(&join)?;
         warn_if_insecure(&self.plan);
         self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
@@ -290,6 +278,35 @@ impl Builder {
                 Ok(registry)
             }
         }
+    }
+
+    /// Checks the settings and the certificates as a start does, but binds no port and writes no file.
+    #[doc(hidden)]
+    pub fn check(&self) -> Result<(), StartError> {
+        let mut tried = self.clone();
+        tried.complete_plan(&self.join)?;
+        if tried.plan.trust.pem.is_some() {
+            tried.plan.trust.tls(0).map_err(DriverStartError::Trust)?;
+        }
+        Ok(())
+    }
+
+    /// Validates the settings, and fills in those that follow from others.
+    fn complete_plan(&mut self, join: &[String]) -> Result<(), StartError> {
+        for key in std::mem::take(&mut self.keys) {
+            match &mut self.plan.trust.ring {
+                Some(ring) => ring.add(key)?,
+                none => *none = Some(Keyring::new(key)?),
+            }
+        }
+        if self.chooses_bind {
+            let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
+            self.plan.bind = choose_bind(&self.plan.advertise, join, may_reach_out)?;
+        }
+        self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
+        self.plan.tuning = self.protocol.resolve()?;
+        self.plan.join = validate(&self.plan, join, self.is_insecure)?;
+        Ok(())
     }
 }
 

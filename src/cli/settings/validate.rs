@@ -1,0 +1,207 @@
+//! The rules between the settings of a member. They hold for its start, for SIGHUP and for `tidings config check`,
+//! wherever a value comes from.
+
+use std::net::{SocketAddr, UdpSocket};
+use std::path::Path;
+
+use clap::CommandFactory as _;
+use tidings::registry::Builder;
+use tidings_agent::checks::CheckKind;
+use tidings_agent::dns::DnsServerConfig;
+use tidings_agent::http::ConfigEntry;
+use tidings_agent::http::server::HttpServerConfig;
+use tidings_agent::services::{LocalServiceError, check_definitions};
+use tidings_core::settings::estimate::Estimate;
+
+use super::config::is_default;
+use super::node_args::NodeArgs;
+use super::setting::{key, settings};
+use super::tags;
+use crate::cli::Cli;
+use crate::cli::exit::{CliFailure, Exit};
+
+/// The maximum number of services in the settings. More instances can be registered by control commands or over HTTP.
+const SERVICES_MAX: usize = 1_024;
+
+/// Settings that are refused without others, because they would protect or serve nothing.
+const NEEDS: [(&str, &[&str]); 10] = [
+    ("http_cert", &["http_key"]),
+    ("http_key", &["http_cert"]),
+    ("xds_client_ca", &["http_cert", "http_key"]),
+    ("tls_ca", &["tls_cert", "tls_key"]),
+    ("tls_cert", &["tls_ca", "tls_key"]),
+    ("tls_key", &["tls_ca", "tls_cert"]),
+    ("etcd", &["http"]),
+    ("eureka", &["http"]),
+    ("xds", &["http"]),
+    ("map_prefix", &["etcd"]),
+];
+
+/// The beginnings of settings that only get a warning without one of some others, because that does no harm.
+const HAS_EFFECT_WITH: [(&str, &[&str]); 9] = [
+    ("http_", &["http"]),
+    ("dns_", &["dns"]),
+    ("xds_", &["xds"]),
+    ("etcd_", &["etcd"]),
+    ("record_", &["record"]),
+    ("deregister_after", &["etcd", "eureka"]),
+    ("restart_timeout", &["data_dir"]),
+    ("allow_readable_key_file", &["key_file"]),
+    ("allow_readable_token_file", &["http_tokens"]),
+];
+
+/// A member that is ready to start.
+#[derive(Debug)]
+pub(crate) struct MemberPlan {
+    pub(crate) builder: Builder,
+    /// How soon a crash is detected, and how much an idle member sends.
+    pub(crate) promise: Estimate,
+}
+
+/// The HTTP and DNS servers to start. `None` for a server that is not wanted.
+#[derive(Debug)]
+pub(crate) struct ServerPlans {
+    pub(crate) http: Option<HttpServerConfig>,
+    pub(crate) dns: Option<DnsServerConfig>,
+    /// The settings that other members may ask for, without secrets.
+    pub(crate) shown: Vec<ConfigEntry>,
+}
+
+/// Checks all settings and reads the files that they name. After this, a start fails only for the state of the machine
+/// or the cluster, such as a port in use. Logs a warning for each setting without effect.
+pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(MemberPlan, ServerPlans), CliFailure> {
+    check_needs(shown)?;
+    check_changeable(args, shown)?;
+    args.isolation.fixed_list().map_err(blame(shown, &["fallback"]))?;
+    let http = args.http.plan(&args.cluster, args.keys.is_insecure(), args.drain_timeout, shown.to_vec());
+    let http = http.map_err(blame(shown, &["http", "http_tokens", "http_cert", "http_key", "xds_client_ca"]))?;
+    let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
+    let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
+    let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
+    builder.check().map_err(CliFailure::from).map_err(blame(shown, &["bind", "advertise", "join", "tls_cert"]))?;
+    check_addresses(args).map_err(blame(shown, &["bind", "http", "dns"]))?;
+    check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
+    warn_of_settings_without_effect(shown);
+    Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, shown: shown.to_vec() }))
+}
+
+/// The part of [`validate`] for the settings that SIGHUP can change.
+pub(crate) fn check_changeable(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(), CliFailure> {
+    tags::merged(&args.tags).map_err(blame(shown, &["tags"]))?;
+    check_services(args).map_err(|text| CliFailure::new(Exit::Usage, text)).map_err(blame(shown, &["service"]))
+}
+
+/// Adds to a failure where these settings come from.
+fn blame<'a>(shown: &'a [ConfigEntry], keys: &'a [&'a str]) -> impl FnOnce(CliFailure) -> CliFailure + 'a {
+    move |failure| {
+        let given = keys.iter().filter(|key| !is_default(shown, key));
+        let origins: Vec<_> = given.map(|key| format!("{key}: {}", origin(shown, key))).collect();
+        match origins.is_empty() {
+            true => failure,
+            false => CliFailure::new(failure.exit, format!("{failure} ({})", origins.join("; "))),
+        }
+    }
+}
+
+fn origin<'a>(shown: &'a [ConfigEntry], key: &str) -> &'a str {
+    shown.iter().find(|entry| entry.key == key).and_then(|entry| entry.origin.as_deref()).unwrap_or_default()
+}
+
+fn is_set(shown: &[ConfigEntry], key: &str) -> bool {
+    shown.iter().any(|entry| entry.key == key && entry.value.as_deref().is_some_and(|value| value != "false"))
+}
+
+fn check_needs(shown: &[ConfigEntry]) -> Result<(), CliFailure> {
+    for (key, needed) in NEEDS.into_iter().filter(|(key, _)| is_set(shown, key)) {
+        let missing: Vec<&str> = needed.iter().copied().filter(|other| !is_set(shown, other)).collect();
+        if missing.is_empty() {
+            continue;
+        }
+        let flags: Vec<String> = missing.iter().map(|other| format!("--{}", other.replace('_', "-"))).collect();
+        let next = format!("add {} or the same in the file, or remove {key}", flags.join(" and "));
+        let text = format!("{key} is set ({}) without {}; {next}", origin(shown, key), missing.join(" and "));
+        return Err(CliFailure::new(Exit::Usage, text));
+    }
+    Ok(())
+}
+
+fn warn_of_settings_without_effect(shown: &[ConfigEntry]) {
+    for (beginning, others) in HAS_EFFECT_WITH {
+        if others.iter().any(|other| is_set(shown, other)) {
+            continue;
+        }
+        let given = |entry: &&ConfigEntry| is_set(shown, &entry.key) && !is_default(shown, &entry.key);
+        for entry in shown.iter().filter(|entry| entry.key.starts_with(beginning)).filter(given) {
+            if !has_default_value(entry) {
+                let from = origin(shown, &entry.key);
+                tracing::warn!("{} ({from}) has no effect without {}", entry.key, others.join(" or "));
+            }
+        }
+    }
+}
+
+/// A file that `tidings config show` has written sets every setting, most of them to their defaults.
+fn has_default_value(entry: &ConfigEntry) -> bool {
+    let setting = settings(&Cli::command()).into_iter().find(|setting| key(setting) == entry.key);
+    let default = setting.and_then(|setting| Some(setting.get_default_values().first()?.to_str()?.to_owned()));
+    default == entry.value
+}
+
+fn check_services(args: &NodeArgs) -> Result<(), String> {
+    if args.service.len() > SERVICES_MAX {
+        return Err(format!("{} services in the settings, the limit is {SERVICES_MAX}", args.service.len()));
+    }
+    check_definitions(&args.service, &args.name).map_err(|(service, error)| match error {
+        LocalServiceError::IdInUse { id } => format!("two services have the id {id:?}; give one of them id=..."),
+        other => format!("service {service:?}: {other}"),
+    })?;
+    for service in &args.service {
+        let never_passes = |kind: &CheckKind| matches!(kind, CheckKind::Http(http) if !is_valid_url(&http.url));
+        if service.checks.iter().any(|check| never_passes(&check.kind)) {
+            tracing::warn!(
+                "a check of {} can never pass: its URL has no valid host and port",
+                service.instance.service
+            );
+        }
+    }
+    Ok(())
+}
+
+fn is_valid_url(url: &str) -> bool {
+    let authority = url.split(['/', '?', '#']).nth(2).unwrap_or_default();
+    let address = authority.rsplit('@').next().unwrap_or_default();
+    match address.rsplit_once(':').filter(|_| !address.ends_with(']')) {
+        Some((_, port)) => port.is_empty() || port.parse::<u16>().is_ok(),
+        None => !address.is_empty(),
+    }
+}
+
+/// Refuses addresses that this machine does not have, and two servers on one port. The ports themselves are not tried,
+/// because the agent whose settings are checked may be running.
+fn check_addresses(args: &NodeArgs) -> Result<(), CliFailure> {
+    for addr in [Some(args.bind), args.http.http, args.dns.dns].into_iter().flatten() {
+        let mut any_port = addr;
+        any_port.set_port(0);
+        let failed = |error| CliFailure::new(Exit::Failed, format!("cannot listen on {addr}: {error}"));
+        UdpSocket::bind(any_port).map_err(failed)?;
+    }
+    // DNS needs its port for both UDP and TCP.
+    let Some(dns) = args.dns.dns.filter(|dns| dns.port() != 0) else { return Ok(()) };
+    let covers = |a: SocketAddr, b: SocketAddr| a.ip() == b.ip() || (a.ip().is_unspecified() && b.is_ipv4());
+    let collides = |other: SocketAddr| other.port() == dns.port() && (covers(other, dns) || covers(dns, other));
+    match args.http.http.into_iter().chain([args.bind]).find(|other| collides(*other)) {
+        Some(other) => Err(CliFailure::new(Exit::Failed, format!("DNS needs a port of its own, not that of {other}"))),
+        None => Ok(()),
+    }
+}
+
+/// Refuses a data directory that cannot be created, and a recording in a directory that will not exist.
+fn check_directories(args: &NodeArgs) -> Result<(), CliFailure> {
+    let existing = args.data_dir.iter().flat_map(|dir| dir.ancestors()).find(|path| path.exists());
+    let will_exist = |dir: &&Path| args.data_dir.as_ref().is_some_and(|data| data.starts_with(dir));
+    let of_record = args.record.as_deref().and_then(Path::parent).filter(|dir| !will_exist(dir));
+    match existing.into_iter().chain(of_record).find(|dir| !dir.as_os_str().is_empty() && !dir.is_dir()) {
+        Some(dir) => Err(CliFailure::new(Exit::Failed, format!("{dir:?} is not a directory"))),
+        None => Ok(()),
+    }
+}
