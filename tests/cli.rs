@@ -226,6 +226,33 @@ fn the_control_channel_answers_every_line() {
     assert_eq!(node.end().code(), Some(0));
 }
 
+#[test]
+fn register_takes_every_spec_that_standard_input_takes() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (node, http) = Process::agent("a", &["--data-dir", dir.path().to_str().expect("text")]);
+    let saved = || std::fs::read_to_string(dir.path().join("services.jsonl")).expect("it is there");
+    let checks = "check=http://127.0.0.1:1/ redirects=no hold=0,check=UDP:127.0.0.1:1 answer=yes,check=member:b";
+    let long = format!("name=web, addr=:80, status=Maintenance:Disk, warning_weight=3, {checks},");
+    for spec in ["web:80", &long] {
+        node.ask(&format!("replace {spec}"), "registered");
+        let by_input = definitions(&saved());
+        node.ask("withdraw web@a:80", "withdrawn");
+        let (code, _, stderr) = run(&["register", "--api", &http, spec]);
+        assert_eq!((code, definitions(&saved())), (Some(0), by_input), "{stderr}");
+    }
+}
+
+/// The saved registrations, without their times and the results of their checks.
+fn definitions(saved: &str) -> Vec<Value> {
+    let lines = saved.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let definition = |line: Value| {
+        let line = &line["entry"];
+        let checks: Vec<_> = line["checks"].as_array().into_iter().flatten().map(|saved| &saved["check"]).collect();
+        serde_json::json!([line["instance"]["status"], line["warning_weight"], checks])
+    };
+    lines.map(definition).collect()
+}
+
 #[cfg(unix)]
 #[test]
 fn saved_services_are_restored_once_with_their_checks_after_a_kill() {

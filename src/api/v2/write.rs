@@ -28,6 +28,7 @@ use crate::services::owner::InstanceChange;
 use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings::net::rotate::KeysError;
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
+use tidings_core::records::limits::WEIGHT_MAX;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceError, Key};
 
 pub(super) fn done(text: impl Into<String>) -> Response {
@@ -97,18 +98,22 @@ impl CheckSpecJson {
                 http.method = self.method.clone().unwrap_or(http.method);
                 http.headers.clone_from(&self.headers);
                 http.body.clone_from(&self.body);
+                http.follows_redirects = self.redirects.unwrap_or(http.follows_redirects);
                 http.tls = tls();
                 CheckKind::Http(http)
             }
             CheckKindJson::Tcp => CheckKind::Tcp { addr: target()? },
             CheckKindJson::Udp => {
-                CheckKind::Udp(UdpCheck { addr: target()?, payload: self.body.clone(), must_answer: false })
+                CheckKind::Udp(UdpCheck { addr: target()?, payload: self.body.clone(), must_answer: self.answer })
             }
             CheckKindJson::Grpc => {
                 let target = target()?;
                 let (addr, service) = target.split_once('/').unwrap_or((&target, ""));
                 let tls = self.tls.then(tls);
                 CheckKind::Grpc(GrpcCheck { addr: addr.to_owned(), service: service.to_owned(), tls })
+            }
+            CheckKindJson::Alias if self.member.is_some() => {
+                CheckKind::Alias(AliasCheck { instance: self.target.clone(), member: self.member.clone() })
             }
             CheckKindJson::Alias => CheckKind::Alias(AliasCheck { instance: Some(target()?), member: None }),
         })
@@ -126,6 +131,7 @@ impl CheckSpecJson {
             check.timeout = Duration::from_millis(timeout);
         }
         check.timeout = check.timeout.min(check.interval);
+        check.hold_down = self.hold.map_or(check.hold_down, |is_on| is_on.then(Default::default));
         check.initial = self.status.unwrap_or(check.initial);
         check.successes_before_passing = self.successes_before_passing.unwrap_or(check.successes_before_passing);
         check.failures_before_warning = self.failures_before_warning.unwrap_or(check.failures_before_warning);
@@ -148,8 +154,11 @@ fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, Erro
         }
         id.clone_into(&mut request.id);
     }
+    let warning_weight = request.warning_weight;
+    check_range("warning_weight", warning_weight.map(u64::from), 0, WEIGHT_MAX.into())?;
     let instance = instance(request).map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
     let mut offer = ServiceDefinition::new(instance, Origin::Client);
+    offer.warning_weight = warning_weight;
     for check in checks {
         offer.checks.push(check.into_check()?);
     }
@@ -157,11 +166,12 @@ fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, Erro
 }
 
 fn instance(request: RegistrationRequestJson) -> Result<Instance, InstanceError> {
-    let RegistrationRequestJson { id, address, weight, fields, checks: _ } = request;
+    let RegistrationRequestJson { id, address, weight, own_status, fields, checks: _, warning_weight: _ } = request;
     let host = address.host.filter(|host| !matches!(host, Host::Name(name) if name.is_empty()));
     let address = Endpoint { host: host.unwrap_or(Host::WILDCARD), port: address.port };
     let mut instance = Instance::new(fields.service, address)?.with_id(&id);
     instance.weight = weight.unwrap_or(Instance::WEIGHT_DEFAULT);
+    instance.status = own_status.map(|status| status.parse()).transpose()?.unwrap_or_default();
     instance.version = fields.version;
     instance.ports = fields.ports;
     instance.addresses = fields.addresses;

@@ -1,5 +1,5 @@
-//! Converts an instance as `--service` describes it to a request body of the API `/v2`. Refuses settings that an agent
-//! accepts only from its own configuration.
+//! Converts an instance as `--service` describes it to a request body of the API `/v2`. Refuses commands, which an
+//! agent accepts only from its own configuration.
 
 use tidings_agent::checks::{AliasCheck, Check, CheckKind, TlsVerification};
 use tidings_agent::services::ServiceDefinition;
@@ -18,20 +18,15 @@ fn only_in_configuration(what: &str) -> CliFailure {
 /// Returns the request body that registers an instance with its checks.
 ///
 /// # Errors
-/// The instance has a setting that an agent does not accept over HTTP.
+/// A check runs a command, which an agent does not accept over HTTP.
 pub(super) fn registration(offer: &ServiceDefinition) -> Result<RegistrationRequestJson, CliFailure> {
-    if offer.instance.status != InstanceStatus::Passing {
-        let text = "status cannot be set: it follows from the checks; tidings maint takes an instance out of service";
-        return Err(CliFailure::new(Exit::Usage, text));
-    }
-    if offer.warning_weight.is_some() {
-        return Err(only_in_configuration("warning_weight"));
-    }
     let instance = offer.instance.clone();
     Ok(RegistrationRequestJson {
         id: instance.id.as_str().to_owned(),
         address: RequestedAddressJson { host: Some(instance.address.host), port: instance.address.port },
         weight: Some(instance.weight),
+        warning_weight: offer.warning_weight,
+        own_status: if_unusual(instance.status, InstanceStatus::Passing).map(|status| status.to_string()),
         checks: offer.checks.iter().map(check).collect::<Result<_, _>>()?,
         fields: InstanceFields {
             service: instance.service,
@@ -51,15 +46,13 @@ pub(super) fn registration(offer: &ServiceDefinition) -> Result<RegistrationRequ
 fn check(check: &Check) -> Result<CheckSpecJson, CliFailure> {
     let of_kind = kind(&check.kind)?;
     let usual = Check::new(check.kind.clone());
-    if check.hold_down.is_some() != usual.hold_down.is_some() {
-        return Err(only_in_configuration("hold"));
-    }
     Ok(CheckSpecJson {
         id: check.id.to_string(),
         name: check.name.to_string(),
         notes: check.notes.to_string(),
         interval_ms: if_unusual(check.interval, usual.interval).map(millis),
         timeout_ms: if_unusual(check.timeout, usual.timeout).map(millis),
+        hold: if_unusual(check.hold_down.is_some(), usual.hold_down.is_some()),
         status: if_unusual(check.initial, usual.initial),
         successes_before_passing: if_unusual(check.successes_before_passing, usual.successes_before_passing),
         failures_before_warning: if_unusual(check.failures_before_warning, usual.failures_before_warning),
@@ -81,15 +74,16 @@ fn kind(kind: &CheckKind) -> Result<CheckSpecJson, CliFailure> {
             CheckSpecJson { kind: CheckKindJson::Ttl, ttl_ms: Some(millis(*ttl)), ..CheckSpecJson::default() }
         }
         CheckKind::Tcp { addr } => of(CheckKindJson::Tcp, addr),
-        CheckKind::Http(http) if !http.follows_redirects => return Err(only_in_configuration("redirects=off")),
         CheckKind::Http(http) => CheckSpecJson {
             method: Some(http.method.clone()),
             headers: http.headers.clone(),
             body: http.body.clone(),
+            redirects: if_unusual(http.follows_redirects, true),
             ..with_verification(of(CheckKindJson::Http, &http.url), &http.tls)
         },
-        CheckKind::Udp(udp) if udp.must_answer => return Err(only_in_configuration("answer=on")),
-        CheckKind::Udp(udp) => CheckSpecJson { body: udp.payload.clone(), ..of(CheckKindJson::Udp, &udp.addr) },
+        CheckKind::Udp(udp) => {
+            CheckSpecJson { body: udp.payload.clone(), answer: udp.must_answer, ..of(CheckKindJson::Udp, &udp.addr) }
+        }
         CheckKind::Grpc(grpc) => {
             let joint = if grpc.service.is_empty() { "" } else { "/" };
             let plain = of(CheckKindJson::Grpc, &format!("{}{joint}{}", grpc.addr, grpc.service));
@@ -98,8 +92,9 @@ fn kind(kind: &CheckKind) -> Result<CheckSpecJson, CliFailure> {
                 None => plain,
             }
         }
-        CheckKind::Alias(AliasCheck { instance: Some(instance), member: None }) => of(CheckKindJson::Alias, instance),
-        CheckKind::Alias(_) => return Err(only_in_configuration("a check of kind member")),
+        CheckKind::Alias(AliasCheck { instance, member }) => {
+            CheckSpecJson { target: instance.clone(), member: member.clone(), ..of(CheckKindJson::Alias, "") }
+        }
         CheckKind::Command(_) => return Err(only_in_configuration("a check of kind exec")),
         other => return Err(only_in_configuration(&format!("a check of kind {}", other.as_str()))),
     })
@@ -145,18 +140,7 @@ mod tests {
 
     #[test]
     fn what_an_agent_takes_only_from_its_own_configuration_is_named() {
-        for (check, named) in [
-            ("'exec:true'", "kind exec"),
-            ("member:b", "kind member"),
-            ("http://a:1/ redirects=off", "redirects=off"),
-            ("udp:a:1 answer=on", "answer=on"),
-            ("tcp:a:1 hold=off", "hold"),
-        ] {
-            let failure = asked(&format!("name=web,addr=127.0.0.1:80,check={check}")).unwrap_err();
-            assert_eq!(failure.exit, Exit::Usage);
-            assert!(failure.to_string().contains(named), "{check}: {failure}");
-        }
-        assert!(asked("name=web,addr=127.0.0.1:80,status=critical").is_err());
-        assert!(asked("name=web,addr=127.0.0.1:80,warning_weight=3").is_err());
+        let failure = asked("name=web,addr=127.0.0.1:80,check='exec:true'").unwrap_err();
+        assert!(failure.exit == Exit::Usage && failure.to_string().contains("kind exec"), "{failure}");
     }
 }

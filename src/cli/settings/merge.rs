@@ -199,7 +199,9 @@ impl GivenValues {
 
 /// Whether a weaker source than these can still give values to the argument.
 fn takes_more(argument: &Arg, sources: &[GivenValues]) -> bool {
-    sources.is_empty() || is_table(argument) || ["service", "fallback", "map_prefix"].contains(&argument.get_id().as_str())
+    sources.is_empty()
+        || is_table(argument)
+        || ["service", "fallback", "map_prefix"].contains(&argument.get_id().as_str())
 }
 
 /// What makes two entries of the argument `id` the same: the key in a table, or the id of an instance at this member.

@@ -110,6 +110,15 @@ pub struct RegistrationRequestJson {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(max = WEIGHT_MAX))]
     pub weight: Option<u32>,
+    /// The weight while the status is `warning`; by default the same.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(range(max = WEIGHT_MAX))]
+    pub warning_weight: Option<u32>,
+    /// The status apart from the checks: `passing` by default, `starting`, `warning`, `critical`, `draining` or
+    /// `maintenance:REASON`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = "^(starting|passing|warning|critical|draining|maintenance(:.*)?)$"))]
+    pub own_status: Option<String>,
     /// The health checks of the instance; the worst result is its status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = CHECKS_MAX))]
@@ -235,6 +244,19 @@ pub struct CheckSpecJson {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 65_536))]
     pub body: String,
+    /// `http`: follow redirections; true by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redirects: Option<bool>,
+    /// `udp`: pass only if the datagram is answered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub answer: bool,
+    /// `alias`: the member that has the instance. Without `target`, the check follows the member itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = NAME_BYTES_MAX))]
+    pub member: Option<String>,
+    /// Whether the check must pass for longer after many failures; by default, if the agent runs it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hold: Option<bool>,
     /// `grpc`: use TLS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
