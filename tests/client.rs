@@ -301,7 +301,7 @@ fn a_refused_request_is_code_7_and_an_invalid_one_is_code_2() {
     assert!(stderr.contains(other) && !stderr.contains("--token-file"), "a token would not help: {stderr}");
     assert!(agent.fails(7, &["forget", "b"]).contains("b answers"));
     assert!(agent.fails(2, &["get", "web", "--selector", "x =="]).contains("ends too early"));
-    assert!(agent.fails(2, &["members", "--api", "nowhere"]).contains("HOST:PORT"));
+    assert!(agent.fails(2, &["members", "--api", "8500"]).contains("HOST:PORT"));
     assert!(agent.fails(2, &["register", "name=web"]).contains("addr is missing"));
     assert!(agent.fails(2, &["register", "web"]).contains("tidings register web 127.0.0.1:8080"));
     assert!(agent.fails(2, &["register", "web", "10.0.0.7"]).contains("HOST:PORT"));

@@ -197,6 +197,7 @@ fn a_check_refuses_what_a_start_refuses_with_the_same_words() {
         "http = '127.0.0.1:1'\ndns = '127.0.0.1:1'",
         "data_dir = 't.toml/data'",
         "record = 'none/a.rec'",
+        "service = ['name=w,addr=h:1,check=http://h:80800/']",
         &format!("service = [{}, {}]", with_check("w"), with_check("x")),
     ] {
         write(&dir, "t.toml", &format!("{text}\nname = 'a'\ncluster = {:?}", cluster()));
@@ -210,16 +211,11 @@ fn a_check_refuses_what_a_start_refuses_with_the_same_words() {
 #[test]
 fn a_setting_without_effect_is_logged_at_every_spelling_of_the_level() {
     let dir = tempfile::tempdir().expect("a temporary directory");
-    let file = write(
-        &dir,
-        "t.toml",
-        "dns_txt = true\ndns_domain = 'tidings'\nservice = ['name=w,addr=h:1,check=http://h:80800/']",
-    );
+    let file = write(&dir, "t.toml", "dns_txt = true\ndns_domain = 'tidings'");
     let log = |level| output(&mut tidings(&["config", "check", "--config", &file, "--log-level", level])).2;
     for level in ["warning", "WARNING", "", "verbose", "tidings::dns", "err,tidings=Warning"] {
         let log = log(level);
         assert!(log.contains("t.toml:1) has no effect without dns") && !log.contains("dns_domain"), "{level}: {log}");
-        assert!(log.contains("a check of w can never pass"), "{log}");
         assert_eq!(log.contains("the log levels are"), level == "verbose", "{log}");
     }
     assert_eq!(["err", "FATAL", "off"].map(log), ["", "", ""]);

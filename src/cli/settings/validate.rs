@@ -6,7 +6,6 @@ use std::path::Path;
 
 use clap::CommandFactory as _;
 use tidings::registry::Builder;
-use tidings_agent::checks::CheckKind;
 use tidings_agent::dns::DnsServerConfig;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServerConfig;
@@ -78,7 +77,8 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
-    builder.check().map_err(CliFailure::from).map_err(blame(shown, &["bind", "advertise", "join", "tls_cert"]))?;
+    let of_member = ["bind", "advertise", "join", "tls_ca", "tls_cert", "tls_key"];
+    builder.check().map_err(CliFailure::from).map_err(blame(shown, &of_member))?;
     check_addresses(args).map_err(blame(shown, &["bind", "http", "dns"]))?;
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
     warn_of_settings_without_effect(shown);
@@ -154,26 +154,7 @@ fn check_services(args: &NodeArgs) -> Result<(), String> {
     check_definitions(&args.service, &args.name).map_err(|(service, error)| match error {
         LocalServiceError::IdInUse { id } => format!("two services have the id {id:?}; give one of them id=..."),
         other => format!("service {service:?}: {other}"),
-    })?;
-    for service in &args.service {
-        let never_passes = |kind: &CheckKind| matches!(kind, CheckKind::Http(http) if !is_valid_url(&http.url));
-        if service.checks.iter().any(|check| never_passes(&check.kind)) {
-            tracing::warn!(
-                "a check of {} can never pass: its URL has no valid host and port",
-                service.instance.service
-            );
-        }
-    }
-    Ok(())
-}
-
-fn is_valid_url(url: &str) -> bool {
-    let authority = url.split(['/', '?', '#']).nth(2).unwrap_or_default();
-    let address = authority.rsplit('@').next().unwrap_or_default();
-    match address.rsplit_once(':').filter(|_| !address.ends_with(']')) {
-        Some((_, port)) => port.is_empty() || port.parse::<u16>().is_ok(),
-        None => !address.is_empty(),
-    }
+    })
 }
 
 /// Refuses addresses that this machine does not have, and two servers on one port. The ports themselves are not tried,
