@@ -4,7 +4,7 @@
 #
 #   tests/conformance/run.sh [NAME ...]     runs NAME_table.py; by default all tables
 #
-# TIDINGS names the command. Consul and etcd are those in PATH, or else those of conda-forge, which needs micromamba.
+# TIDINGS names the command. Consul and etcd come from conda-forge with micromamba, unless PATH has the right versions.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../target}")"
@@ -21,10 +21,14 @@ unshare --net --map-root-user true 2>/dev/null || lack "network namespaces are n
 
 # Other versions answer in other ways, so the lists of differences hold for these.
 originals=(consul=1.7.3 etcd=3.4.16)
-PATH="$PATH:$target/conformance/bin"
-if ! { command -v consul && command -v etcd && command -v etcdctl; } >/dev/null; then
+PATH="$target/conformance/bin:$PATH"
+has_originals() {
+    [[ "$(consul version)" == *v1.7.3* && "$(etcd --version)" == *3.4.16* ]] && command -v etcdctl
+}
+if ! has_originals >/dev/null 2>&1; then
     micromamba create --quiet --yes --prefix "$target/conformance" --channel conda-forge "${originals[@]}" ||
         lack "cannot install ${originals[*]} with micromamba: put them into PATH"
+    hash -r
 fi
 
 tables=("${@/%/_table.py}")
