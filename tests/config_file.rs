@@ -219,6 +219,8 @@ fn a_setting_without_effect_is_logged_at_every_spelling_of_the_level() {
         assert_eq!(log.contains("the log levels are"), level == "verbose", "{log}");
     }
     assert_eq!(["err", "FATAL", "off"].map(log), ["", "", ""]);
+    let log = output(tidings(&["config", "check", "--config", &file]).env("TIDINGS_HTTP_TOKENS", "")).2;
+    assert!(log.contains("TIDINGS_HTTP_TOKENS is empty"), "{log}");
 }
 
 #[test]

@@ -400,6 +400,13 @@ async fn an_address_names_a_host_and_an_ordinary_registration_needs_no_private_m
     let tags: Vec<_> = (0..200).rev().map(|number| format!("{number:0256}")).collect();
     a.put("/v1/agent/service/register", json!({"Name": "web", "Tags": tags, "EnableTagOverride": "no"})).await;
     assert_eq!(a.get("/v1/agent/service/web").await.json()["Tags"], json!(tags));
+    let repeated = [vec![tags[0].as_str(); 300], vec!["last"]].concat();
+    a.put("/v1/agent/service/register", json!({"Name": "web", "Tags": repeated})).await;
+    assert_eq!(a.get("/v1/agent/service/web").await.json()["Tags"], json!([tags[0], "last"]));
+    let addresses = json!({"lan": "10.0.0.1", "wan": "x;\n}"});
+    let external = json!({"Node": "n", "Address": "h", "TaggedAddresses": addresses, "Service": {"Service": "db"}});
+    a.put("/v1/catalog/register", external).await;
+    assert_eq!(a.get("/v1/catalog/service/db").await.json()[0]["TaggedAddresses"], json!({"lan": "10.0.0.1"}));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -239,6 +239,7 @@ fn the_shipped_templates_leave_out_what_a_proxy_would_refuse_and_keep_real_names
         json!({ "Name": "web", "ID": "job" }),
         json!({ "Name": "web", "ID": "w-1", "Port": 80, "Weights": { "Passing": 300, "Warning": 1 } }),
         json!({ "Name": "Web", "Port": 81 }),
+        json!({ "Name": "web", "ID": "a{$b" }),
         // No resolver sends a query for a name with an empty label.
         json!({ "Name": "user-api", "Address": "a..b", "Port": 82 }),
     ] {
@@ -248,6 +249,7 @@ fn the_shipped_templates_leave_out_what_a_proxy_would_refuse_and_keep_real_names
     for text in [&nginx, &haproxy, &caddy] {
         assert!(!text.contains(":0") && text.contains("# Left out: \"job\" has no port."), "{text}");
     }
+    assert!(!caddy.contains("{$"), "{caddy}");
     assert_has(&nginx, &["upstream web {", "upstream Web_", "upstream user-api {\n    # Left out: the host a..b "]);
     assert_eq!(nginx.matches("server 127.0.0.1:1 down;").count(), 2, "{nginx}");
     assert_has(&haproxy, &["backend user-api\n", "# Left out: the host a..b ", "server w-1 127.0.0.1:80 weight 256 "]);

@@ -68,9 +68,10 @@ impl ConsulOriginal {
         let mut original = Self::stored(instance);
         let is_warning = instance.status == InstanceStatus::Warning;
         original.name.take_if(|name| nearest_name(name) != *instance.service);
-        if original.tags.is_some() && nearest_tags(&original.tags(instance)) != instance.tags {
+        if original.tags.is_some() && !stand_for(&original.tags(instance), &instance.tags) {
             original.tags = None;
         }
+        original.node_addresses.retain(|_, address| is_harmless(address));
         original.address.take_if(|address| !address.stands_for(&instance.address));
         original
             .addresses
@@ -81,11 +82,11 @@ impl ConsulOriginal {
         original
     }
 
-    /// Writes the private metadata, unless the record says everything.
+    /// Writes the private metadata, unless the record says everything, or has no room for a further key.
     pub(crate) fn write(&self, instance: &mut Instance) {
         if *self == Self::default() {
             instance.meta.remove(CONSUL_ORIGINAL);
-        } else {
+        } else if instance.meta.len() < limits::META_MAX || instance.meta.contains_key(CONSUL_ORIGINAL) {
             let text = serde_json::to_string(self).expect("keys are text");
             instance.meta.insert(CONSUL_ORIGINAL.into(), text.into());
         }
@@ -94,7 +95,7 @@ impl ConsulOriginal {
     /// Adds the weights to the private metadata of an instance whose weight is still the one for passing.
     pub(crate) fn add_warning_weight(instance: &mut Instance, warning: u32) {
         let passing = instance.weight;
-        if warning != passing && instance.meta.len() < limits::META_MAX {
+        if warning != passing {
             Self { weights: Some(ConsulWeights { passing, warning }), ..Self::stored(instance) }.write(instance);
         }
     }
@@ -166,13 +167,21 @@ impl ConsulAddress {
         nearest.port == endpoint.port && (nearest.host == endpoint.host || nearest.host.is_wildcard())
     }
 
-    /// The text as a URL or `HOST:PORT`. Clients write addresses into the files of proxies, so it must be free of
-    /// characters that could end a directive there.
+    /// The text as a URL or `HOST:PORT`.
     fn url(&self) -> Option<Uri> {
-        let is_harmless = |c: char| c.is_ascii_alphanumeric() || "-._~:/?[]@&=+,%".contains(c);
-        let url: Uri = self.address.parse().ok().filter(|_| self.address.chars().all(is_harmless))?;
+        let url: Uri = self.address.parse().ok().filter(|_| is_harmless(&self.address))?;
         (url.scheme().is_some() || url.port().is_some()).then_some(url)
     }
+}
+
+/// Clients write addresses into the files of proxies, so these must be free of characters that could end a directive.
+fn is_harmless(address: &str) -> bool {
+    address.chars().all(|c| c.is_ascii_alphanumeric() || "-._~:/?[]@&=+,%".contains(c))
+}
+
+/// Whether these are the registered tags of a record. Repeated ones must not make an answer far larger than a record.
+fn stand_for(tags: &[Cow<'_, str>], in_record: &BTreeSet<Arc<str>>) -> bool {
+    tags.iter().map(|tag| tag.len()).sum::<usize>() <= limits::RECORD_BYTES_MAX && nearest_tags(tags) == *in_record
 }
 
 /// The port in a URL, or else the registered one, or else that of the scheme.
@@ -193,5 +202,7 @@ pub(crate) fn nearest_name(name: &str) -> Cow<'_, str> {
 /// The tags for the record: without white space at their ends, and only those that it can hold.
 fn nearest_tags(tags: &[impl AsRef<str>]) -> BTreeSet<Arc<str>> {
     let fits = |tag: &&str| (1..=limits::TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control);
-    tags.iter().map(|tag| tag.as_ref().trim()).filter(fits).take(limits::TAGS_MAX).map(Arc::from).collect()
+    let mut seen = BTreeSet::new();
+    let different = tags.iter().map(|tag| tag.as_ref().trim()).filter(fits).filter(|tag| seen.insert(*tag));
+    different.take(limits::TAGS_MAX).map(Arc::from).collect()
 }

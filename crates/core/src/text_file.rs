@@ -50,6 +50,15 @@ pub fn read_text_file(path: &Path, bytes_max: u64) -> Result<String, TextFileErr
 /// # Errors
 /// See [`TextFileError`].
 pub fn read_text(from: impl Read, bytes_max: u64) -> Result<String, TextFileError> {
+    String::from_utf8(read_text_bytes(from, bytes_max)?)
+        .map_err(|error| TextFileError::Encoding(line_after(&error.as_bytes()[..error.utf8_error().valid_up_to()])))
+}
+
+/// Like [`read_text`], but bytes that are not UTF-8 stay as they are. This is for formats that skip such text.
+///
+/// # Errors
+/// See [`TextFileError`].
+pub fn read_text_bytes(from: impl Read, bytes_max: u64) -> Result<Vec<u8>, TextFileError> {
     let mut bytes = Vec::with_capacity(bytes_max.min(SECRET_BYTES_MAX) as usize + 1);
     if from.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)? as u64 > bytes_max {
         return Err(TextFileError::TooLarge(bytes_max));
@@ -66,8 +75,7 @@ pub fn read_text(from: impl Read, bytes_max: u64) -> Result<String, TextFileErro
     if let Some(at) = bytes.iter().position(|byte| *byte == 0) {
         return Err(TextFileError::ZeroByte(line_after(&bytes[..at])));
     }
-    String::from_utf8(bytes)
-        .map_err(|error| TextFileError::Encoding(line_after(&error.as_bytes()[..error.utf8_error().valid_up_to()])))
+    Ok(bytes)
 }
 
 fn from_utf16(mut bytes: Vec<u8>, unit: fn([u8; 2]) -> u16) -> Result<Vec<u8>, TextFileError> {
@@ -123,6 +131,7 @@ mod tests {
     #[test]
     fn an_error_names_its_cause() {
         assert_eq!(error(b"x = 1\r# \xe4\n"), "line 2 is not UTF-8; save the file as UTF-8");
+        assert_eq!(read_text_bytes(&b"\xe4\r\n"[..], 1024).expect("it is not decoded"), b"\xe4\n");
         assert!(error(b"x\0=\0").contains("UTF-16 without a byte order mark"));
         assert!(error(b"\xff\xfex\0y").starts_with("line 1 "));
         assert_eq!(error(&[b' '; 1025]), "it is larger than the limit of 1 KiB");

@@ -191,12 +191,15 @@ pub(super) async fn deregister(
         };
     }
     let mut outcome = Ok(());
+    let mut failed_owner = None;
     for (owner, id) in removable(&http, node, body.text("serviceid")?) {
-        // An owner that does not answer must not keep the instances of other owners registered.
-        if let Err(error) = http.services.change_at(owner, &id, InstanceChange::Deregister, http.asker()).await
+        // An owner that does not answer is waited for once, and must not keep the instances of other owners registered.
+        if failed_owner != Some(owner)
+            && let Err(error) = http.services.change_at(owner, &id, InstanceChange::Deregister, http.asker()).await
             && !error.is_no_such_instance()
         {
             outcome = Err(error);
+            failed_owner = Some(owner).filter(|owner| *owner != http.registry.id());
         }
     }
     outcome?;

@@ -19,7 +19,7 @@ use crate::connections::ClientOrigin;
 use tidings::net::operator::{MemberSettings, ShownSetting, TokenRule};
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 
-/// Maximum number of agents in a list, and of members that are asked for one list. A client connects to each agent.
+/// Maximum number of agents in a list, and of members that are asked at once. A client connects to each agent.
 const AGENTS_LISTED_MAX: usize = 16;
 
 /// How long a list waits for other members. The client for Go waits 5 s for the list.
@@ -54,8 +54,13 @@ impl EtcdAgents {
         let mut asked = self.others.lock().await;
         let present: BTreeSet<_> = members.iter().map(|one| process_id(one)).collect();
         asked.retain(|id, _| present.contains(id));
-        if listed_others(&members, &asked, &client).len() < AGENTS_LISTED_MAX - 1 {
-            ask_members(http, &members, &mut asked).await;
+        let began = Instant::now();
+        // Most members may be programs that embed the library, so it takes several rounds to find the agents.
+        while listed_others(&members, &asked, &client).len() < AGENTS_LISTED_MAX - 1 && began.elapsed() < ASK_AGAIN_MIN
+        {
+            if !ask_members(http, &members, &mut asked).await {
+                break;
+            }
         }
         // The client for Go names its first endpoint in the requests to all of them.
         let is_of_another = |url: &String| members.iter().any(|one| url_of(one, &asked, &client).as_ref() == Some(url));
@@ -165,13 +170,15 @@ fn listed_others(
     listed.take(AGENTS_LISTED_MAX - 1).collect()
 }
 
-/// Asks some of the members whose listeners are not known, first those that were never asked.
-async fn ask_members(http: &HttpState, members: &[Arc<Member>], asked: &mut BTreeMap<ProcessId, AskedMember>) {
+/// Asks some of the members whose listeners are not known, first those that were never asked. Returns whether any
+/// was due.
+async fn ask_members(http: &HttpState, members: &[Arc<Member>], asked: &mut BTreeMap<ProcessId, AskedMember>) -> bool {
     let now = Instant::now();
     let mut due: Vec<_> = members.iter().filter(|one| is_alive(one)).map(|one| process_id(one)).collect();
     due.retain(|id| asked.get(id).is_none_or(|one| one.listener.is_none() && one.ask_again_at <= now));
     due.sort_by_key(|id| asked.get(id).map(|one| one.ask_again_at));
     let has_token = http.config.token_rule() == TokenRule::Always;
+    let is_any_due = !due.is_empty();
     let mut answers = JoinSet::new();
     for id in due.into_iter().take(AGENTS_LISTED_MAX) {
         let registry = http.registry.clone();
@@ -185,4 +192,5 @@ async fn ask_members(http: &HttpState, members: &[Arc<Member>], asked: &mut BTre
         let ask_again_at = Instant::now() + (now - first_asked_at).clamp(ASK_AGAIN_MIN, ASK_AGAIN_MAX);
         asked.insert(id, AskedMember { listener, first_asked_at, ask_again_at });
     }
+    is_any_due
 }

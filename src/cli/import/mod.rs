@@ -102,7 +102,7 @@ pub(super) fn run(args: &ImportArgs) -> Result<String, CliFailure> {
     Ok(import.text())
 }
 
-/// The files that a Consul agent reads at this path. It ignores subdirectories, and files with other endings.
+/// The files that a Consul agent reads at this path. It ignores all but regular files with its endings.
 fn definition_files(path: &Path) -> Result<Vec<PathBuf>, CliFailure> {
     if !path.is_dir() {
         return Ok(vec![path.to_owned()]);
@@ -110,7 +110,7 @@ fn definition_files(path: &Path) -> Result<Vec<PathBuf>, CliFailure> {
     let entries = std::fs::read_dir(path).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     let mut files: Vec<PathBuf> = entries.map_err(|error| failed(path, &error))?;
     let is_definition = |file: &PathBuf| file.extension().is_some_and(|ending| ending == "json" || ending == "hcl");
-    files.retain(|file| !file.is_dir() && is_definition(file));
+    files.retain(|file| file.is_file() && is_definition(file));
     files.sort();
     if files.is_empty() { Err(failed(path, &"no file ends with .json or .hcl")) } else { Ok(files) }
 }

@@ -67,11 +67,11 @@ pub(crate) enum SpecError {
     #[error("{key}={value:?}: {allowed}")]
     Value { key: String, value: String, allowed: String },
     #[error(
-        "\"\\{character}\" in {text:?}: after a backslash comes a separator, =, a backslash, or n for a line break"
+        "\"\\{character}\" is no escape: after a backslash comes a separator, =, a backslash, or n for a line break"
     )]
-    Escape { text: String, character: char },
-    #[error("{text:?} ends with a single backslash; write two for a backslash")]
-    EscapedEnd { text: String },
+    Escape { character: char },
+    #[error("the text ends with a single backslash; write two for a backslash")]
+    EscapedEnd,
     #[error("no key=value is given; allowed keys: {}", KEYS.join(", "))]
     Nothing,
     #[error("{key} cannot be changed; withdraw the instance and register another")]
@@ -332,8 +332,8 @@ fn split(text: &str, is_separator: impl Fn(char) -> bool) -> Result<Vec<SpecPart
             match characters.next() {
                 Some(next) if next == '\\' || next == '=' || is_separator(next) => part.text.push(next),
                 Some('n') => part.text.push('\n'),
-                Some(character) => return Err(SpecError::Escape { text: cut(text), character }),
-                None => return Err(SpecError::EscapedEnd { text: cut(text) }),
+                Some(character) => return Err(SpecError::Escape { character }),
+                None => return Err(SpecError::EscapedEnd),
             }
         } else if is_separator(c) {
             parts.push(SpecPart::default());

@@ -15,6 +15,7 @@ use tidings_core::settings::estimate::Estimate;
 use super::config::is_default;
 use super::node_args::NodeArgs;
 use super::setting::{key, settings};
+use super::spelling::variable;
 use super::tags;
 use crate::cli::Cli;
 use crate::cli::exit::{CliFailure, Exit};
@@ -49,6 +50,9 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 9] = [
     ("allow_readable_token_file", &["http_tokens"]),
 ];
 
+/// Settings whose empty variable gets a warning: a script that fails to fill one in leaves the agent open.
+const PROTECTIONS: [&str; 6] = ["key", "key_file", "http_tokens", "http_cert", "xds_client_ca", "tls_cert"];
+
 /// A member that is ready to start.
 #[derive(Debug)]
 pub(crate) struct MemberPlan {
@@ -82,6 +86,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_addresses(args).map_err(blame(shown, &["bind", "http", "dns"]))?;
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
     warn_of_settings_without_effect(shown);
+    warn_of_empty_protections(shown);
     Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, shown: shown.to_vec() }))
 }
 
@@ -136,6 +141,15 @@ fn warn_of_settings_without_effect(shown: &[ConfigEntry]) {
                 let from = origin(shown, &entry.key);
                 tracing::warn!("{} ({from}) has no effect without {}", entry.key, others.join(" or "));
             }
+        }
+    }
+}
+
+fn warn_of_empty_protections(shown: &[ConfigEntry]) {
+    for key in PROTECTIONS.into_iter().filter(|key| !is_set(shown, key)) {
+        let name = format!("TIDINGS_{}", key.to_ascii_uppercase());
+        if std::env::var_os(&name).is_some() && variable(&name).is_none() {
+            tracing::warn!("{name} is empty, so it protects nothing; set it, or remove it");
         }
     }
 }

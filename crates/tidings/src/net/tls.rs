@@ -33,7 +33,7 @@ use zeroize::Zeroizing;
 
 use super::keys::ClusterKey;
 pub use super::keys::DEVELOPMENT_KEY;
-use tidings_core::text_file::read_text_file;
+use tidings_core::text_file::read_text_bytes;
 
 /// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -390,13 +390,15 @@ fn file_error(path: &Path, what: &'static str) -> impl Fn(&dyn fmt::Display) -> 
 /// Largest size of a file with certificates or a key. A bundle of all public authorities has some 200 KiB.
 const PEM_FILE_BYTES_MAX: u64 = 4 << 20;
 
-fn pem_text(path: &Path, what: &'static str) -> Result<Zeroizing<String>, PemError> {
-    read_text_file(path, PEM_FILE_BYTES_MAX).map(Zeroizing::new).map_err(|error| file_error(path, what)(&error))
+/// The text between the blocks may have any encoding.
+fn pem_text(path: &Path, what: &'static str) -> Result<Zeroizing<Vec<u8>>, PemError> {
+    let file = std::fs::File::open(path).map_err(|error| file_error(path, what)(&error))?;
+    read_text_bytes(file, PEM_FILE_BYTES_MAX).map(Zeroizing::new).map_err(|error| file_error(path, what)(&error))
 }
 
 fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
     let text = pem_text(path, "private key")?;
-    PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| file_error(path, "private key")(&error))
+    PrivateKeyDer::from_pem_slice(&text).map_err(|error| file_error(path, "private key")(&error))
 }
 
 /// Reads the certificates of a PEM file. `what` names their use in an error.
@@ -405,7 +407,7 @@ fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
 /// The file cannot be read, or holds no certificate.
 #[doc(hidden)]
 pub fn certificates(path: &Path, what: &'static str) -> Result<Vec<CertificateDer<'static>>, PemError> {
-    let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem_text(path, what)?.as_bytes()).collect();
+    let read: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&pem_text(path, what)?).collect();
     let found = read.map_err(|error| file_error(path, what)(&error))?;
     if found.is_empty() { Err(file_error(path, what)(&"it holds no certificate")) } else { Ok(found) }
 }
