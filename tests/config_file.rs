@@ -134,7 +134,7 @@ fn every_empty_or_blank_variable_is_not_set() {
         assert_eq!(shown("zone = 'z'", &variables, &[]), shown("zone = 'z'", &[], &[]));
         let mut check = tidings(&["config", "check", "--config", "/dev/null"]);
         let (code, _, error) = output(check.envs(variables));
-        assert_eq!((code, error.as_str()), (Some(0), ""));
+        assert_eq!((code, error.lines().count(), error.matches("so it protects nothing").count()), (Some(0), 6, 6));
     }
 }
 
@@ -219,8 +219,6 @@ fn a_setting_without_effect_is_logged_at_every_spelling_of_the_level() {
         assert_eq!(log.contains("the log levels are"), level == "verbose", "{log}");
     }
     assert_eq!(["err", "FATAL", "off"].map(log), ["", "", ""]);
-    let log = output(tidings(&["config", "check", "--config", &file]).env("TIDINGS_HTTP_TOKENS", "")).2;
-    assert!(log.contains("TIDINGS_HTTP_TOKENS is empty"), "{log}");
 }
 
 #[test]
