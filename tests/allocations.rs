@@ -18,7 +18,7 @@ fn member(addr: SocketAddr) -> Member {
 }
 
 #[test]
-fn a_lookup_allocates_nothing() {
+fn only_the_first_lookup_of_a_service_allocates() {
     let addr = SocketAddr::from(([127, 0, 0, 1], 80));
     let mut view = View::new();
     view.apply(&Event::MemberUp(Arc::new(member(addr))));
@@ -33,8 +33,9 @@ fn a_lookup_allocates_nothing() {
     view.set_ready();
     let reader = view.reader();
     let test = reader.scoped(LookupScope::new().namespace("test"));
-    // The first lookup in a thread allocates state that `arc-swap` keeps for the thread.
-    assert!(reader.lookup("service-0").is_ok());
+    assert!(reader.lookup("service-500").is_ok() && reader.lookup("service-501").is_ok());
+    view.apply(&Event::MemberChanged(Arc::new(member(addr))));
+    view.publish();
     let mut found = 0;
     let counted = allocation_counter::measure(|| {
         for _ in 0..1_000 {

@@ -8,6 +8,7 @@ mod input_error;
 mod outbox;
 mod partition;
 mod problem;
+mod report;
 
 pub use delivery::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
 pub use event::{Event, GoneReason};
@@ -17,3 +18,4 @@ pub use input_error::InputError;
 pub use outbox::{Datagram, Outbox, StreamFailure, StreamReply, StreamRequest};
 pub use partition::{PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 pub use problem::{Fatal, KeyProblem, Warning};
+pub use report::Report;

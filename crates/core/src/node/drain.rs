@@ -12,7 +12,7 @@ use std::time::Duration;
 use super::Node;
 use crate::effect::{DeliveryResult, Event, InputError, Outbox, UnconfirmedMember, UnconfirmedReason};
 use crate::membership::{MemberState, NodeId, Peer};
-use crate::records::{Instance, InstanceStatus, Key, RecordContent};
+use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
 use crate::time::Time;
 use crate::wire::{NOTICE_RECORDS_BYTES_MAX, Record, RecordBody, WireError, encode_instance};
 
@@ -149,15 +149,9 @@ impl Node {
     /// Gives the status "draining" to every own instance that takes work, or soon would.
     fn mark_instances_draining(&mut self, now: Time, out: &mut Outbox) {
         let serves = |instance: &Instance| instance.status.is_serving() || instance.status == InstanceStatus::Starting;
-        let serving: Vec<_> = self
-            .table
-            .live(self.config.id)
-            .filter_map(|(key, _, content)| match content {
-                RecordContent::Instance(instance) if serves(instance) => Some((key.clone(), Arc::clone(instance))),
-                _ => None,
-            })
-            .collect();
-        for (key, instance) in serving {
+        let all: Vec<_> = self.table.live(self.config.id).filter_map(|(_, _, held)| held.instance()).collect();
+        for instance in all.iter().map(PackedInstance::unpack).filter(|instance| serves(instance)) {
+            let key = instance.id.clone();
             let draining = Instance::clone(&instance).with_status(InstanceStatus::Draining);
             // The new status takes more bytes, so a very large record may exceed the size limit. Then the instance is
             // withdrawn, which also keeps new work away from it.

@@ -25,11 +25,10 @@ fn drain_result(nodes: &TestNodes) -> Option<Arc<DeliveryResult>> {
 }
 
 fn status(nodes: &TestNodes, observer: u16, owner: u16, id: &str) -> Option<InstanceStatus> {
-    let mut live = nodes.node(observer).table.live(NodeId(u64::from(owner)));
-    live.find_map(|(key, _, content)| match content {
-        RecordContent::Instance(instance) if *key == Key::from(id) => Some(instance.status.clone()),
+    match nodes.node(observer).table.content(NodeId(u64::from(owner)), &Key::from(id))? {
+        RecordContent::Instance(instance) => Some(instance.status.clone()),
         _ => None,
-    })
+    }
 }
 
 #[test]

@@ -424,9 +424,9 @@ impl Node {
             return brought;
         }
         if delta.is_whole {
-            for (_, content) in self.table.remove_missing(&delta) {
+            for held in self.table.remove_missing(&delta) {
                 brought = true;
-                self.report_withdrawn(owner.id, content, out);
+                self.report_withdrawn(owner.id, &held, out);
             }
         }
         // If the delta begins above this member's watermark, the records between are still missing.

@@ -66,7 +66,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::counters::Counters;
 use crate::detector::Detector;
-use crate::effect::{Event, Fatal, Input, InputError, Outbox, Warning};
+use crate::effect::{Event, Fatal, Input, InputError, Outbox, Report, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
 use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster, RosterEntry};
@@ -240,6 +240,24 @@ impl Node {
     /// # Errors
     /// See [`InputError`], which says what changed. The outbox is complete even if there is an error.
     pub fn handle(&mut self, now: Time, input: Input<'_>, out: &mut Outbox) -> Result<(), InputError> {
+        let mut reports = Vec::new();
+        let result = self.handle_packed(now, input, out, &mut reports);
+        out.events.extend(reports.into_iter().map(Report::into_event));
+        result
+    }
+
+    /// Does the same as [`handle`](Self::handle), but adds the events to `reports`, and decodes no instance for them.
+    ///
+    /// # Errors
+    /// See [`handle`](Self::handle).
+    pub fn handle_packed(
+        &mut self,
+        now: Time,
+        input: Input<'_>,
+        out: &mut Outbox,
+        reports: &mut Vec<Report>,
+    ) -> Result<(), InputError> {
+        let first_report = reports.len();
         let now = self.clock.advance(now);
         let first_event = out.events.len();
         if self.clock.begin() {
@@ -290,7 +308,8 @@ impl Node {
             Input::Measure(members, lasts) => self.begin_measurement(now, &members, lasts),
         };
         self.finish_input(now, out);
-        self.hold_back_departures(now, first_event, out);
+        self.reports.take_all(first_event, out, reports);
+        self.hold_back_departures(now, first_report, reports);
         self.count_sent(out);
         result
     }

@@ -14,8 +14,8 @@ use crate::membership::history::Observation;
 use crate::membership::status_update::{Finding, INCARNATION_MAX, MemberStatus, StatusUpdate};
 use crate::membership::{Generation, NodeId, Peer};
 use crate::rate_limit::TokenBucket;
-use crate::records::RecordContent;
 use crate::time::Time;
+use crate::wire::InstanceNames;
 use crate::wire::SuspicionNotice;
 
 /// Rate limit, per second, on new generations that a member begins because others took it to be down. Without it, a
@@ -165,13 +165,8 @@ impl Node {
 
     /// The services of the instances of a member that take calls. A lookup finds only the instances of one namespace
     /// and group, so these are part of the service.
-    fn served_by(&self, id: NodeId) -> impl Iterator<Item = (Option<&str>, Option<&str>, &str)> {
-        self.table.live(id).filter_map(|(_, _, content)| match content {
-            RecordContent::Instance(instance) if instance.status.is_serving() => {
-                Some((instance.namespace.as_deref(), instance.group.as_deref(), &*instance.service))
-            }
-            _ => None,
-        })
+    fn served_by(&self, id: NodeId) -> impl Iterator<Item = InstanceNames<'_>> {
+        self.table.live(id).filter_map(|(_, _, held)| held.serves())
     }
 
     /// Begins a generation after `over`, which other members take to be over. If the rate limit forbids that, the

@@ -11,7 +11,7 @@ use super::Node;
 use super::tests::{addr, config};
 use crate::effect::{Event, GoneReason, Input, Outbox};
 use crate::membership::{Generation, NodeId, Peer};
-use crate::records::{Instance, Key, MemberRecord, Owner, RecordContent};
+use crate::records::{Instance, Key, MemberRecord, Owner};
 use crate::time::Time;
 use crate::wire::{Proof, Record, RecordBody, encode_instance, encode_member};
 
@@ -122,7 +122,7 @@ impl Observer {
 
     fn assert_events_add_up(&self) {
         let (table, id) = (&self.node.table, self.other.id);
-        let known = table.live(id).filter(|(_, _, content)| matches!(content, RecordContent::Instance(_)));
+        let known = table.live(id).filter(|(_, _, held)| held.instance().is_some());
         let known: Vec<_> = known.map(|(key, ..)| key).collect();
         assert!(self.instances.keys().all(|key| known.contains(&key)), "the program holds a deleted instance");
         assert!(self.instances.values().all(|is_up| *is_up == self.is_present));

@@ -8,8 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Node;
-use crate::effect::{Event, GoneReason, Outbox};
+use crate::effect::{Event, GoneReason, Outbox, Report};
 use crate::membership::{Member, MemberState, NodeId, Peer};
+use crate::records::stored::StoredRecord;
 use crate::records::table::MergeResult;
 use crate::records::{Key, MemberRecord, RecordContent};
 use crate::time::Time;
@@ -33,6 +34,8 @@ pub(super) struct Reports {
     states_at: Option<Time>,
     /// When the program last learned of a changed state.
     states_reported_at: Time,
+    /// The reports of the present input that an outbox cannot hold, each with the number of events before it there.
+    packed: Vec<(usize, Report)>,
 }
 
 impl Reports {
@@ -43,7 +46,23 @@ impl Reports {
             changed_states: BTreeMap::new(),
             states_at: None,
             states_reported_at: Time::ZERO,
+            packed: Vec::new(),
         }
+    }
+
+    /// Adds a report after the events that the outbox has so far.
+    pub(super) fn add(&mut self, report: Report, out: &Outbox) {
+        self.packed.push((out.events.len(), report));
+    }
+
+    /// Moves the reports of the present input to `into`, in order. Its events in the outbox begin at `first_event`.
+    pub(super) fn take_all(&mut self, first_event: usize, out: &mut Outbox, into: &mut Vec<Report>) {
+        let mut packed = std::mem::take(&mut self.packed).into_iter().peekable();
+        for (index, event) in (first_event..).zip(out.events.drain(first_event..)) {
+            into.extend(std::iter::from_fn(|| packed.next_if(|(at, _)| *at <= index)).map(|(_, report)| report));
+            into.push(Report::Event(event));
+        }
+        into.extend(packed.map(|(_, report)| report));
     }
 
     /// Tells the program about this member itself, with the content of its own record.
@@ -130,7 +149,7 @@ impl Node {
     /// The content of a member's own record, if it is known.
     fn member_record(&self, id: NodeId) -> Option<Arc<MemberRecord>> {
         match self.table.content(id, &Key::member())? {
-            RecordContent::Member(record) => Some(record.clone()),
+            RecordContent::Member(record) => Some(record),
             RecordContent::Instance(_) | RecordContent::Unknown => None,
         }
     }
@@ -149,11 +168,9 @@ impl Node {
         }
         let Some(member) = self.roster.set_reported(id, record) else { return };
         out.events.push(if is_new { Event::MemberUp(member) } else { Event::MemberChanged(member) });
-        for (key, _, content) in self.table.live(id) {
-            if let RecordContent::Instance(instance) = content
-                && (self.reports.take_unreported(id, key) || !was_present)
-            {
-                out.events.push(Event::ServiceUp { owner: id, instance: instance.clone() });
+        for instance in self.table.live(id).filter_map(|(_, _, held)| held.instance()) {
+            if self.reports.take_unreported(id, instance.id()) || !was_present {
+                self.reports.add(Report::Up { owner: id, instance }, out);
             }
         }
     }
@@ -200,58 +217,49 @@ impl Node {
     pub(super) fn report_change(&mut self, record: &Record, merge: MergeResult, out: &mut Outbox) {
         let MergeResult::New { before, after } = merge else { return };
         let owner = record.owner.id;
-        let instance = |content| match content {
-            Some(RecordContent::Instance(instance)) => Some(instance),
-            _ => None,
-        };
-        let (before, after) = (instance(before), instance(after));
         if before.is_some() && self.reports.is_unreported(owner, &record.key) {
             if after.is_none() {
                 self.reports.take_unreported(owner, &record.key);
             }
             return;
         }
-        let event = match (before, after) {
-            (None, Some(instance)) if self.is_start_reported(owner) => Event::ServiceUp { owner, instance },
+        let report = match (before, after) {
+            (None, Some(instance)) if self.is_start_reported(owner) => Report::Up { owner, instance },
             (None, Some(_)) => {
                 self.reports.unreported_instances.insert((owner, record.key.clone()));
                 return;
             }
-            (Some(before), Some(instance)) if before != instance => Event::ServiceChanged { owner, before, instance },
-            (Some(instance), None) => Event::ServiceDown { owner, instance, reason: GoneReason::Withdrawn },
+            (Some(before), Some(instance)) if before != instance => Report::Changed { owner, before, instance },
+            (Some(instance), None) => Report::Down { owner, instance, reason: GoneReason::Withdrawn },
             (Some(_), Some(_)) | (None, _) => return,
         };
-        out.events.push(event);
+        self.reports.add(report, out);
     }
 
     /// Tells the program that the instances of a member are down, although their records are kept.
-    pub(super) fn report_services_down(&self, id: NodeId, reason: GoneReason, out: &mut Outbox) {
-        for (key, _, content) in self.table.live(id) {
-            if let RecordContent::Instance(instance) = content
-                && !self.reports.is_unreported(id, key)
-            {
-                out.events.push(Event::ServiceDown { owner: id, instance: instance.clone(), reason });
+    pub(super) fn report_services_down(&mut self, id: NodeId, reason: GoneReason, out: &Outbox) {
+        for instance in self.table.live(id).filter_map(|(_, _, held)| held.instance()) {
+            if !self.reports.is_unreported(id, instance.id()) {
+                self.reports.add(Report::Down { owner: id, instance, reason }, out);
             }
         }
     }
 
     /// Tells the program that an instance was withdrawn, which this member learned only now.
-    pub(super) fn report_withdrawn(&mut self, id: NodeId, content: RecordContent, out: &mut Outbox) {
-        if let RecordContent::Instance(instance) = content
-            && !self.reports.take_unreported(id, &instance.id)
-        {
-            out.events.push(Event::ServiceDown { owner: id, instance, reason: GoneReason::Withdrawn });
-        }
+    pub(super) fn report_withdrawn(&mut self, id: NodeId, held: &Arc<StoredRecord>, out: &Outbox) {
+        self.report_deleted(id, held, GoneReason::Withdrawn, out);
     }
 
     /// Deletes the records of a member, and tells the program if it knew of them.
-    pub(super) fn drop_records(&mut self, id: NodeId, reason: GoneReason, out: &mut Outbox) {
-        for (key, content) in self.table.remove(id) {
-            if let RecordContent::Instance(instance) = content
-                && !self.reports.take_unreported(id, &key)
-            {
-                out.events.push(Event::ServiceDown { owner: id, instance, reason });
-            }
+    pub(super) fn drop_records(&mut self, id: NodeId, reason: GoneReason, out: &Outbox) {
+        for held in self.table.remove(id) {
+            self.report_deleted(id, &held, reason, out);
+        }
+    }
+
+    fn report_deleted(&mut self, owner: NodeId, held: &Arc<StoredRecord>, reason: GoneReason, out: &Outbox) {
+        if let Some(instance) = held.instance().filter(|_| !self.reports.take_unreported(owner, &held.key)) {
+            self.reports.add(Report::Down { owner, instance, reason }, out);
         }
     }
 }

@@ -117,7 +117,7 @@ impl Responder<'_> {
     pub(super) fn content(&self, owner: Owner, key: &Key, version: Version) -> FrameResponse {
         match self.table.body(owner, key) {
             Some(((known, _), BodyRef::Live(bytes), _)) if known == version => {
-                FrameResponse::Content { bytes: bytes.clone() }
+                FrameResponse::Content { bytes: bytes.to_vec().into() }
             }
             _ => FrameResponse::Missing,
         }

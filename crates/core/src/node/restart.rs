@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::Node;
-use crate::effect::{Event, GoneReason, Outbox};
+use crate::effect::{Event, GoneReason, Outbox, Report};
 use crate::membership::{Member, MemberState, NodeId};
-use crate::records::{Instance, Key, Owner, RestartPhase};
+use crate::records::{Key, Owner, PackedInstance, RestartPhase};
 use crate::time::Time;
 
 /// The longest time for which the instances of a restarting member are kept. No member checks them meanwhile.
@@ -28,19 +28,19 @@ struct AwaitedRestart {
     /// Whether the program was told of a later start.
     is_back: bool,
     /// The instances that the program still has, although their records are gone.
-    instances: BTreeMap<Key, Arc<Instance>>,
+    instances: BTreeMap<Key, PackedInstance>,
     /// The events that tell of the member's end. The program gets them only if the member does not come back.
-    departure: Vec<Event>,
+    departure: Vec<Report>,
 }
 
 impl Node {
-    /// Holds back the events from the index `first` on that would take a restarting member from the program.
-    pub(super) fn hold_back_departures(&mut self, now: Time, first: usize, out: &mut Outbox) {
-        if self.restarts.0.is_empty() && !out.events[first..].iter().any(is_announcement) {
+    /// Holds back the reports from the index `first` on that would take a restarting member from the program.
+    pub(super) fn hold_back_departures(&mut self, now: Time, first: usize, reports: &mut Vec<Report>) {
+        if self.restarts.0.is_empty() && !reports[first..].iter().any(is_announcement) {
             return;
         }
-        for event in out.events.split_off(first) {
-            self.restarts.pass_on(now, event, &mut out.events);
+        for report in reports.split_off(first) {
+            self.restarts.pass_on(now, report, reports);
         }
     }
 
@@ -53,7 +53,9 @@ impl Node {
         for (id, is_restored) in self.restarts.0.iter().filter_map(ended).collect::<Vec<_>>() {
             self.counters.restarts_completed += u64::from(is_restored);
             self.counters.restarts_timed_out += u64::from(!is_restored);
-            self.restarts.release(id, &mut out.events);
+            let mut released = Vec::new();
+            self.restarts.release(id, &mut released);
+            released.into_iter().for_each(|report| self.reports.add(report, out));
         }
     }
 
@@ -72,37 +74,40 @@ impl AwaitedRestarts {
         self.0.contains_key(&id)
     }
 
-    /// Adds to `events` what the program learns of `event` now.
-    fn pass_on(&mut self, now: Time, event: Event, events: &mut Vec<Event>) {
-        match &event {
-            Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member) => {
+    /// Adds to `events` what the program learns of `report` now.
+    fn pass_on(&mut self, now: Time, report: Report, events: &mut Vec<Report>) {
+        match &report {
+            Report::Event(Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member)) => {
                 self.follow(now, member, events);
             }
-            Event::MemberLeft(member) | Event::MemberForgotten(member) => match self.still_away(member.peer.id) {
-                Some(restart) => return restart.departure.push(event),
-                None => self.release(member.peer.id, events),
-            },
-            Event::ServiceDown { owner, instance, reason: GoneReason::OwnerLeft | GoneReason::OwnerRestarted } => {
+            Report::Event(Event::MemberLeft(member) | Event::MemberForgotten(member)) => {
+                match self.still_away(member.peer.id) {
+                    Some(restart) => return restart.departure.push(report),
+                    None => self.release(member.peer.id, events),
+                }
+            }
+            Report::Down { owner, instance, reason: GoneReason::OwnerLeft | GoneReason::OwnerRestarted } => {
                 if let Some(restart) = self.still_away(*owner) {
-                    restart.instances.insert(instance.id.clone(), Arc::clone(instance));
+                    restart.instances.insert(instance.id().clone(), instance.clone());
                     return;
                 }
             }
-            Event::ServiceUp { owner, instance } => {
-                if let Some(before) = self.0.get_mut(owner).and_then(|restart| restart.instances.remove(&instance.id)) {
+            Report::Up { owner, instance } => {
+                if let Some(before) = self.0.get_mut(owner).and_then(|restart| restart.instances.remove(instance.id()))
+                {
                     if before != *instance {
-                        events.push(Event::ServiceChanged { owner: *owner, before, instance: Arc::clone(instance) });
+                        events.push(Report::Changed { owner: *owner, before, instance: instance.clone() });
                     }
                     return;
                 }
             }
             _ => {}
         }
-        events.push(event);
+        events.push(report);
     }
 
     /// Begins, continues or ends the wait for a member, as its new state requires.
-    fn follow(&mut self, now: Time, member: &Arc<Member>, events: &mut Vec<Event>) {
+    fn follow(&mut self, now: Time, member: &Arc<Member>, events: &mut Vec<Report>) {
         let id = member.peer.id;
         let replaced = self.0.iter().filter(|(_, restart)| is_successor(member, &restart.member));
         for replaced in replaced.map(|(id, _)| *id).collect::<Vec<_>>() {
@@ -129,16 +134,16 @@ impl AwaitedRestarts {
     }
 
     /// Tells the program all that was held back about a member.
-    fn release(&mut self, owner: NodeId, events: &mut Vec<Event>) {
+    fn release(&mut self, owner: NodeId, events: &mut Vec<Report>) {
         let Some(restart) = self.0.remove(&owner) else { return };
         let reason = if restart.is_back { GoneReason::OwnerRestarted } else { GoneReason::OwnerLeft };
-        events.extend(restart.instances.into_values().map(|instance| Event::ServiceDown { owner, instance, reason }));
+        events.extend(restart.instances.into_values().map(|instance| Report::Down { owner, instance, reason }));
         events.extend(restart.departure);
     }
 }
 
-fn is_announcement(event: &Event) -> bool {
-    matches!(event, Event::MemberUp(member) | Event::MemberChanged(member) if member.back_within.is_some())
+fn is_announcement(report: &Report) -> bool {
+    matches!(report, Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) if member.back_within.is_some())
 }
 
 /// Whether another member has taken the name or the address of the one that wanted to come back.

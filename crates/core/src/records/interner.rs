@@ -1,68 +1,14 @@
-//! Stored records, and an interner through which the nodes of one process share equal records.
+//! An interner through which the nodes of one process share equal records.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bytes::Bytes;
-
-use crate::records::{Key, RecordContent, Version};
-use crate::time::Time;
-use crate::wire::{Proof, Record, decode_content};
+use super::stored::{StoredBody, StoredRecord};
+use crate::wire::Record;
 
 /// The interner drops unused records when it contains more than twice as many as the last cleanup left, plus this
 /// number.
 const CLEANUP_AFTER: usize = 1_024;
-
-/// One version of a record, as nodes store it. It never changes.
-#[derive(Debug)]
-pub(crate) struct StoredRecord {
-    pub(crate) key: Key,
-    pub(crate) version: Version,
-    pub(crate) superseded: u8,
-    pub(crate) body: StoredBody,
-    pub(crate) proof: Proof,
-}
-
-#[derive(Debug)]
-pub(crate) enum StoredBody {
-    /// The record is valid: it was not withdrawn.
-    Live {
-        /// The encoded content as received, because it is passed on unchanged.
-        bytes: Bytes,
-        /// The decoded content.
-        content: RecordContent,
-        /// The value that this record adds to the fingerprint.
-        share: u64,
-    },
-    /// The record was withdrawn: this is its tombstone.
-    Gone {
-        /// When the node learned of the withdrawal.
-        since: Time,
-    },
-}
-
-impl StoredRecord {
-    fn live(record: &Record, bytes: &Bytes, share: u64) -> Self {
-        // Other members may be able to read content that this one cannot. So it is stored and passed on, but not
-        // displayed.
-        let content = decode_content(&record.key, bytes).unwrap_or(RecordContent::Unknown);
-        let body = StoredBody::Live { bytes: bytes.clone(), content, share };
-        let Record { key, version, superseded: run, proof, .. } = record;
-        Self { key: key.clone(), version: *version, superseded: *run, body, proof: proof.clone() }
-    }
-
-    pub(crate) const fn is_gone(&self) -> bool {
-        matches!(self.body, StoredBody::Gone { .. })
-    }
-
-    /// The decoded content; `None` for a tombstone.
-    pub(crate) const fn content(&self) -> Option<&RecordContent> {
-        match &self.body {
-            StoredBody::Live { content, .. } => Some(content),
-            StoredBody::Gone { .. } => None,
-        }
-    }
-}
 
 /// An interner for records: nodes of one process share equal records through it.
 ///
@@ -103,10 +49,10 @@ impl Interner {
 
     /// Returns a live record in the form in which it is stored. If another node of this process already stores an equal
     /// record, both nodes share it.
-    pub(crate) fn intern(&mut self, record: &Record, bytes: &Bytes, share: u64) -> Arc<StoredRecord> {
-        let Some(shelf) = &mut self.0 else { return Arc::new(StoredRecord::live(record, bytes, share)) };
+    pub(crate) fn intern(&mut self, record: &Record, bytes: &[u8], share: u64) -> Arc<StoredRecord> {
+        let Some(shelf) = &mut self.0 else { return Arc::new(StoredRecord::packed(record, bytes, share)) };
         if let Some(held) = shelf.records.get(&share) {
-            let is_equal = matches!(&held.body, StoredBody::Live { bytes: known, .. } if known == bytes);
+            let is_equal = matches!(&held.body, StoredBody::Live { bytes: known, .. } if **known == *bytes);
             let is_same =
                 (held.version, held.superseded) == (record.version, record.superseded) && held.key == record.key;
             if is_equal && is_same && held.proof == record.proof {
@@ -117,7 +63,7 @@ impl Interner {
             shelf.records.retain(|_, held| Arc::strong_count(held) > 1);
             shelf.cleaned_len = shelf.records.len();
         }
-        let held = Arc::new(StoredRecord::live(record, bytes, share));
+        let held = Arc::new(StoredRecord::decoded(record, bytes, share));
         shelf.records.insert(share, Arc::clone(&held));
         held
     }
@@ -125,10 +71,12 @@ impl Interner {
 
 #[cfg(test)]
 mod tests {
+    use bytes::Bytes;
+
     use super::*;
     use crate::membership::NodeId;
-    use crate::records::Owner;
-    use crate::wire::RecordBody;
+    use crate::records::{Owner, Version};
+    use crate::wire::{Proof, RecordBody};
 
     fn bytes(number: u64) -> Bytes {
         Bytes::copy_from_slice(&number.to_le_bytes())
@@ -153,7 +101,7 @@ mod tests {
         for (key, version, number) in [("b", 1, 1), ("a", 2, 1), ("a", 1, 2)] {
             let other = live(&mut pool, key, version, number, 7);
             assert_eq!((other.key.as_str(), other.version), (key, version));
-            assert!(matches!(&other.body, StoredBody::Live { bytes: known, .. } if *known == bytes(number)));
+            assert!(matches!(&other.body, StoredBody::Live { bytes: known, .. } if **known == *bytes(number)));
         }
     }
 

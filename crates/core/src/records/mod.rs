@@ -12,6 +12,7 @@ pub mod limits;
 mod member_tags;
 mod owner_records;
 pub mod rumors;
+pub(crate) mod stored;
 pub mod table;
 
 use std::fmt;
@@ -25,6 +26,7 @@ pub use instance::Instance;
 pub use instance_error::{InstanceError, check_name};
 pub use instance_status::InstanceStatus;
 pub use member_tags::{MemberTags, TagError};
+pub use stored::PackedInstance;
 
 use crate::membership::{Generation, NodeId};
 

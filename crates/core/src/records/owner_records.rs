@@ -11,8 +11,8 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::known_versions::KnownVersions;
 use crate::membership::{Epoch, NodeId};
-use crate::records::interner::{StoredBody, StoredRecord};
-use crate::records::{Key, Owner, RecordContent, Version};
+use crate::records::stored::{StoredBody, StoredRecord};
+use crate::records::{Key, Owner, Version};
 use crate::time::Time;
 use crate::wire::{Delta, OwnerDigest, Record, RecordBody};
 
@@ -85,14 +85,14 @@ impl OwnerRecords {
     }
 
     /// The live records, in order of their keys.
-    pub(super) fn live(&self) -> impl Iterator<Item = (&StoredRecord, &RecordContent)> {
-        self.entries.iter().filter_map(|held| Some((&**held, held.content()?)))
+    pub(super) fn live(&self) -> impl Iterator<Item = &Arc<StoredRecord>> {
+        self.entries.iter().filter(|held| !held.is_gone())
     }
 
     /// The encoded contents of the live records, in order of their keys.
     pub(super) fn live_bodies(&self) -> impl Iterator<Item = (Key, Bytes)> {
         self.entries.iter().filter_map(|held| match &held.body {
-            StoredBody::Live { bytes, .. } => Some((held.key.clone(), bytes.clone())),
+            StoredBody::Live { bytes, .. } => Some((held.key.clone(), Bytes::copy_from_slice(bytes))),
             StoredBody::Gone { .. } => None,
         })
     }
@@ -138,7 +138,7 @@ impl OwnerRecords {
 
     /// Removes the records that are missing in a complete set although it covers their versions: the owner has
     /// withdrawn them. Returns the live ones among them.
-    pub(super) fn remove_missing(&mut self, whole: &Delta) -> Vec<(Key, RecordContent)> {
+    pub(super) fn remove_missing(&mut self, whole: &Delta) -> Vec<Arc<StoredRecord>> {
         let kept: BTreeSet<_> = whole.records.iter().map(|record| &record.key).collect();
         let mut dropped = Vec::new();
         let (sum, live) = (&mut self.sum, &mut self.live);
@@ -147,10 +147,10 @@ impl OwnerRecords {
             if !is_meant || kept.contains(&held.key) {
                 return true;
             }
-            if let StoredBody::Live { content, share, .. } = &held.body {
+            if let StoredBody::Live { share, .. } = &held.body {
                 *live -= 1;
                 *sum = sum.wrapping_sub(*share);
-                dropped.push((held.key.clone(), content.clone()));
+                dropped.push(Arc::clone(held));
             }
             false
         });
@@ -243,7 +243,7 @@ impl OwnerRecords {
         let mut bytes = 0;
         for held in newer {
             let body = match &held.body {
-                StoredBody::Live { bytes, .. } => RecordBody::Live(bytes.clone()),
+                StoredBody::Live { bytes, .. } => RecordBody::Live(Bytes::copy_from_slice(bytes)),
                 StoredBody::Gone { .. } => RecordBody::Gone,
             };
             let (key, proof) = (held.key.clone(), held.proof.clone());

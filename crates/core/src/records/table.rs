@@ -18,8 +18,9 @@ pub(crate) use super::owner_records::record_bytes;
 use super::owner_records::{LiveTotals, OwnerRecords};
 use crate::id_map::IdMap;
 use crate::membership::{Epoch, NodeId};
-use crate::records::interner::{Interner, StoredBody, StoredRecord};
-use crate::records::{Key, Owner, RecordContent, Version};
+use crate::records::interner::Interner;
+use crate::records::stored::{StoredBody, StoredRecord};
+use crate::records::{Key, Owner, PackedInstance, RecordContent, Version};
 use crate::time::Time;
 use crate::wire::{BodyRef, Delta, OwnerDigest, Proof, Record, RecordBody, content_hash, decode_content};
 
@@ -38,8 +39,8 @@ pub(crate) const BUCKETS: usize = 256;
 /// The result of merging a record.
 #[derive(Debug)]
 pub(crate) enum MergeResult {
-    /// The record is new here. `before` is the earlier content of its key, and `after` the new one.
-    New { before: Option<RecordContent>, after: Option<RecordContent> },
+    /// The record is new here. `before` is the earlier instance of its key, and `after` the new one.
+    New { before: Option<PackedInstance>, after: Option<PackedInstance> },
     /// This version of the record, or a later one, is known already.
     Known,
     /// The record belongs to another start of its owner than the stored records, usually to an earlier one.
@@ -134,9 +135,9 @@ impl RecordTable {
     }
 
     /// The live records of an owner, in order of their keys.
-    pub(crate) fn live(&self, id: NodeId) -> impl Iterator<Item = (&Key, Version, &RecordContent)> {
+    pub(crate) fn live(&self, id: NodeId) -> impl Iterator<Item = (&Key, Version, &Arc<StoredRecord>)> {
         let live = self.owners.get(id).into_iter().flat_map(OwnerRecords::live);
-        live.map(|(held, content)| (&held.key, held.version, content))
+        live.map(|held| (&held.key, held.version, held))
     }
 
     /// The encoded contents of an owner's live records, in order of their keys.
@@ -144,8 +145,8 @@ impl RecordTable {
         self.owners.get(id).into_iter().flat_map(OwnerRecords::live_bodies)
     }
 
-    /// The content of one live record.
-    pub(crate) fn content(&self, id: NodeId, key: &Key) -> Option<&RecordContent> {
+    /// Decodes the content of one live record.
+    pub(crate) fn content(&self, id: NodeId, key: &Key) -> Option<RecordContent> {
         self.owners.get(id)?.entry(key)?.content()
     }
 
@@ -159,14 +160,14 @@ impl RecordTable {
     pub(crate) fn decode(&mut self, record: &Record) -> Option<RecordContent> {
         let RecordBody::Live(bytes) = &record.body else { return None };
         let known = self.owners.get(record.owner.id).and_then(|owned| owned.entry(&record.key));
-        if let Some(StoredBody::Live { bytes: known, content, .. }) = known.map(|held| &held.body)
-            && known == bytes
+        if let Some(held) = known
+            && matches!(&held.body, StoredBody::Live { bytes: known, .. } if **known == **bytes)
         {
-            return Some(content.clone());
+            return held.content();
         }
         if self.interner.is_sharing() {
             let share = fingerprint_of(record.owner, &record.key, record.version, bytes);
-            return self.interner.intern(record, bytes, share).content().cloned();
+            return self.interner.intern(record, bytes, share).content();
         }
         decode_content(&record.key, bytes).ok()
     }
@@ -185,7 +186,7 @@ impl RecordTable {
         let meant = self.owners.iter().filter(move |(id, owned)| owned.is_counted && is_meant(*id));
         meant.flat_map(|(id, owned)| {
             let owner = Owner { id, epoch: owned.epoch() };
-            owned.live().map(move |(held, _)| (owner, &held.key, held.version))
+            owned.live().map(move |held| (owner, &held.key, held.version))
         })
     }
 
@@ -203,7 +204,7 @@ impl RecordTable {
 
     /// Prepares the table for the records of a new start of an owner. Removes the records of the earlier start, and
     /// returns the live ones. A start that is not newer than the known one changes nothing.
-    pub(crate) fn begin(&mut self, owner: Owner) -> Vec<(Key, RecordContent)> {
+    pub(crate) fn begin(&mut self, owner: Owner) -> Vec<Arc<StoredRecord>> {
         match self.epoch(owner.id) {
             Some(epoch) if epoch >= owner.epoch => Vec::new(),
             _ => {
@@ -215,12 +216,12 @@ impl RecordTable {
     }
 
     /// Removes an owner; returns its live records.
-    pub(crate) fn remove(&mut self, id: NodeId) -> Vec<(Key, RecordContent)> {
+    pub(crate) fn remove(&mut self, id: NodeId) -> Vec<Arc<StoredRecord>> {
         self.set_counted(id, false);
         let Some(owned) = self.owners.remove(id) else { return Vec::new() };
         self.gapped.remove(&id);
         self.records -= owned.len();
-        owned.live().map(|(held, content)| (held.key.clone(), content.clone())).collect()
+        owned.live().cloned().collect()
     }
 
     /// Merges a record. Its owner must have been announced with [`begin`](Self::begin). A record without its content
@@ -259,9 +260,9 @@ impl RecordTable {
         if held.is_gone() {
             self.oldest_tombstone.get_or_insert(now);
         }
-        let after = held.content().cloned();
+        let after = held.instance();
         let totals = owned.totals();
-        let before = owned.put(held).and_then(|held| held.content().cloned());
+        let before = owned.put(held).and_then(|held| held.instance());
         self.records += usize::from(is_added);
         self.update_totals(record.owner.id, totals);
         self.mark_gap(record.owner.id);
@@ -317,7 +318,7 @@ impl RecordTable {
 
     /// Removes the records that are missing in a complete set although it covers their versions: the owner has
     /// withdrawn them. Returns the live ones among them. Call this after the set was merged.
-    pub(crate) fn remove_missing(&mut self, whole: &Delta) -> Vec<(Key, RecordContent)> {
+    pub(crate) fn remove_missing(&mut self, whole: &Delta) -> Vec<Arc<StoredRecord>> {
         let Some(owned) = self.of_start_mut(whole.owner) else { return Vec::new() };
         let (len, totals) = (owned.len(), owned.totals());
         let dropped = owned.remove_missing(whole);
@@ -673,13 +674,12 @@ mod tests {
         let mut table = table(&[]);
         let wrong = Record { body: RecordBody::Live(Bytes::from_static(&[2, 1])), ..live("a", 1) };
         let merge = table.merge(&wrong, Time::ZERO);
-        assert!(matches!(merge, MergeResult::New { after: Some(RecordContent::Unknown), .. }));
+        assert!(matches!(merge, MergeResult::New { after: None, .. }));
+        assert_eq!(table.content(OWNER.id, &wrong.key), Some(RecordContent::Unknown));
         assert_eq!((table.live_len(), table.version(OWNER, &"a".into())), (1, 1));
         let member = Record { key: Key::member(), body: RecordBody::Live(content()), ..live("a", 1) };
-        assert!(matches!(
-            table.merge(&member, Time::ZERO),
-            MergeResult::New { after: Some(RecordContent::Member(_)), .. }
-        ));
+        assert!(matches!(table.merge(&member, Time::ZERO), MergeResult::New { .. }));
+        assert!(matches!(table.content(OWNER.id, &Key::member()), Some(RecordContent::Member(_))));
     }
 
     proptest! {

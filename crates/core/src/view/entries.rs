@@ -1,14 +1,17 @@
 //! The instances of one service, as the writer of a view keeps them: the lists that readers see, and the changes since
 //! the last publication. The cost of a publication depends on the number of changes, not on the number of instances.
+//!
+//! The packed lists decide everything. Once the service has been read, decoded lists follow each of their changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::directory::ServiceSlot;
-use super::lists::{InstanceKey, Lists};
+use super::lists::{InstanceKey, ListEntry as _, Lists};
+use super::packed_entry::PackedEntry;
 use super::snapshot::{KeepReason, Service, ServiceInstance};
 use crate::membership::{Member, NodeId};
-use crate::records::Instance;
+use crate::records::PackedInstance;
 use crate::time::Time;
 use crate::view::scope::LookupScope;
 use crate::view::self_preservation::SelfPreservation;
@@ -16,20 +19,24 @@ use crate::view::self_preservation::SelfPreservation;
 /// A registered instance. Readers see it once its owner is known.
 #[derive(Clone, Debug)]
 pub(super) struct InstanceEntry {
-    pub(super) instance: Arc<Instance>,
+    pub(super) instance: PackedInstance,
     pub(super) is_present: bool,
 }
 
-#[derive(Default, Debug)]
+#[derive(Debug)]
 pub(super) struct ServiceEntries {
-    all: BTreeMap<InstanceKey, InstanceEntry>,
-    /// The instances that changed, or whose owner changed, since the last publication.
-    changed: BTreeSet<InstanceKey>,
-    parts: BTreeMap<LookupScope, ServicePart>,
-    /// The instances of all parts in one list; `None` if there is only one part.
-    merged_lists: Option<Lists>,
+    pub(super) name: Arc<str>,
+    /// The number of instances, including those whose owner is not known yet.
+    len: usize,
+    /// The instances that changed, or whose owner changed, since the last publication. `None` for a removed one.
+    changed: BTreeMap<InstanceKey, Option<InstanceEntry>>,
+    /// Sorted by their scopes.
+    parts: Vec<ServicePart>,
+    /// The decoded instances of all parts in one list; `None` if there is only one part, or the service is not read.
+    merged_lists: Option<Box<Lists<ServiceInstance>>>,
     /// Why all instances whose owner does not answer are kept, as of the last publication.
     keep: Option<KeepReason>,
+    is_read: bool,
     /// The slot from which readers load the service.
     pub(super) slot: Option<Arc<ServiceSlot>>,
 }
@@ -38,137 +45,168 @@ pub(super) struct ServiceEntries {
 /// environment says nothing about production, and healthy test instances do not hide a loss in production.
 #[derive(Default, Debug)]
 struct ServicePart {
-    lists: Lists,
+    scope: LookupScope,
+    packed: Lists<PackedEntry>,
+    /// `None` while the service is not read.
+    unpacked: Option<Box<Lists<ServiceInstance>>>,
     self_preservation: SelfPreservation<InstanceKey>,
     kept: Option<KeepReason>,
-    /// The snapshot of this part that readers see; `None` if the part has changed since.
+    /// Whether an instance has changed since the last publication.
+    has_changed: bool,
+    /// The snapshot of this part that readers see; `None` if they need a new one.
     snapshot: Option<Arc<Service>>,
 }
 
 impl ServicePart {
-    /// Replaces the instance at `place` by its new state; `None` removes it.
-    fn replace(&mut self, now: Time, place: &InstanceKey, offered: Option<&mut ServiceInstance>) {
-        let before = self.lists.take(place);
+    /// Replaces the instance at `place` by its new state; `None` removes it. Returns that state if it is decoded.
+    fn replace(&mut self, now: Time, place: &InstanceKey, offered: Option<PackedEntry>) -> Option<ServiceInstance> {
+        let before = self.packed.take(place);
         if before.is_none() && offered.is_none() {
-            return;
+            return None;
         }
-        self.snapshot = None;
-        let was_healthy = before.is_some_and(|before| before.is_healthy());
-        self.self_preservation.note_change(
-            now,
-            place.clone(),
-            was_healthy,
-            offered.as_ref().is_some_and(|offered| offered.is_last_known_good()),
-        );
-        if let Some(offered) = offered {
-            offered.set_kept(self.kept.is_some());
-            self.lists.put(offered.clone());
-        }
+        self.has_changed = true;
+        let was_healthy = before.as_ref().is_some_and(PackedEntry::is_healthy);
+        let is_silent = offered.as_ref().is_some_and(PackedEntry::is_last_known_good);
+        self.self_preservation.note_change(now, place.clone(), was_healthy, is_silent);
+        let decoded = self.unpacked.as_mut().and_then(|lists| lists.take(place));
+        let mut offered = offered?;
+        offered.set_kept(self.kept.is_some());
+        self.packed.put(offered.clone());
+        let lists = self.unpacked.as_mut()?;
+        let is_same_record = before.is_some_and(|before| before.instance.is_same(&offered.instance));
+        let unpacked = match decoded.filter(|_| is_same_record) {
+            Some(decoded) => offered.with_instance(decoded.instance),
+            None => offered.unpack(),
+        };
+        lists.put(unpacked.clone());
+        Some(unpacked)
     }
 
     /// Decides whether the last known good instances are kept. Returns whether that changed.
     fn update_kept(&mut self, now: Time, keep: Option<KeepReason>) -> bool {
-        let is_mass_drop = self.self_preservation.is_mass_drop(now, self.lists.healthy.len());
+        let is_mass_drop = self.self_preservation.is_mass_drop(now, self.packed.healthy.len());
         let kept = keep.or(is_mass_drop.then_some(KeepReason::MassDrop));
         let before = std::mem::replace(&mut self.kept, kept);
         let is_other = before.is_some() != kept.is_some();
         if is_other {
-            self.lists.mark_kept(kept.is_some());
+            self.packed.mark_kept(kept.is_some());
+            self.unpacked.iter_mut().for_each(|lists| lists.mark_kept(kept.is_some()));
         }
         is_other
+    }
+
+    /// Takes over what a reader has decoded. The writer never waits for a reader that is still at work.
+    fn unpack(&mut self) {
+        let of_reader = self.snapshot.take().and_then(|snapshot| snapshot.unpacked().cloned());
+        self.unpacked = Some(Box::new(of_reader.unwrap_or_else(|| self.packed.unpack())));
+    }
+
+    fn snapshot(&mut self, name: &Arc<str>) -> Arc<Service> {
+        Arc::clone(self.snapshot.get_or_insert_with(|| {
+            let part = Service::part(Arc::clone(name), self.scope.clone(), self.packed.clone(), self.kept);
+            Arc::new(part.with_unpacked(self.unpacked.as_deref().cloned()))
+        }))
     }
 }
 
 impl ServiceEntries {
-    pub(super) fn get(&self, place: &InstanceKey) -> Option<&InstanceEntry> {
-        self.all.get(place)
+    pub(super) fn new(name: Arc<str>) -> Self {
+        Self {
+            name,
+            len: 0,
+            changed: BTreeMap::new(),
+            parts: Vec::new(),
+            merged_lists: None,
+            keep: None,
+            is_read: false,
+            slot: None,
+        }
     }
 
-    pub(super) fn put(&mut self, place: InstanceKey, offer: InstanceEntry) {
-        self.changed.insert(place.clone());
-        self.all.insert(place, offer);
+    /// Notes a new instance, or a change of an instance or of its owner.
+    pub(super) fn put(&mut self, owner: NodeId, entry: InstanceEntry, is_new: bool) {
+        self.len += usize::from(is_new);
+        self.changed.insert((entry.instance.id().clone(), owner), Some(entry));
     }
 
     pub(super) fn take_out(&mut self, place: InstanceKey) {
-        self.all.remove(&place);
-        self.changed.insert(place);
+        self.len -= 1;
+        self.changed.insert(place, None);
     }
 
-    /// Notes that the member that owns an instance changed, such as its state.
-    pub(super) fn mark_changed(&mut self, place: InstanceKey) {
-        self.changed.insert(place);
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.all.is_empty()
+    pub(super) const fn is_empty(&self) -> bool {
+        self.len == 0
     }
 
     /// How many instances are lost, and how many are still healthy, in all parts that have lost many instances at once.
     /// `None` if there is no such part.
     pub(super) fn mass_drop(&self) -> Option<(usize, usize)> {
         let dropped =
-            self.parts.values().filter_map(|part| Some((part.self_preservation.lost()?, part.lists.healthy.len())));
+            self.parts.iter().filter_map(|part| Some((part.self_preservation.lost()?, part.packed.healthy.len())));
         dropped.reduce(|sum, one| (sum.0 + one.0, sum.1 + one.1))
     }
 
     /// Applies the pending changes, and returns the snapshot that readers see from now on.
     pub(super) fn publish(
         &mut self,
-        name: &Arc<str>,
         members: &BTreeMap<NodeId, Arc<Member>>,
         now: Time,
         keep: Option<KeepReason>,
     ) -> Arc<Service> {
-        let edits = self.apply_changes(members, now);
+        if !self.is_read && self.slot.as_ref().is_some_and(|slot| slot.load().is_read()) {
+            self.is_read = true;
+            self.parts.iter_mut().for_each(ServicePart::unpack);
+        }
+        self.apply_changes(members, now);
         let is_kept_anew = std::mem::replace(&mut self.keep, keep) != keep;
-        let mut is_marked_anew = false;
-        for (scope, part) in &mut self.parts {
-            if part.snapshot.is_none() || is_kept_anew {
-                is_marked_anew |= part.update_kept(now, keep);
-                let shown = Service::part(Arc::clone(name), scope.clone(), part.lists.clone(), part.kept);
-                part.snapshot = Some(Arc::new(shown));
-            }
-        }
-        let mut parts: Vec<_> = self.parts.values().filter_map(|part| part.snapshot.clone()).collect();
-        if parts.len() == 1 {
-            self.merged_lists = None;
-            return parts.remove(0);
-        }
-        let whole = match self.merged_lists.take().filter(|_| !is_marked_anew) {
-            Some(mut whole) => {
-                for (place, offered) in edits {
-                    whole.take(&place);
-                    offered.into_iter().for_each(|offered| whole.put(offered));
+        for part in &mut self.parts {
+            if std::mem::take(&mut part.has_changed) || is_kept_anew {
+                part.snapshot = None;
+                if part.update_kept(now, keep) {
+                    self.merged_lists = None;
                 }
-                whole
             }
-            None => Lists::merged(self.parts.values().map(|part| &part.lists)),
-        };
-        self.merged_lists = Some(whole.clone());
-        Arc::new(Service::combined(Arc::clone(name), LookupScope::all(), whole, parts))
+        }
+        if let [only] = &mut self.parts[..] {
+            self.merged_lists = None;
+            return only.snapshot(&self.name);
+        }
+        if self.is_read && self.merged_lists.is_none() {
+            let of_parts = self.parts.iter().filter_map(|part| part.unpacked.as_deref());
+            self.merged_lists = Some(Box::new(Lists::merged(of_parts)));
+        }
+        let parts = self.parts.iter_mut().map(|part| part.snapshot(&self.name)).collect();
+        let whole = Service::combined(Arc::clone(&self.name), LookupScope::all(), parts);
+        Arc::new(whole.with_unpacked(self.merged_lists.as_deref().cloned()))
     }
 
-    /// Applies the pending changes to the parts, and returns them.
-    fn apply_changes(
-        &mut self,
-        members: &BTreeMap<NodeId, Arc<Member>>,
-        now: Time,
-    ) -> Vec<(InstanceKey, Option<ServiceInstance>)> {
-        let mut edits = Vec::new();
-        for place in std::mem::take(&mut self.changed) {
-            let mut offered = self.all.get(&place).zip(members.get(&place.1)).map(|(offer, member)| {
-                ServiceInstance::new(Arc::clone(&offer.instance), Arc::clone(member), offer.is_present)
-            });
-            let scope = offered.as_ref().map(|offered| LookupScope::of_instance(&offered.instance));
-            if let Some(scope) = &scope {
-                self.parts.entry(scope.clone()).or_default();
+    fn apply_changes(&mut self, members: &BTreeMap<NodeId, Arc<Member>>, now: Time) {
+        for (place, entry) in std::mem::take(&mut self.changed) {
+            let mut offered = entry
+                .zip(members.get(&place.1))
+                .map(|(entry, member)| PackedEntry::new(entry.instance, Arc::clone(member), entry.is_present));
+            let its_part = offered.as_ref().map(|offered| self.part_for(&offered.instance));
+            let mut unpacked = None;
+            for (index, part) in self.parts.iter_mut().enumerate() {
+                unpacked = part.replace(now, &place, offered.take_if(|_| its_part == Some(index))).or(unpacked);
             }
-            for (of, part) in &mut self.parts {
-                part.replace(now, &place, offered.as_mut().filter(|_| scope.as_ref() == Some(of)));
+            if let Some(whole) = &mut self.merged_lists {
+                whole.take(&place);
+                unpacked.into_iter().for_each(|unpacked| whole.put(unpacked));
             }
-            edits.push((place, offered));
         }
-        self.parts.retain(|_, part| !part.lists.all().is_empty());
-        edits
+        self.parts.retain(|part| part.packed.len() > 0);
+    }
+
+    /// The index of the part that an instance belongs to. The part is added if it is new.
+    fn part_for(&mut self, instance: &PackedInstance) -> usize {
+        let scope = LookupScope::of_instance(instance);
+        self.parts.binary_search_by(|part| part.scope.cmp(&scope)).unwrap_or_else(|index| {
+            let unpacked = self.is_read.then(Box::default);
+            // Most services have one part for good.
+            self.parts.reserve_exact(1);
+            self.parts.insert(index, ServicePart { scope, unpacked, ..ServicePart::default() });
+            index
+        })
     }
 }

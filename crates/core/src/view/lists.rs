@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use std::iter::Chain;
 use std::ops::Index;
 
+use super::packed_entry::PackedEntry;
 use super::snapshot::ServiceInstance;
 use crate::membership::NodeId;
 use crate::records::Key;
@@ -13,30 +14,54 @@ use crate::view::sorted::{Iter, Sorted};
 /// The id and the owner of an instance. Together they identify it within its service.
 pub(super) type InstanceKey = (Key, NodeId);
 
-#[derive(Clone, Default, Debug)]
-pub(super) struct Lists {
-    pub(super) healthy: Sorted<ServiceInstance>,
-    pub(super) unhealthy: Sorted<ServiceInstance>,
+/// An instance in a list, packed or decoded.
+pub(super) trait ListEntry: Clone {
+    fn place(&self) -> (&Key, NodeId);
+
+    fn is_healthy(&self) -> bool;
+
+    /// Sets whether the instance is kept for use. Only a last known good instance can be kept.
+    fn set_kept(&mut self, is_kept: bool);
 }
 
-impl Lists {
+#[derive(Clone, Debug)]
+pub(super) struct Lists<T> {
+    pub(super) healthy: Sorted<T>,
+    pub(super) unhealthy: Sorted<T>,
+}
+
+impl<T> Default for Lists<T> {
+    fn default() -> Self {
+        Self { healthy: Sorted::default(), unhealthy: Sorted::default() }
+    }
+}
+
+impl<T: ListEntry> Lists<T> {
     /// Merges several lists into one.
-    pub(super) fn merged<'l>(lists: impl Iterator<Item = &'l Self> + Clone) -> Self {
-        let merge = |of: fn(&Self) -> &Sorted<ServiceInstance>| {
-            let mut all: Vec<ServiceInstance> = lists.clone().flat_map(|lists| of(lists).iter().cloned()).collect();
-            all.sort_by(|a, b| (&a.instance.id, a.member.peer.id).cmp(&(&b.instance.id, b.member.peer.id)));
+    pub(super) fn merged<'l>(lists: impl Iterator<Item = &'l Self> + Clone) -> Self
+    where
+        T: 'l,
+    {
+        let merge = |of: fn(&Self) -> &Sorted<T>| {
+            let mut all: Vec<T> = lists.clone().flat_map(|lists| of(lists).iter().cloned()).collect();
+            all.sort_by(|a, b| a.place().cmp(&b.place()));
             Sorted::of_sorted(all)
         };
         Self { healthy: merge(|lists| &lists.healthy), unhealthy: merge(|lists| &lists.unhealthy) }
     }
 
-    pub(super) fn put(&mut self, offered: ServiceInstance) {
+    pub(super) const fn len(&self) -> usize {
+        self.healthy.len() + self.unhealthy.len()
+    }
+
+    pub(super) fn put(&mut self, offered: T) {
         let list = if offered.is_healthy() { &mut self.healthy } else { &mut self.unhealthy };
-        let place = (offered.instance.id.clone(), offered.member.peer.id);
+        let (id, owner) = offered.place();
+        let place = (id.clone(), owner);
         list.put(offered, order(&place));
     }
 
-    pub(super) fn take(&mut self, place: &InstanceKey) -> Option<ServiceInstance> {
+    pub(super) fn take(&mut self, place: &InstanceKey) -> Option<T> {
         self.healthy.take(order(place)).or_else(|| self.unhealthy.take(order(place)))
     }
 
@@ -47,19 +72,28 @@ impl Lists {
             one
         }));
     }
+}
 
+impl Lists<PackedEntry> {
+    pub(super) fn unpack(&self) -> Lists<ServiceInstance> {
+        let unpack = |list: &Sorted<PackedEntry>| Sorted::of_sorted(list.iter().map(PackedEntry::unpack));
+        Lists { healthy: unpack(&self.healthy), unhealthy: unpack(&self.unhealthy) }
+    }
+}
+
+impl Lists<ServiceInstance> {
     pub(super) fn all(&self) -> Instances<'_> {
         Instances(self)
     }
 }
 
-fn order(place: &InstanceKey) -> impl Fn(&ServiceInstance) -> Ordering {
-    |other| (&other.instance.id, other.member.peer.id).cmp(&(&place.0, place.1))
+fn order<T: ListEntry>(place: &InstanceKey) -> impl Fn(&T) -> Ordering {
+    |other| other.place().cmp(&(&place.0, place.1))
 }
 
 /// Every known instance of a service, the healthy ones first.
 #[derive(Clone, Copy, Debug)]
-pub struct Instances<'s>(&'s Lists);
+pub struct Instances<'s>(&'s Lists<ServiceInstance>);
 
 impl<'s> Instances<'s> {
     /// The number of instances.

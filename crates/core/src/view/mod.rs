@@ -1,9 +1,14 @@
 //! The view: immutable snapshots of all services and members, which readers load without a lock and without waiting. It
 //! is built from events, and depends neither on the node nor on sockets.
+//!
+//! Instances stay packed until their service is first read. That reader decodes its snapshot. The writer notices this at
+//! the next change, and from then on publishes decoded snapshots of that service.
 
 mod directory;
 mod entries;
 mod lists;
+mod owned;
+mod packed_entry;
 mod reader;
 pub mod scope;
 mod selections;
@@ -15,6 +20,7 @@ mod writer;
 
 pub use directory::{ServiceSlot, SlotListener};
 pub use lists::Instances;
+pub use packed_entry::PackedEntry;
 pub use reader::{LookupError, Members, ViewReader};
 pub use selections::{CallCounters, Chooser, SelectionCounts};
 pub use snapshot::{Diff, KeepReason, Service, ServiceInstance, UnhealthyReason};

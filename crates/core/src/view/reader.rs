@@ -138,7 +138,8 @@ impl ViewReader {
         }
     }
 
-    /// Returns the service if it has at least one healthy instance. Takes no lock and allocates nothing.
+    /// Returns the service if it has at least one healthy instance. The first lookup of a service decodes its
+    /// instances. Later ones take no lock and allocate nothing.
     ///
     /// While the member is joining, this returns what the member already knows. If that is no healthy instance, the
     /// error is always [`LookupError::NotReady`], because the view may still be incomplete.
@@ -172,7 +173,7 @@ impl ViewReader {
         };
         let service = slot.load();
         // The usual case: all instances name the namespace and the group of this reader's scope.
-        if !service.healthy().is_empty() && *service.scope() == self.scope {
+        if *service.scope() == self.scope && !service.healthy().is_empty() {
             return Ok(give(&service));
         }
         self.find_within(&service, phase, give)
@@ -191,8 +192,8 @@ impl ViewReader {
             Some(found) if !found.healthy().is_empty() => Ok(give(&found)),
             found => Err(self.lookup_error(phase, || {
                 let name = service.name().to_string();
-                match (found, service.all().len()) {
-                    (Some(found), _) => LookupError::NoHealthy { name, known: found.all().len() },
+                match (found, service.len()) {
+                    (Some(found), _) => LookupError::NoHealthy { name, known: found.len() },
                     (None, 0) => LookupError::UnknownService { name },
                     (None, known) => LookupError::OtherScope { name, known },
                 }
@@ -249,6 +250,21 @@ impl ViewReader {
         self.slot(name)?.load().within(&self.scope).map(Cow::into_owned)
     }
 
+    /// Like [`service`](Self::service), but a service that is not read yet stays packed: what the caller decodes is
+    /// freed with the result.
+    pub fn peek(&self, name: &str) -> Option<Arc<Service>> {
+        self.peek_at(&*self.slot(name)?)
+    }
+
+    /// Whether the instances of the service are decoded for good, because they were asked for.
+    pub fn is_read(&self, name: &str) -> bool {
+        self.slot(name).is_some_and(|slot| slot.load().is_read())
+    }
+
+    fn peek_at(&self, slot: &ServiceSlot) -> Option<Arc<Service>> {
+        slot.load().detached().within(&self.scope).map(Cow::into_owned)
+    }
+
     /// The slot that receives new snapshots of the service, regardless of scope. Once no instance is known any more,
     /// the slot keeps a last, empty snapshot, and later snapshots go to a new slot.
     pub fn slot(&self, name: &str) -> Option<Arc<ServiceSlot>> {
@@ -287,12 +303,11 @@ impl ViewReader {
     }
 
     /// Every service with a known instance in this reader's scope, sorted by name. The snapshots may be from slightly
-    /// different moments.
+    /// different moments. As with [`peek`](Self::peek), the services stay packed.
     pub fn services(&self) -> Vec<Arc<Service>> {
         let mut all = Vec::new();
         for shard in self.shared.directory.shards() {
-            let meant = |slot: &Arc<ServiceSlot>| slot.load().within(&self.scope).map(Cow::into_owned);
-            all.extend(shard.values().filter_map(meant));
+            all.extend(shard.values().filter_map(|slot| self.peek_at(slot)));
         }
         all.sort_by(|a, b| a.name().cmp(b.name()));
         all

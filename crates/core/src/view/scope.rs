@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::records::Instance;
+use crate::records::{Instance, PackedInstance};
 
 /// The namespace and the group in which a lookup searches: see [`ViewReader::scoped`](crate::view::ViewReader::scoped).
 ///
@@ -42,8 +42,8 @@ impl Wanted {
         }
     }
 
-    fn of_instance(name: Option<&Arc<str>>) -> Self {
-        name.map_or(Self::Unnamed, |name| Self::Name(Arc::clone(name)))
+    fn of_instance(name: Option<&str>) -> Self {
+        name.map_or(Self::Unnamed, |name| Self::Name(name.into()))
     }
 
     fn or(self, default: &Self) -> Self {
@@ -104,11 +104,9 @@ impl LookupScope {
     }
 
     /// The scope of all instances that have the same namespace and the same group as this one.
-    pub(crate) fn of_instance(instance: &Instance) -> Self {
-        Self {
-            namespace: Wanted::of_instance(instance.namespace.as_ref()),
-            group: Wanted::of_instance(instance.group.as_ref()),
-        }
+    pub(crate) fn of_instance(instance: &PackedInstance) -> Self {
+        let names = instance.names();
+        Self { namespace: Wanted::of_instance(names.namespace), group: Wanted::of_instance(names.group) }
     }
 
     /// Whether the scope contains the instance.

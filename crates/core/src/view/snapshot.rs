@@ -3,9 +3,11 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 
-use super::lists::{Instances, Lists};
+use super::lists::{Instances, ListEntry, Lists};
+use super::packed_entry::PackedEntry;
 use crate::membership::{Member, MemberState, NodeId};
 use crate::records::{Instance, InstanceStatus, Key};
 use crate::view::scope::LookupScope;
@@ -33,25 +35,20 @@ impl ServiceInstance {
     /// Whether the instance should get traffic: it is registered, its status says that it serves, and its member is
     /// reachable.
     pub fn is_healthy(&self) -> bool {
-        self.is_present && self.instance.status.is_serving() && self.member.state == MemberState::Reachable
+        is_healthy(self.is_present, self.instance.status.is_serving(), &self.member)
     }
 
     /// Whether the instance serves according to its owner, but the owner does not answer or its lease has run out. Such
     /// an instance is called last known good. [`is_kept`](Self::is_kept) says whether to use it anyway.
     pub fn is_last_known_good(&self) -> bool {
         let may_serve = self.instance.status.is_serving() || self.instance.has_only_lost_its_lease();
-        may_serve && !self.is_healthy() && !self.member.has_ended
+        is_last_known_good(may_serve, self.is_healthy(), &self.member)
     }
 
     /// Whether the owner does not answer, and the instance is kept for use if no healthy one is left; see
     /// [`Service::kept`].
     pub fn is_kept(&self) -> bool {
         self.is_kept
-    }
-
-    /// Sets whether the instance is kept for use. Only a last known good instance can be kept.
-    pub(super) fn set_kept(&mut self, is_kept: bool) {
-        self.is_kept = is_kept && self.is_last_known_good();
     }
 
     /// Why the instance should get no traffic; `None` if it should.
@@ -72,6 +69,30 @@ impl ServiceInstance {
         let same_instance = Arc::ptr_eq(&self.instance, &other.instance) || self.instance == other.instance;
         same_instance && self.is_present == other.is_present && is_same_member(&self.member, &other.member)
     }
+}
+
+impl ListEntry for ServiceInstance {
+    fn place(&self) -> (&Key, NodeId) {
+        (&self.instance.id, self.member.peer.id)
+    }
+
+    fn is_healthy(&self) -> bool {
+        self.is_healthy()
+    }
+
+    fn set_kept(&mut self, is_kept: bool) {
+        self.is_kept = is_kept && self.is_last_known_good();
+    }
+}
+
+/// The rule of [`ServiceInstance::is_healthy`], for packed instances too.
+pub(super) fn is_healthy(is_present: bool, is_serving: bool, member: &Member) -> bool {
+    is_present && is_serving && member.state == MemberState::Reachable
+}
+
+/// The rule of [`ServiceInstance::is_last_known_good`], for packed instances too.
+pub(super) const fn is_last_known_good(may_serve: bool, is_healthy: bool, member: &Member) -> bool {
+    may_serve && !is_healthy && !member.has_ended
 }
 
 fn is_same_member(a: &Arc<Member>, b: &Arc<Member>) -> bool {
@@ -113,33 +134,131 @@ impl KeepReason {
 /// The instances of one service that a lookup covers, at one moment. Without a [scope](super::ViewReader::scoped),
 /// these are the instances that name no namespace and no group. The snapshot never changes; look the service up again
 /// for a newer one.
+///
+/// The instances are decoded when they are first asked for. The name and the counts need no decoding.
 #[derive(Clone, Debug)]
 pub struct Service {
     name: Arc<str>,
     scope: LookupScope,
-    lists: Lists,
+    /// Empty if the service has `parts`.
+    packed: Lists<PackedEntry>,
+    unpacked: UnpackedLists,
     kept: Option<KeepReason>,
     /// The same instances, grouped by the namespace and the group that they name, and sorted by these. Empty if all
     /// instances name the same ones, which is the usual case.
     parts: Vec<Arc<Self>>,
 }
 
+#[derive(Default, Debug)]
+struct UnpackedLists {
+    lists: OnceLock<Lists<ServiceInstance>>,
+    /// Set before the decoding begins. Otherwise a service that changes faster than it is decoded would stay packed.
+    are_wanted: AtomicBool,
+}
+
+impl Clone for UnpackedLists {
+    fn clone(&self) -> Self {
+        Self { lists: self.lists.clone(), are_wanted: AtomicBool::new(self.lists.get().is_some()) }
+    }
+}
+
 impl Service {
     /// A service without instances.
     pub fn empty(name: &str) -> Self {
-        Self::combined(Arc::from(name), LookupScope::new(), Lists::default(), Vec::new())
+        Self::combined(Arc::from(name), LookupScope::new(), Vec::new())
     }
 
     /// A service whose instances all name the same namespace and the same group. `scope` is the scope that contains
     /// exactly these instances.
-    pub(super) const fn part(name: Arc<str>, scope: LookupScope, lists: Lists, kept: Option<KeepReason>) -> Self {
-        Self { name, scope, lists, kept, parts: Vec::new() }
+    pub(super) fn part(
+        name: Arc<str>,
+        scope: LookupScope,
+        packed: Lists<PackedEntry>,
+        kept: Option<KeepReason>,
+    ) -> Self {
+        Self { name, scope, packed, unpacked: UnpackedLists::default(), kept, parts: Vec::new() }
     }
 
-    /// Combines several parts of a service; `lists` contains the instances of all parts.
-    pub(super) fn combined(name: Arc<str>, scope: LookupScope, lists: Lists, parts: Vec<Arc<Self>>) -> Self {
+    /// Combines several parts of a service.
+    pub(super) fn combined(name: Arc<str>, scope: LookupScope, parts: Vec<Arc<Self>>) -> Self {
         let kept = parts.iter().find_map(|part| part.kept);
-        Self { name, scope, lists, kept, parts }
+        Self { name, scope, packed: Lists::default(), unpacked: UnpackedLists::default(), kept, parts }
+    }
+
+    /// Adds the decoded instances, if there are any.
+    pub(super) fn with_unpacked(self, lists: Option<Lists<ServiceInstance>>) -> Self {
+        let Some(lists) = lists else { return self };
+        Self { unpacked: UnpackedLists { lists: lists.into(), are_wanted: true.into() }, ..self }
+    }
+
+    /// The decoded instances; `None` if no reader has decoded them yet.
+    pub(super) fn unpacked(&self) -> Option<&Lists<ServiceInstance>> {
+        self.unpacked.lists.get()
+    }
+
+    /// Whether a reader has asked for the instances of this snapshot, or of one of its parts.
+    pub(super) fn is_read(&self) -> bool {
+        self.unpacked.are_wanted.load(Ordering::Relaxed) || self.parts.iter().any(|part| part.is_read())
+    }
+
+    /// This snapshot if it is read. Otherwise a copy, which can be decoded without making the service read.
+    pub(super) fn detached(self: &Arc<Self>) -> Arc<Self> {
+        if self.is_read() {
+            return Arc::clone(self);
+        }
+        Arc::new(Self { parts: self.parts.iter().map(Self::detached).collect(), ..Self::clone(self) })
+    }
+
+    #[inline]
+    fn lists(&self) -> &Lists<ServiceInstance> {
+        self.unpacked.lists.get_or_init(|| self.unpack())
+    }
+
+    #[cold]
+    fn unpack(&self) -> Lists<ServiceInstance> {
+        self.unpacked.are_wanted.store(true, Ordering::Relaxed);
+        if self.parts.is_empty() {
+            self.packed.unpack()
+        } else {
+            Lists::merged(self.parts.iter().map(|part| part.lists()))
+        }
+    }
+
+    fn packed_lists(&self) -> impl Iterator<Item = &Lists<PackedEntry>> {
+        std::iter::once(&self.packed).chain(self.parts.iter().map(|part| &part.packed))
+    }
+
+    /// The number of known instances.
+    pub fn len(&self) -> usize {
+        self.packed_lists().map(Lists::len).sum()
+    }
+
+    /// Whether no instance is known.
+    pub const fn is_empty(&self) -> bool {
+        // No part is empty.
+        self.parts.is_empty() && self.packed.len() == 0
+    }
+
+    /// The number of instances that should get traffic.
+    pub fn healthy_len(&self) -> usize {
+        self.packed_lists().map(|lists| lists.healthy.len()).sum()
+    }
+
+    /// The namespace of the instances, for one of the [`parts`](Self::parts).
+    pub fn namespace(&self) -> Option<&str> {
+        self.packed().next()?.instance.namespace()
+    }
+
+    /// The group of the instances, for one of the [`parts`](Self::parts).
+    pub fn group(&self) -> Option<&str> {
+        self.packed().next()?.instance.group()
+    }
+
+    /// Every known instance without decoding it: the healthy ones first, each sorted by part and instance id.
+    #[doc(hidden)]
+    pub fn packed(&self) -> impl Iterator<Item = &PackedEntry> {
+        let healthy = self.packed_lists().flat_map(|lists| &lists.healthy);
+        healthy.chain(self.packed_lists().flat_map(|lists| &lists.unhealthy))
     }
 
     /// The instances, grouped by the namespace and the group that they name.
@@ -150,7 +269,7 @@ impl Service {
     /// The instances that are in this scope; `None` if there are none. The instances were grouped when they were
     /// published, so only a scope with exactly one `*` needs a new list.
     pub(super) fn within<'s>(self: &'s Arc<Self>, scope: &LookupScope) -> Option<Cow<'s, Arc<Self>>> {
-        if self.all().is_empty() {
+        if self.is_empty() {
             return None;
         }
         if self.scope == *scope || scope.is_all() {
@@ -160,14 +279,12 @@ impl Service {
             let found = self.parts.binary_search_by(|part| part.scope.cmp(scope));
             return found.ok().map(|index| Cow::Borrowed(&self.parts[index]));
         }
-        let is_meant =
-            |part: &&Arc<Self>| part.all().first().is_some_and(|offered| scope.takes_instance(&offered.instance));
+        let is_meant = |part: &&Arc<Self>| scope.takes(part.namespace(), part.group());
         let meant: Vec<_> = self.parts().iter().filter(is_meant).cloned().collect();
         if meant.is_empty() {
             return None;
         }
-        let lists = Lists::merged(meant.iter().map(|part| &part.lists));
-        Some(Cow::Owned(Arc::new(Self::combined(Arc::clone(&self.name), scope.clone(), lists, meant))))
+        Some(Cow::Owned(Arc::new(Self::combined(Arc::clone(&self.name), scope.clone(), meant))))
     }
 
     /// The part of this service within a scope. It is empty if the scope has no instances.
@@ -186,19 +303,20 @@ impl Service {
 
     /// The instances that should get traffic, sorted by instance id. There is at least one in a result of
     /// [`ViewReader::lookup`](super::ViewReader::lookup).
+    #[inline]
     pub fn healthy(&self) -> &Sorted<ServiceInstance> {
-        &self.lists.healthy
+        &self.lists().healthy
     }
 
     /// The instances that should get no traffic now, sorted by instance id; [`ServiceInstance::unhealthy_reason`] gives
     /// the reason.
     pub fn unhealthy(&self) -> &Sorted<ServiceInstance> {
-        &self.lists.unhealthy
+        &self.lists().unhealthy
     }
 
     /// Every known instance, the healthy ones first.
     pub fn all(&self) -> Instances<'_> {
-        self.lists.all()
+        self.lists().all()
     }
 
     /// Why the last known good instances are kept for use if no healthy one is left. `None` if they are not kept,
@@ -217,16 +335,16 @@ impl Service {
 
     /// Whether callers should use this instance of the service: it is healthy, or it is kept and none is healthy.
     pub fn is_usable(&self, instance: &ServiceInstance) -> bool {
-        instance.is_healthy() || (instance.is_kept && self.healthy().is_empty())
+        instance.is_healthy() || (instance.is_kept && self.healthy_len() == 0)
     }
 
     /// The changes from this snapshot to `after`.
     pub fn diff(&self, after: &Arc<Self>) -> Diff {
         let mut before: BTreeMap<(&Key, NodeId), &ServiceInstance> =
-            self.all().iter().map(|o| (instance_key(o), o)).collect();
+            self.all().iter().map(|o| (o.place(), o)).collect();
         let mut diff = Diff { added: Vec::new(), changed: Vec::new(), removed: Vec::new(), now: Arc::clone(after) };
         for now in after.all() {
-            match before.remove(&instance_key(now)) {
+            match before.remove(&now.place()) {
                 None => diff.added.push(now.clone()),
                 Some(was) if !was.is_same(now) => diff.changed.push((was.clone(), now.clone())),
                 Some(_) => {}
@@ -235,10 +353,6 @@ impl Service {
         diff.removed = before.into_values().cloned().collect();
         diff
     }
-}
-
-fn instance_key(offered: &ServiceInstance) -> (&Key, NodeId) {
-    (&offered.instance.id, offered.member.peer.id)
 }
 
 /// The changes from one snapshot of a service to a later one.

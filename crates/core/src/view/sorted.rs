@@ -14,6 +14,9 @@ use std::sync::Arc;
 /// entries.
 const CHUNK_MAX: usize = 64;
 
+/// How many entries a full chunk gets room for. If it doubled, half of a large view would be unused room.
+const CHUNK_GROWTH: usize = 4;
+
 /// A sorted list that is cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Sorted<T> {
@@ -92,10 +95,14 @@ impl<T: Clone> Sorted<T> {
         match found {
             Ok(index) => Some(std::mem::replace(&mut chunk[index], entry)),
             Err(index) => {
+                if chunk.len() == chunk.capacity() {
+                    chunk.reserve_exact(CHUNK_GROWTH);
+                }
                 chunk.insert(index, entry);
                 self.len += 1;
                 if chunk.len() > CHUNK_MAX {
                     let rest = chunk.split_off(CHUNK_MAX / 2);
+                    chunk.shrink_to_fit();
                     self.chunks.insert(at + 1, Arc::new(rest));
                 }
                 None

@@ -3,12 +3,14 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 use super::scope::LookupScope;
 use super::*;
-use crate::effect::{Event, GoneReason, Partition};
+use crate::effect::{Event, GoneReason, Partition, Report};
 use crate::membership::{Generation, LastHeard, Member, MemberState, NodeId, Peer};
-use crate::records::{Instance, InstanceStatus, Key};
+use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
+use crate::time::Time;
 
 fn member(id: u64, state: MemberState) -> Arc<Member> {
     let addr = SocketAddr::from(([127, 0, 0, 1], 4_000 + id as u16));
@@ -437,4 +439,87 @@ proptest! {
             prop_assert_eq!(seen, members);
         }
     }
+}
+
+/// The event as a node reports it, with its instance in a namespace, and with an expired lease if it is critical.
+fn packed(event: &Event, namespace: Option<&str>) -> Report {
+    let pack = |instance: &Arc<Instance>| {
+        let mut instance = Instance::clone(instance);
+        instance.namespace = namespace.map(Into::into);
+        if instance.id.as_str() == "a" {
+            instance = instance.with_meta(Instance::LEASE_EXPIRED, "passing");
+        }
+        PackedInstance::encoded(&instance)
+    };
+    match *event {
+        Event::ServiceUp { owner, ref instance } => Report::Up { owner, instance: pack(instance) },
+        Event::ServiceChanged { owner, ref before, ref instance } => {
+            Report::Changed { owner, before: pack(before), instance: pack(instance) }
+        }
+        Event::ServiceDown { owner, ref instance, reason } => Report::Down { owner, instance: pack(instance), reason },
+        _ => Report::Event(event.clone()),
+    }
+}
+
+/// All that a reader can learn of the services, in several scopes.
+fn answers(reader: &ViewReader) -> Vec<String> {
+    let scopes = [LookupScope::new(), LookupScope::all(), LookupScope::new().namespace("n").group(LookupScope::ANY)];
+    let services = scopes.into_iter().flat_map(|scope| reader.scoped(scope).services());
+    let answer = |service: Arc<Service>| {
+        let kept = service.packed().filter(|one| one.is_kept()).count();
+        assert_eq!((service.len(), service.healthy_len()), (service.all().len(), service.healthy().len()));
+        assert_eq!(kept, service.stale().count());
+        format!("{} {:?} {:?}", service.name(), service.kept(), service.all().iter().collect::<Vec<_>>())
+    };
+    services.map(answer).collect()
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 128, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn a_view_gives_the_same_answers_and_events_however_late_it_is_read(
+        batches in prop::collection::vec(
+            (prop::collection::vec((any_event(), prop::option::weighted(0.2, Just("n"))), 0..8), 0..20_u64, 0..12_u8),
+            0..30,
+        ),
+        first_read in 0..30_usize,
+    ) {
+        let [mut always, mut late, mut never] = [(); 3].map(|()| view(&[]));
+        let mut now = Time::ZERO;
+        for (step, (batch, seconds, cut)) in batches.into_iter().enumerate() {
+            now = now + std::time::Duration::from_secs(seconds);
+            let [expected, of_late, of_never] = [&mut always, &mut late, &mut never].map(|(view, reader)| {
+                view.set_time(now);
+                view.apply(&Event::CutOff(cut == 0));
+                batch.iter().for_each(|(event, namespace)| view.apply_report(&packed(event, *namespace)));
+                view.publish();
+                (answers(reader), format!("{:?}", view.take_mass_drop_events()), view.sizes())
+            });
+            prop_assert_eq!(&of_late, &expected);
+            prop_assert_eq!(&of_never, &expected);
+            for name in ["x", "y", "z"] {
+                let lookup = |reader: &ViewReader| reader.lookup(name).map(|service| shown(&service));
+                let found = lookup(&always.1);
+                if step >= first_read {
+                    prop_assert_eq!(lookup(&late.1), found);
+                }
+                let whole = always.1.scoped(LookupScope::all()).service(name);
+                prop_assert!(whole.is_none_or(|whole| !whole.all().is_empty() && always.1.is_read(name)));
+                prop_assert!(!never.1.is_read(name));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_change_decodes_only_the_records_that_are_new() {
+    let (mut view, reader) = view(&[Event::MemberUp(member(1, MemberState::Reachable))]);
+    view.apply_report(&packed(&up(1, &instance("web", "a")), None));
+    view.publish();
+    let first = reader.lookup("web").unwrap();
+    view.apply_report(&packed(&up(1, &instance("web", "b")), None));
+    feed(&mut view, &[Event::MemberChanged(member(1, MemberState::Suspect))]);
+    assert!(reader.is_read("web"));
+    assert!(Arc::ptr_eq(&first.all()[0].instance, &reader.service("web").unwrap().all()[0].instance));
 }

@@ -6,12 +6,13 @@ use std::sync::atomic::Ordering;
 
 use super::directory::{EditedShards, ServiceSlot};
 use super::entries::{InstanceEntry, ServiceEntries};
+use super::owned::OwnedInstances;
 use super::reader::{Members, SharedView, ViewReader};
 use super::snapshot::{KeepReason, Service};
 use super::status::StopReason;
-use crate::effect::{Event, GoneReason};
+use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{Member, NodeId};
-use crate::records::{Instance, Key};
+use crate::records::{Key, PackedInstance};
 use crate::time::Time;
 use crate::view::sorted::Sorted;
 
@@ -28,9 +29,7 @@ pub struct View {
     /// The same members, in the order in which readers see them.
     by_name: Members,
     services: BTreeMap<Arc<str>, ServiceEntries>,
-    /// The service of each instance, by owner and instance id. Used to find the affected services when a member
-    /// changes.
-    services_by_owner: BTreeMap<NodeId, BTreeMap<Key, Arc<str>>>,
+    by_owner: BTreeMap<NodeId, OwnedInstances>,
     changed: BTreeSet<Arc<str>>,
     members_changed: bool,
     now: Time,
@@ -56,7 +55,7 @@ impl View {
             members: BTreeMap::new(),
             by_name: Sorted::default(),
             services: BTreeMap::new(),
-            services_by_owner: BTreeMap::new(),
+            by_owner: BTreeMap::new(),
             changed: BTreeSet::new(),
             members_changed: false,
             now: Time::ZERO,
@@ -100,7 +99,7 @@ impl View {
         Sizes {
             members: self.members.len(),
             services: self.services.len(),
-            instances: self.services_by_owner.values().map(BTreeMap::len).sum(),
+            instances: self.by_owner.values().map(OwnedInstances::len).sum(),
             guarded: self.preserved,
             mass_drops: self.mass_drops,
         }
@@ -113,20 +112,28 @@ impl View {
                 self.member_changed(member);
             }
             Event::MemberLeft(member) | Event::MemberForgotten(member) => self.drop_member(member.peer.id),
-            Event::ServiceUp { owner, instance } => self.put(*owner, instance, true),
-            Event::ServiceChanged { owner, instance, .. } => {
-                let is_present = self.entry(*owner, &instance.id).is_none_or(|offer| offer.is_present);
-                self.put(*owner, instance, is_present);
+            Event::ServiceUp { .. } | Event::ServiceChanged { .. } | Event::ServiceDown { .. } => {
+                self.apply_report(&event.clone().into());
             }
-            Event::ServiceDown { owner, instance, reason: GoneReason::OwnerDown } => {
-                self.put(*owner, instance, false);
-            }
-            Event::ServiceDown { owner, instance, .. } => self.remove(*owner, &instance.id),
             Event::CutOff(is_cut_off) => self.set_isolated(*is_cut_off),
             Event::PartitionSuspected(split) => self.shared.partition.store(Some(Arc::clone(split))),
             Event::PartitionOver => self.shared.partition.store(None),
             Event::Forgetting { .. } | Event::MassDrop { .. } | Event::MassDropOver { .. } => {}
             Event::Ready | Event::Drained { .. } | Event::Warning(_) | Event::Fatal(_) => {}
+        }
+    }
+
+    /// Like [`apply`](Self::apply), but the instance stays packed until its service is read.
+    pub fn apply_report(&mut self, report: &Report) {
+        match report {
+            Report::Event(event) => self.apply(event),
+            Report::Up { owner, instance } => self.put(*owner, instance, true),
+            Report::Changed { owner, instance, .. } => {
+                let is_absent = self.by_owner.get(owner).is_some_and(|owned| owned.is_absent(instance.id()));
+                self.put(*owner, instance, !is_absent);
+            }
+            Report::Down { owner, instance, reason: GoneReason::OwnerDown } => self.put(*owner, instance, false),
+            Report::Down { owner, instance, .. } => self.remove(*owner, instance.id()),
         }
     }
 
@@ -151,7 +158,7 @@ impl View {
         let Some(offers) = self.services.get_mut(&name) else { return Arc::new(Service::empty(&name)) };
         let keep = self.keep_reason.or(self.shared.status.is_isolated().then_some(KeepReason::Isolated));
         let was_guarded = offers.mass_drop().is_some();
-        let now = offers.publish(&name, &self.members, self.now, keep);
+        let now = offers.publish(&self.members, self.now, keep);
         let dropped = offers.mass_drop();
         let is_gone = offers.is_empty();
         match &offers.slot {
@@ -212,36 +219,34 @@ impl View {
         self.shared.status.stop(reason);
     }
 
-    fn entry(&self, owner: NodeId, key: &Key) -> Option<&InstanceEntry> {
-        let service = self.services_by_owner.get(&owner)?.get(key)?;
-        self.services.get(service)?.get(&(key.clone(), owner))
-    }
-
-    fn put(&mut self, owner: NodeId, instance: &Arc<Instance>, is_present: bool) {
-        let key = &instance.id;
-        let was = self.services_by_owner.entry(owner).or_default().insert(key.clone(), Arc::clone(&instance.service));
-        if let Some(was) = was.filter(|was| *was != instance.service) {
-            self.take_out(&was, owner, key);
+    fn put(&mut self, owner: NodeId, instance: &PackedInstance, is_present: bool) {
+        let entry = InstanceEntry { instance: instance.clone(), is_present };
+        let service = instance.service();
+        let mut before = self.by_owner.entry(owner).or_default().put(&entry);
+        if let Some(of_other_service) = before.take_if(|before| before.service() != service) {
+            self.take_out(owner, &of_other_service);
         }
-        let offers = self.services.entry(Arc::clone(&instance.service)).or_default();
-        offers.put((key.clone(), owner), InstanceEntry { instance: Arc::clone(instance), is_present });
-        self.changed.insert(Arc::clone(&instance.service));
+        self.change(service).put(owner, entry, before.is_none());
     }
 
     fn remove(&mut self, owner: NodeId, key: &Key) {
-        let Some(keys) = self.services_by_owner.get_mut(&owner) else { return };
-        let Some(service) = keys.remove(key) else { return };
-        if keys.is_empty() {
-            self.services_by_owner.remove(&owner);
+        let Some(owned) = self.by_owner.get_mut(&owner) else { return };
+        let Some(instance) = owned.take(key) else { return };
+        if owned.len() == 0 {
+            self.by_owner.remove(&owner);
         }
-        self.take_out(&service, owner, key);
+        self.take_out(owner, &instance);
     }
 
-    fn take_out(&mut self, service: &Arc<str>, owner: NodeId, key: &Key) {
-        if let Some(offers) = self.services.get_mut(service) {
-            offers.take_out((key.clone(), owner));
-        }
-        self.changed.insert(Arc::clone(service));
+    fn take_out(&mut self, owner: NodeId, instance: &PackedInstance) {
+        self.change(instance.service()).take_out((instance.id().clone(), owner));
+    }
+
+    /// The entries of a service, which is published next time. It is added if it is new.
+    fn change(&mut self, service: &str) -> &mut ServiceEntries {
+        let name = self.services.get(service).map_or_else(|| service.into(), |entries| Arc::clone(&entries.name));
+        self.changed.insert(Arc::clone(&name));
+        self.services.entry(name).or_insert_with_key(|name| ServiceEntries::new(Arc::clone(name)))
     }
 
     fn member_changed(&mut self, member: &Arc<Member>) {
@@ -250,11 +255,9 @@ impl View {
         self.members.insert(id, Arc::clone(member));
         self.by_name.put(Arc::clone(member), by_name(member));
         self.members_changed = true;
-        for (key, service) in self.services_by_owner.get(&id).into_iter().flatten() {
-            if let Some(offers) = self.services.get_mut(service) {
-                offers.mark_changed((key.clone(), id));
-            }
-            self.changed.insert(Arc::clone(service));
+        let entries: Vec<_> = self.by_owner.get(&id).into_iter().flat_map(OwnedInstances::entries).collect();
+        for entry in entries {
+            self.change(entry.instance.service()).put(id, entry, false);
         }
     }
 
@@ -268,8 +271,8 @@ impl View {
     /// Removes a member and its instances. Events that remove the same instances may come before or after.
     fn drop_member(&mut self, id: NodeId) {
         self.forget_name(id);
-        for (key, service) in self.services_by_owner.remove(&id).unwrap_or_default() {
-            self.take_out(&service, id, &key);
+        for entry in self.by_owner.remove(&id).unwrap_or_default().entries() {
+            self.take_out(id, &entry.instance);
         }
     }
 }

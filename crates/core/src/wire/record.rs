@@ -71,14 +71,14 @@ pub enum RecordBody {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum BodyRef<'a> {
     Gone,
-    Live(&'a Bytes),
+    Live(&'a [u8]),
 }
 
 impl BodyRef<'_> {
     pub(crate) fn to_owned(self) -> RecordBody {
         match self {
             Self::Gone => RecordBody::Gone,
-            Self::Live(bytes) => RecordBody::Live(bytes.clone()),
+            Self::Live(bytes) => RecordBody::Live(Bytes::copy_from_slice(bytes)),
         }
     }
 }
@@ -99,7 +99,7 @@ impl Record {
     ) -> Vec<u8> {
         let body = match body {
             BodyRef::Gone => RecordBody::Gone,
-            BodyRef::Live(bytes) if bytes.len() <= INLINE_BYTES_MAX => RecordBody::Live(bytes.clone()),
+            BodyRef::Live(bytes) if bytes.len() <= INLINE_BYTES_MAX => body.to_owned(),
             BodyRef::Live(bytes) => RecordBody::Large {
                 len: u32::try_from(bytes.len()).expect("a record is at most 64 KiB"),
                 hash: content_hash(bytes),

@@ -223,6 +223,39 @@ pub(super) fn decode_any_instance(key: &Key, content: &[u8]) -> Result<Instance,
     }
 }
 
+/// The names by which lookups find an instance.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub(crate) struct InstanceNames<'a> {
+    pub(crate) namespace: Option<&'a str>,
+    pub(crate) group: Option<&'a str>,
+    pub(crate) service: &'a str,
+}
+
+impl<'a> InstanceNames<'a> {
+    pub(crate) fn of(instance: &'a Instance) -> Self {
+        Self { namespace: instance.namespace.as_deref(), group: instance.group.as_deref(), service: &instance.service }
+    }
+}
+
+/// Finds the names in the content of an instance's record. It allocates nothing.
+pub(crate) fn instance_names(mut content: &[u8]) -> Result<InstanceNames<'_>, WireError> {
+    fn text(mut value: &[u8]) -> Result<&str, WireError> {
+        take::<u64>(&mut value, "length of a name")?;
+        str::from_utf8(value).map_err(|_| WireError::Invalid("name"))
+    }
+    split(&mut content, 1, "record kind")?;
+    let mut names = InstanceNames::default();
+    while !content.is_empty() {
+        match next_field(&mut content)? {
+            (1, value) => names.service = text(value)?,
+            (10, value) => names.group = Some(text(value)?),
+            (11, value) => names.namespace = Some(text(value)?),
+            _ => {}
+        }
+    }
+    Ok(names)
+}
+
 fn decode_instance(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
     let nowhere = Endpoint { host: Host::Name(Arc::from("")), port: 0 };
     let mut instance = Instance {

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use super::text::{MetricFamily, MetricKind, MetricsPage};
 use crate::Registry;
+use tidings_core::membership::MemberState;
 use tidings_core::name_counters::NameCounters;
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{CallCounters, SelectionCounts, Service, UnhealthyReason};
+use tidings_core::view::{CallCounters, SelectionCounts, Service};
 
 /// Maximum number of services whose instances are counted by status on `/metrics`. If there are more, the last ones by
 /// name are left out, and `/metrics` shows how many.
@@ -61,10 +62,9 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, left_out: &[(&s
     page.family(INSTANCES);
     let parts: Vec<_> = services.iter().flat_map(Service::parts).collect();
     for service in parts.iter().take(SERVICES_SHOWN_MAX) {
-        let instance = &service.all()[0].instance;
         // A label without a value is left out, because Prometheus treats an absent label like an empty one.
-        let named = [("service_namespace", &instance.namespace), ("service_group", &instance.group)];
-        let named = named.into_iter().filter_map(|(label, name)| Some((label, name.as_deref()?)));
+        let named = [("service_namespace", service.namespace()), ("service_group", service.group())];
+        let named = named.into_iter().filter_map(|(label, name)| Some((label, name?)));
         let labels: Vec<(&str, &str)> = std::iter::once(("service_name", &**service.name())).chain(named).collect();
         for (status, count) in by_status(service) {
             page.series(&[&labels[..], &[("status", status)]].concat(), f64::from(count));
@@ -100,11 +100,11 @@ fn write_by_service(page: &mut MetricsPage, family: MetricFamily, label: &str, c
 /// The number of a service's instances by status. `passing` is always present, even if its number is zero.
 fn by_status(service: &Service) -> BTreeMap<&'static str, u32> {
     let mut counts = BTreeMap::from([("passing", 0)]);
-    for offered in service.all() {
-        let status = match offered.unhealthy_reason() {
-            None => offered.instance.status.as_str(),
-            Some(UnhealthyReason::Status(status)) => status.as_str(),
-            Some(UnhealthyReason::Member(state)) => state.as_str(),
+    for offered in service.packed() {
+        let status = match offered.member.state {
+            MemberState::Reachable if offered.is_present => offered.instance.status_word(),
+            MemberState::Reachable => MemberState::Down.as_str(),
+            state => state.as_str(),
         };
         *counts.entry(status).or_default() += 1;
     }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::{broadcast, watch};
 
-use tidings_core::effect::Event;
+use tidings_core::effect::Report;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
@@ -22,7 +22,7 @@ pub(crate) struct Hub {
 #[derive(Debug)]
 struct Listeners {
     services: BTreeMap<Arc<str>, watch::Sender<Arc<Service>>>,
-    events: broadcast::Sender<Event>,
+    events: broadcast::Sender<Report>,
 }
 
 impl Hub {
@@ -38,7 +38,7 @@ impl Hub {
 
     /// Sends services to those that watch them, then events to the listeners. The view must already contain these
     /// changes.
-    pub(crate) fn publish(&self, services: Vec<Arc<Service>>, events: impl Iterator<Item = Event>) {
+    pub(crate) fn publish(&self, services: Vec<Arc<Service>>, events: impl Iterator<Item = Report>) {
         let listeners = self.lock();
         let Some(listeners) = listeners.as_ref() else { return };
         for service in services {
@@ -75,7 +75,7 @@ impl Hub {
     }
 
     /// Subscribes to all events from now on. The receiver is closed at once if the hub is closed.
-    pub(crate) fn events(&self) -> broadcast::Receiver<Event> {
+    pub(crate) fn events(&self) -> broadcast::Receiver<Report> {
         match self.lock().as_ref() {
             Some(listeners) => listeners.events.subscribe(),
             None => broadcast::channel(1).1,

@@ -146,8 +146,8 @@ struct SavedMember {
 /// Collects those instances of other members whose status allows calls, even if their member does not answer now. Stops
 /// when the file would exceed `bytes_max`. Also returns how many instances did not fit.
 fn members_to_save(services: &[Arc<Service>], me: NodeId, now: u64, bytes_max: u64) -> (Vec<SavedMember>, usize) {
-    let offered = services.iter().flat_map(|service| service.all());
-    let mut offered = offered.filter(|o| o.member.peer.id != me && o.instance.status.is_serving()).peekable();
+    let offered = services.iter().flat_map(|service| service.packed());
+    let mut offered = offered.filter(|o| o.member.peer.id != me && o.instance.is_serving()).peekable();
     let mut members = BTreeMap::<NodeId, SavedMember>::new();
     let (mut count, mut bytes) = (0, HEADER_BYTES);
     while let Some(next) = offered.peek() {
@@ -162,12 +162,13 @@ fn members_to_save(services: &[Arc<Service>], me: NodeId, now: u64, bytes_max: u
             instances: Vec::new(),
         };
         let head = if members.contains_key(&peer.id) { 0 } else { json_bytes(&member) + LINE_OVERHEAD_BYTES };
-        let more = head + json_bytes(&*next.instance);
+        let instance = next.instance.unpack();
+        let more = head + json_bytes(&*instance);
         if count == SAVED_INSTANCES_MAX || bytes + more > bytes_max {
             break;
         }
         (count, bytes) = (count + 1, bytes + more);
-        members.entry(peer.id).or_insert(member).instances.push(Instance::clone(&next.instance));
+        members.entry(peer.id).or_insert(member).instances.push(Arc::unwrap_or_clone(instance));
         offered.next();
     }
     (members.into_values().collect(), offered.count())

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 
 use crate::net::driver::SharedDriverState;
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::membership::NodeId;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Diff, Service, Status, StopReason, ViewReader};
@@ -89,7 +89,7 @@ impl Drop for ServiceWatch {
 /// Receives every event of a member, in order.
 #[derive(Debug)]
 pub struct EventStream {
-    events: broadcast::Receiver<Event>,
+    events: broadcast::Receiver<Report>,
 }
 
 impl EventStream {
@@ -102,6 +102,12 @@ impl EventStream {
     /// # Errors
     /// This reader was too slow and lost the oldest events. The next call continues with the events that are left.
     pub async fn next(&mut self) -> Option<Result<Event, Lagged>> {
+        Some(self.next_report().await?.map(Report::into_event))
+    }
+
+    /// Like [`next`](Self::next), but decodes no instance.
+    #[doc(hidden)]
+    pub async fn next_report(&mut self) -> Option<Result<Report, Lagged>> {
         match self.events.recv().await {
             Ok(event) => Some(Ok(event)),
             Err(broadcast::error::RecvError::Lagged(lost)) => Some(Err(Lagged(lost))),
@@ -111,6 +117,12 @@ impl EventStream {
 
     /// Returns the next event if it has arrived already, and `None` otherwise. Does not wait.
     pub fn try_next(&mut self) -> Option<Result<Event, Lagged>> {
+        Some(self.try_next_report()?.map(Report::into_event))
+    }
+
+    /// Like [`try_next`](Self::try_next), but decodes no instance.
+    #[doc(hidden)]
+    pub fn try_next_report(&mut self) -> Option<Result<Report, Lagged>> {
         match self.events.try_recv() {
             Ok(event) => Some(Ok(event)),
             Err(broadcast::error::TryRecvError::Lagged(lost)) => Some(Err(Lagged(lost))),

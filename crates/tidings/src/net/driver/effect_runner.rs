@@ -32,7 +32,8 @@ use crate::net::streams::{InboundRequest, Streams};
 use crate::registry::{ChangeTagsError, TagEdit};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{
-    DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, StreamFailure, StreamReply, StreamRequest, Warning,
+    DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, Report, StreamFailure, StreamReply, StreamRequest,
+    Warning,
 };
 use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::node::{Agreement, Node};
@@ -153,8 +154,10 @@ impl EffectRunner {
         if let Some(recorder) = &mut self.recorder {
             recorder.before(now, &input);
         }
-        let result = self.node.handle(now, input, &mut self.outbox);
+        let mut reports = Vec::new();
+        let result = self.node.handle_packed(now, input, &mut self.outbox, &mut reports);
         if let Some(recorder) = &mut self.recorder {
+            self.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
             recorder.after(&result, &self.outbox);
         }
         // The outbox is taken out of `self`, because running its effects changes other parts of `self`. It is put back
@@ -163,7 +166,7 @@ impl EffectRunner {
         if let Some(quote) = quote {
             outbox.datagrams.iter_mut().for_each(|datagram| quote.add_to_refusal(&mut datagram.bytes));
         }
-        self.run_effects(&mut outbox);
+        self.run_effects(&mut outbox, reports);
         outbox.clear();
         self.outbox = outbox;
         if let Err(error) = &result {
@@ -261,7 +264,7 @@ impl EffectRunner {
         }
     }
 
-    fn run_effects(&mut self, outbox: &mut Outbox) {
+    fn run_effects(&mut self, outbox: &mut Outbox, reports: Vec<Report>) {
         let me = self.node.peer();
         if me.id != self.shared.peer().id {
             self.seal.set_identity(&me, self.keys.ring());
@@ -283,7 +286,7 @@ impl EffectRunner {
         for reply in outbox.replies.drain(..) {
             self.reply(reply);
         }
-        self.events.append(&mut outbox.events);
+        self.events.append(reports);
         if me != self.shared.peer() {
             // The events are published first, because handles may see a new identity of this member only after the view
             // shows it.

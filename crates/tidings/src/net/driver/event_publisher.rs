@@ -7,7 +7,7 @@ use tokio::sync::oneshot;
 
 use super::shared_state::SharedDriverState;
 use crate::net::NODE_LOG;
-use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Warning};
+use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Key;
 use tidings_core::view::{Sizes, StopReason, View};
@@ -19,7 +19,7 @@ const DEPARTED_MAX: usize = 256;
 pub(super) struct EventPublisher {
     view: View,
     shared: Arc<SharedDriverState>,
-    unpublished: Vec<Event>,
+    unpublished: Vec<Report>,
     /// Callers that wait until a member is forgotten.
     forget_waiters: BTreeMap<NodeId, Vec<oneshot::Sender<Result<(), InputError>>>>,
     /// Callers that wait until all members have confirmed the record of an instance, or a drain (`None`).
@@ -48,11 +48,11 @@ impl EventPublisher {
     }
 
     pub(super) fn add(&mut self, event: Event) {
-        self.unpublished.push(event);
+        self.unpublished.push(event.into());
     }
 
-    pub(super) fn append(&mut self, events: &mut Vec<Event>) {
-        self.unpublished.append(events);
+    pub(super) fn append(&mut self, mut reports: Vec<Report>) {
+        self.unpublished.append(&mut reports);
     }
 
     /// Publishes the collected events: first to the view, then to watches of services, then to listeners. So a listener
@@ -64,12 +64,13 @@ impl EventPublisher {
         }
         let mut events = std::mem::take(&mut self.unpublished);
         if expects_refusals {
-            events.retain(|event| !self.is_expected_refusal(event));
+            events.retain(|report| !matches!(report, Report::Event(event) if self.is_expected_refusal(event)));
         }
         let (mut is_ready, mut forget_results, mut forgotten) = (false, Vec::new(), Vec::new());
         self.view.set_time(self.shared.clock.now());
-        for event in &events {
-            self.view.apply(event);
+        for report in &events {
+            self.view.apply_report(report);
+            let Report::Event(event) = report else { continue };
             log(event);
             if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
                 self.departed.push_front(Arc::clone(member));
@@ -109,15 +110,14 @@ impl EventPublisher {
         self.services_changed |= !services.is_empty();
         for event in self.view.take_mass_drop_events() {
             log(&event);
-            events.push(event);
+            events.push(event.into());
         }
         if is_ready {
             self.view.set_ready();
             // The view is not saved while the member is joining, so it must be saved now.
             self.services_changed = true;
         }
-        self.shared.hub.publish(services, events.drain(..));
-        self.unpublished = events;
+        self.shared.hub.publish(services, events.into_iter());
         if is_ready {
             // The status comes last, so that a caller that waits for it finds current data in its watches.
             self.shared.publish_status();

@@ -1,0 +1,64 @@
+//! Events whose instances are still packed. Only a listener that wants an instance pays for decoding it.
+
+use super::{Event, GoneReason};
+use crate::membership::NodeId;
+use crate::records::PackedInstance;
+
+/// An [`Event`] with packed instances.
+#[derive(Clone, Debug)]
+pub enum Report {
+    /// An event that is not about an instance.
+    Event(Event),
+    /// See [`Event::ServiceUp`].
+    Up {
+        /// The member that registered the instance.
+        owner: NodeId,
+        /// The instance that became available.
+        instance: PackedInstance,
+    },
+    /// See [`Event::ServiceChanged`].
+    Changed {
+        /// The member that registered the instance.
+        owner: NodeId,
+        /// The instance before the change.
+        before: PackedInstance,
+        /// The instance after the change.
+        instance: PackedInstance,
+    },
+    /// See [`Event::ServiceDown`].
+    Down {
+        /// The member that registered the instance.
+        owner: NodeId,
+        /// The instance as it was last known.
+        instance: PackedInstance,
+        /// Why the instance is no longer available.
+        reason: GoneReason,
+    },
+}
+
+impl Report {
+    /// Decodes the instances.
+    pub fn into_event(self) -> Event {
+        match self {
+            Self::Event(event) => event,
+            Self::Up { owner, instance } => Event::ServiceUp { owner, instance: instance.unpack() },
+            Self::Changed { owner, before, instance } => {
+                Event::ServiceChanged { owner, before: before.unpack(), instance: instance.unpack() }
+            }
+            Self::Down { owner, instance, reason } => Event::ServiceDown { owner, instance: instance.unpack(), reason },
+        }
+    }
+}
+
+impl From<Event> for Report {
+    fn from(event: Event) -> Self {
+        match event {
+            Event::ServiceUp { owner, instance } => Self::Up { owner, instance: instance.into() },
+            Event::ServiceChanged { owner, before, instance } => {
+                Self::Changed { owner, before: before.into(), instance: instance.into() }
+            }
+            Event::ServiceDown { owner, instance, reason } => Self::Down { owner, instance: instance.into(), reason },
+            other => Self::Event(other),
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Records as a node stores them. An instance stays packed, as it travels: decoded, it would take ten times the memory.
+
+use std::sync::Arc;
+
+use crate::records::{Instance, InstanceStatus, Key, RecordContent, Version};
+use crate::time::Time;
+use crate::wire::{InstanceNames, Proof, Record, decode_content, instance_names};
+
+/// One version of a record. It never changes.
+#[derive(Debug)]
+pub(crate) struct StoredRecord {
+    pub(crate) key: Key,
+    pub(crate) version: Version,
+    pub(crate) superseded: u8,
+    pub(crate) body: StoredBody,
+    pub(crate) proof: Proof,
+}
+
+#[derive(Debug)]
+pub(crate) enum StoredBody {
+    /// The record is valid: it was not withdrawn.
+    Live {
+        /// The encoded content as received, because it is passed on unchanged.
+        bytes: Box<[u8]>,
+        content: StoredContent,
+        /// The value that this record adds to the fingerprint.
+        share: u64,
+    },
+    /// The record was withdrawn: this is its tombstone.
+    Gone {
+        /// When the node learned of the withdrawal.
+        since: Time,
+    },
+}
+
+#[derive(Debug)]
+pub(crate) enum StoredContent {
+    Decoded(RecordContent),
+    /// A valid instance, with what decides its health.
+    Packed(PackedHealth),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PackedHealth {
+    /// The position of the status in [`STATUSES`]; any other number is a maintenance.
+    status: u8,
+    has_only_lost_its_lease: bool,
+}
+
+static STATUSES: [InstanceStatus; 5] = [
+    InstanceStatus::Starting,
+    InstanceStatus::Passing,
+    InstanceStatus::Warning,
+    InstanceStatus::Critical,
+    InstanceStatus::Draining,
+];
+
+impl PackedHealth {
+    fn of(instance: &Instance) -> Self {
+        let status = STATUSES.iter().position(|status| *status == instance.status).unwrap_or(STATUSES.len());
+        Self { status: status as u8, has_only_lost_its_lease: instance.has_only_lost_its_lease() }
+    }
+}
+
+impl StoredRecord {
+    /// A live record whose instance stays packed.
+    pub(super) fn packed(record: &Record, bytes: &[u8], share: u64) -> Self {
+        Self::live(record, bytes, share, |content| match content {
+            RecordContent::Instance(instance) => StoredContent::Packed(PackedHealth::of(&instance)),
+            other => StoredContent::Decoded(other),
+        })
+    }
+
+    /// A live record that keeps its decoded content too, for nodes that share it.
+    pub(super) fn decoded(record: &Record, bytes: &[u8], share: u64) -> Self {
+        Self::live(record, bytes, share, StoredContent::Decoded)
+    }
+
+    fn live(record: &Record, bytes: &[u8], share: u64, keep: impl FnOnce(RecordContent) -> StoredContent) -> Self {
+        // Other members may be able to read content that this one cannot. So it is stored and passed on, but not
+        // displayed.
+        let content = keep(decode_content(&record.key, bytes).unwrap_or(RecordContent::Unknown));
+        let body = StoredBody::Live { bytes: bytes.into(), content, share };
+        let Record { key, version, superseded, proof, .. } = record;
+        Self { key: key.clone(), version: *version, superseded: *superseded, body, proof: proof.clone() }
+    }
+
+    pub(crate) const fn is_gone(&self) -> bool {
+        matches!(self.body, StoredBody::Gone { .. })
+    }
+
+    /// Decodes the content; `None` for a tombstone.
+    pub(crate) fn content(&self) -> Option<RecordContent> {
+        match &self.body {
+            StoredBody::Live { content: StoredContent::Decoded(content), .. } => Some(content.clone()),
+            StoredBody::Live { bytes, .. } => decode_content(&self.key, bytes).ok(),
+            StoredBody::Gone { .. } => None,
+        }
+    }
+
+    /// The instance in this record; `None` for any other record.
+    pub(crate) fn instance(self: &Arc<Self>) -> Option<PackedInstance> {
+        self.health().map(|_| PackedInstance(Arc::clone(self)))
+    }
+
+    /// The names of the instance in this record, if it accepts new work.
+    pub(crate) fn serves(&self) -> Option<InstanceNames<'_>> {
+        self.status().filter(|status| status.is_serving()).and_then(|_| self.names())
+    }
+
+    fn names(&self) -> Option<InstanceNames<'_>> {
+        match &self.body {
+            StoredBody::Live { content: StoredContent::Packed(_), bytes, .. } => instance_names(bytes).ok(),
+            _ => self.decoded_instance().map(InstanceNames::of),
+        }
+    }
+
+    fn health(&self) -> Option<PackedHealth> {
+        match &self.body {
+            StoredBody::Live { content: StoredContent::Packed(health), .. } => Some(*health),
+            _ => self.decoded_instance().map(PackedHealth::of),
+        }
+    }
+
+    /// `None` also for a maintenance, whose reason is not decoded.
+    fn status(&self) -> Option<&'static InstanceStatus> {
+        STATUSES.get(usize::from(self.health()?.status))
+    }
+
+    fn decoded_instance(&self) -> Option<&Instance> {
+        match &self.body {
+            StoredBody::Live { content: StoredContent::Decoded(RecordContent::Instance(instance)), .. } => {
+                Some(instance)
+            }
+            _ => None,
+        }
+    }
+
+    fn packed_bytes(&self) -> Option<&[u8]> {
+        match &self.body {
+            StoredBody::Live { content: StoredContent::Packed(_), bytes, .. } => Some(bytes),
+            _ => None,
+        }
+    }
+}
+
+/// An instance that is not decoded. It is one pointer to the stored record.
+#[derive(Clone, Debug)]
+pub struct PackedInstance(Arc<StoredRecord>);
+
+impl PackedInstance {
+    /// Decodes the instance, anew at each call.
+    pub fn unpack(&self) -> Arc<Instance> {
+        match self.0.content() {
+            Some(RecordContent::Instance(instance)) => instance,
+            _ => unreachable!("the same bytes gave an instance when they were stored"),
+        }
+    }
+
+    /// The id of the instance.
+    pub fn id(&self) -> &Key {
+        &self.0.key
+    }
+
+    /// The name of the service.
+    pub fn service(&self) -> &str {
+        self.names().service
+    }
+
+    /// The namespace of the instance.
+    pub fn namespace(&self) -> Option<&str> {
+        self.names().namespace
+    }
+
+    /// The group of the instance.
+    pub fn group(&self) -> Option<&str> {
+        self.names().group
+    }
+
+    /// The status as the word of [`InstanceStatus::as_str`].
+    pub fn status_word(&self) -> &'static str {
+        self.0.status().map_or("maintenance", InstanceStatus::as_str)
+    }
+
+    /// Whether the status says that the instance accepts new work.
+    pub fn is_serving(&self) -> bool {
+        self.0.status().is_some_and(InstanceStatus::is_serving)
+    }
+
+    /// Whether the metadata has this key. The instance is decoded only if the key occurs in its bytes.
+    pub fn has_meta(&self, key: &str) -> bool {
+        let occurs = |bytes: &[u8]| key.is_empty() || bytes.windows(key.len()).any(|part| part == key.as_bytes());
+        self.0.packed_bytes().is_none_or(occurs) && self.unpack().meta.contains_key(key)
+    }
+
+    /// Whether both are the same stored record. Other records may still be equal.
+    pub fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    pub(crate) fn has_only_lost_its_lease(&self) -> bool {
+        self.0.health().is_some_and(|health| health.has_only_lost_its_lease)
+    }
+
+    pub(crate) fn names(&self) -> InstanceNames<'_> {
+        self.0.names().expect("the same bytes gave an instance when they were stored")
+    }
+}
+
+impl From<Arc<Instance>> for PackedInstance {
+    /// The instance stays decoded.
+    fn from(instance: Arc<Instance>) -> Self {
+        let key = instance.id.clone();
+        let content = StoredContent::Decoded(RecordContent::Instance(instance));
+        let body = StoredBody::Live { bytes: Box::default(), content, share: 0 };
+        Self(Arc::new(StoredRecord { key, version: 0, superseded: 0, body, proof: Proof::default() }))
+    }
+}
+
+impl PartialEq for PackedInstance {
+    fn eq(&self, other: &Self) -> bool {
+        let has_same_bytes = self.0.packed_bytes().is_some_and(|bytes| Some(bytes) == other.0.packed_bytes());
+        (has_same_bytes && self.id() == other.id()) || self.unpack() == other.unpack()
+    }
+}
+
+impl Eq for PackedInstance {}
+
+#[cfg(test)]
+impl PackedInstance {
+    /// The instance as a node would store it.
+    pub(crate) fn encoded(instance: &Instance) -> Self {
+        let owner = super::Owner { id: crate::membership::NodeId(1), epoch: 1 };
+        let body = crate::wire::RecordBody::Gone;
+        let record =
+            Record { owner, key: instance.id.clone(), version: 1, superseded: 0, body, proof: Proof::default() };
+        let bytes = crate::wire::encode_instance(instance).expect("it is small");
+        Arc::new(StoredRecord::packed(&record, &bytes, 0)).instance().expect("it is valid")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_packed_instance_tells_what_the_decoded_one_says() {
+        let web = Instance::new("web", std::net::SocketAddr::from(([10, 0, 0, 1], 80))).expect("it is valid");
+        let web = web.with_id("w").with_tag("team").with_meta("owner", "a");
+        let mut scoped = web.clone();
+        (scoped.namespace, scoped.group) = (Some("prod".into()), Some("vip".into()));
+        for status in STATUSES.iter().cloned().chain([InstanceStatus::Maintenance("disk".into())]) {
+            for instance in [&web, &scoped].map(|one| Arc::new(one.clone().with_status(status.clone()))) {
+                let packed = PackedInstance::encoded(&instance);
+                assert_eq!((packed.unpack(), &packed), (Arc::clone(&instance), &Arc::clone(&instance).into()));
+                assert_eq!(packed.names(), InstanceNames::of(&instance));
+                assert_eq!((packed.status_word(), packed.is_serving()), (status.as_str(), status.is_serving()));
+                assert_eq!(["owner", "team", "none"].map(|key| packed.has_meta(key)), [true, false, false]);
+            }
+        }
+        assert_ne!(PackedInstance::encoded(&web), PackedInstance::encoded(&web.with_id("other")));
+    }
+}
