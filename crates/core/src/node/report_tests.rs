@@ -85,6 +85,9 @@ impl Observer {
             News::Left => self.node.handle_left_member(now, other, out),
             News::Forgotten => self.node.forget_member(now, other.id, out),
         }
+        let mut reports = Vec::new();
+        self.node.reports.take_all(0, out, &mut reports);
+        out.events.extend(reports.into_iter().map(crate::effect::Report::into_event));
     }
 
     fn begin(&mut self, other: Peer, out: &mut Outbox) {

@@ -143,7 +143,8 @@ impl AwaitedRestarts {
 }
 
 fn is_announcement(report: &Report) -> bool {
-    matches!(report, Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) if member.back_within.is_some())
+    let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = report else { return false };
+    member.back_within.is_some()
 }
 
 /// Whether another member has taken the name or the address of the one that wanted to come back.
@@ -162,6 +163,7 @@ mod tests {
     use super::super::tests::{TestNodes, addr, config};
     use super::*;
     use crate::effect::Input;
+    use crate::records::Instance;
     use crate::view::View;
 
     const WITHIN: Duration = Duration::from_secs(20);

@@ -1,8 +1,8 @@
 //! The view: immutable snapshots of all services and members, which readers load without a lock and without waiting. It
 //! is built from events, and depends neither on the node nor on sockets.
 //!
-//! Instances stay packed until their service is first read. That reader decodes its snapshot. The writer notices this at
-//! the next change, and from then on publishes decoded snapshots of that service.
+//! Instances stay packed until their service is first read. That reader decodes its snapshot. The writer notices this
+//! at the next change, and from then on publishes decoded snapshots of that service.
 
 mod directory;
 mod entries;

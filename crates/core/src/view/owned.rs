@@ -1,4 +1,4 @@
-//! The instances of one member, by id. With them, the writer of a view finds the services that a member's change affects.
+//! The instances of one member, by id. They tell the writer of a view which services a change of the member affects.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;

@@ -265,11 +265,11 @@ fn a_change_leaves_every_other_service_as_it_was() {
     let events: Vec<_> = (0..200).map(|n| up(1, &instance(&format!("s{n}"), &format!("i{n}")))).collect();
     let (mut view, reader) = view(&events);
     feed(&mut view, &[Event::MemberUp(member(1, MemberState::Reachable))]);
-    let before = reader.services();
-    assert_eq!(before.len(), 200);
+    let snapshots = || (0..200).map(|n| reader.service(&format!("s{n}")).unwrap()).collect::<Vec<_>>();
+    let before = snapshots();
     let changed = feed(&mut view, &[up(1, &instance("s7", "another"))]);
     assert_eq!(changed.len(), 1);
-    for (before, after) in before.iter().zip(reader.services()) {
+    for (before, after) in before.iter().zip(snapshots()) {
         assert_eq!(Arc::ptr_eq(before, &after), &**before.name() != "s7");
     }
 }

@@ -148,7 +148,8 @@ impl Registry {
         Registration::begin(self, instance, Registrant::Agent).await
     }
 
-    /// Returns the service if it has at least one healthy instance. Takes no lock, allocates nothing and never waits.
+    /// Returns the service if it has at least one healthy instance. Never waits for the member. The first lookup of a
+    /// service decodes its instances; later ones take no lock and allocate nothing.
     ///
     /// While the member is joining, this returns what the member already knows. If it knows no healthy instance yet,
     /// the error is always [`LookupError::NotReady`], because the view may still be incomplete.
