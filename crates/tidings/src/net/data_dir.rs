@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::NODE_LOG;
-use super::state_file::{FORMAT, StateFile, private, reads_whole, restrict};
+use super::state_file::{StateFile, private, reads_whole, restrict};
 use tidings_core::membership::{EPOCH_MAX, Epoch, NodeId};
 
 /// Limit on members whose addresses are saved. If there are more, only the first ones are saved.
@@ -45,7 +45,8 @@ pub enum DataDirError {
     },
     /// A newer version of the software wrote the file.
     #[error(
-        "{path:?} has format {found}, this version reads up to {FORMAT}; it was left as it is: run the newer version, or move it away"
+        "{path:?} has format {found}, which this version does not read; it was left as it is: \
+         run the newer version, or move it away"
     )]
     NewerFormat {
         /// The file.
@@ -186,7 +187,7 @@ fn make_private(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
-fn lock(dir: &Path) -> Result<File, DataDirError> {
+pub(super) fn lock(dir: &Path) -> Result<File, DataDirError> {
     let path = dir.join(LOCK);
     // Any user that can read the lock file can lock it, and so prevent this member from starting.
     restrict(&path);

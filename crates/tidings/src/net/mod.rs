@@ -16,6 +16,7 @@ pub mod gate;
 mod hello_probe;
 mod hub;
 mod icmp;
+pub mod journal;
 pub mod key_file;
 pub mod keys;
 #[cfg(feature = "test-cluster")]

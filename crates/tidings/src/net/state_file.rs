@@ -24,7 +24,7 @@ use zeroize::Zeroizing;
 use super::NODE_LOG;
 use super::data_dir::{DataDirError, io_error};
 
-/// The format of the files that this version writes, and the newest that it reads.
+/// The format of a file that is written whole. Only a [journal](super::journal) may have a newer one.
 pub(crate) const FORMAT: u64 = 1;
 
 /// The most bytes that a line takes in addition to its entry.
@@ -54,10 +54,10 @@ pub struct StateFileContent<T> {
 
 /// The entry in the first line of each file.
 #[derive(Serialize, Deserialize)]
-struct StateFileHeader {
-    format: u64,
+pub(super) struct StateFileHeader {
+    pub(super) format: u64,
     /// How many entries follow. If there are fewer, the file was cut off.
-    entries: u64,
+    pub(super) entries: u64,
 }
 
 impl StateFile {
@@ -66,18 +66,22 @@ impl StateFile {
     /// # Errors
     /// The file cannot be read, or has a newer format. It is not changed.
     pub(crate) fn read<T: DeserializeOwned>(self, dir: &Path) -> Result<StateFileContent<T>, DataDirError> {
+        let Some(bytes) = self.read_bytes(dir)? else { return Ok(StateFileContent { entries: vec![], lost: 0 }) };
+        parse(&bytes).map_err(|found| DataDirError::NewerFormat { path: dir.join(self.name), found })
+    }
+
+    /// Reads the file up to its size limit; `None` if it is missing.
+    pub(super) fn read_bytes(self, dir: &Path) -> Result<Option<Zeroizing<Vec<u8>>>, DataDirError> {
         let path = dir.join(self.name);
         let file = match File::open(&path) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                return Ok(StateFileContent { entries: vec![], lost: 0 });
-            }
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
             file => file.map_err(io_error("read", &path))?,
         };
         let bytes_max = file.metadata().map_err(io_error("read", &path))?.len().min(self.bytes_max);
         // The buffer is allocated at its full size, because a buffer that grows would leave copies of keys in memory.
         let mut bytes = Zeroizing::new(Vec::with_capacity(bytes_max as usize));
         file.take(bytes_max).read_to_end(&mut bytes).map_err(io_error("read", &path))?;
-        parse(&bytes).map_err(|found| DataDirError::NewerFormat { path, found })
+        Ok(Some(bytes))
     }
 
     /// Reads the entries; the caller must have locked the directory. If entries are lost, the damaged file is kept
@@ -92,23 +96,8 @@ impl StateFile {
     ) -> Result<StateFileContent<T>, DataDirError> {
         restrict(&dir.join(self.name));
         let content = self.read(dir)?;
-        let StateFileContent { entries, lost } = &content;
-        if *lost > 0 {
-            let path = dir.join(self.name);
-            let found = format!("{path:?} is damaged; entries lost: {lost}, entries used: {}", entries.len());
-            let mended = copy_aside(&path, "damaged", now).and_then(|original| match self.write(dir, entries) {
-                Ok(()) => Ok(original),
-                Err(error) => {
-                    // The damaged file stays in place. Its copy is removed, because otherwise every start would add
-                    // another copy.
-                    let _ = fs::remove_file(original);
-                    Err(error)
-                }
-            });
-            match mended {
-                Ok(original) => tracing::warn!(target: NODE_LOG, "{found}; the original is {original:?}"),
-                Err(error) => tracing::warn!(target: NODE_LOG, "{found}; it stays as it is: {error}"),
-            }
+        if content.lost > 0 {
+            mend(&dir.join(self.name), &content, now, || self.write(dir, &content.entries));
         }
         Ok(content)
     }
@@ -127,11 +116,39 @@ impl StateFile {
         let lines: Vec<_> = std::iter::once(&header).chain(entries).map(|entry| line(entry)).collect();
         let mut text = Zeroizing::new(String::with_capacity(lines.iter().map(|line| line.len()).sum()));
         lines.iter().for_each(|line| text.push_str(line));
-        if text.len() as u64 > self.bytes_max {
-            let error = format!("it would have {} bytes, the limit is {}", text.len(), self.bytes_max);
+        self.write_bytes(dir, text.as_bytes())
+    }
+
+    /// Replaces the file, unless the bytes exceed its size limit.
+    pub(super) fn write_bytes(self, dir: &Path, bytes: &[u8]) -> Result<(), DataDirError> {
+        if bytes.len() as u64 > self.bytes_max {
+            let error = format!("it would have {} bytes, the limit is {}", bytes.len(), self.bytes_max);
             return Err(io_error("write", &dir.join(self.name))(io::Error::other(error)));
         }
-        replace(dir, self.name, text.as_bytes())
+        replace(dir, self.name, bytes)
+    }
+}
+
+/// Keeps a damaged file under another name, has `write` replace it, and logs that.
+pub(super) fn mend<T>(
+    path: &Path,
+    content: &StateFileContent<T>,
+    now: u64,
+    write: impl FnOnce() -> Result<(), DataDirError>,
+) {
+    let found = format!("{path:?} is damaged; entries lost: {}, entries used: {}", content.lost, content.entries.len());
+    let mended = copy_aside(path, "damaged", now).and_then(|original| match write() {
+        Ok(()) => Ok(original),
+        Err(error) => {
+            // The damaged file stays in place. Its copy is removed, because otherwise every start would add another
+            // copy.
+            let _ = fs::remove_file(original);
+            Err(error)
+        }
+    });
+    match mended {
+        Ok(original) => tracing::warn!(target: NODE_LOG, "{found}; the original is {original:?}"),
+        Err(error) => tracing::warn!(target: NODE_LOG, "{found}; it stays as it is: {error}"),
     }
 }
 
@@ -157,18 +174,18 @@ pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), DataDi
     Ok(())
 }
 
-fn text_of(entry: &impl Serialize) -> EntryText {
+pub(super) fn text_of(entry: &impl Serialize) -> EntryText {
     Zeroizing::new(serde_json::to_string(entry).expect("entries have only text as keys"))
 }
 
 /// Formats an entry as a line of a file, with its checksum and a line end.
-fn line(entry: &str) -> Zeroizing<String> {
+pub(super) fn line(entry: &str) -> Zeroizing<String> {
     Zeroizing::new(format!("{{\"checksum\":{},\"entry\":{entry}}}\n", xxh3_64(entry.as_bytes())))
 }
 
 /// Parses the bytes of a file. The error is the format number of a newer version.
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<StateFileContent<T>, u64> {
-    let mut lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()).peekable();
+    let mut lines = lines(bytes).peekable();
     let header: Option<StateFileHeader> = lines.peek().and_then(|line| entry(line));
     if let Some(header) = &header {
         if header.format > FORMAT {
@@ -187,7 +204,11 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<StateFileContent<T>, u64> 
     Ok(StateFileContent { entries, lost: missing.max(damaged) })
 }
 
-fn entry<T: DeserializeOwned>(line: &[u8]) -> Option<T> {
+pub(super) fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty())
+}
+
+pub(super) fn entry<T: DeserializeOwned>(line: &[u8]) -> Option<T> {
     // The line is parsed by hand, because the checksum covers the raw bytes of the entry, which a JSON parser does not
     // return.
     let line = str::from_utf8(line).ok()?.strip_prefix("{\"checksum\":")?.strip_suffix('}')?;
