@@ -32,6 +32,18 @@ pub(super) struct CheckTasks {
     tasks: BTreeMap<Arc<str>, CheckTask>,
 }
 
+/// A check with the number of its definition.
+pub(super) struct NumberedCheck {
+    pub(super) serial: u64,
+    pub(super) check: Arc<Check>,
+}
+
+impl NumberedCheck {
+    fn needs_task(&self) -> bool {
+        self.check.kind.runs_at_interval() || matches!(self.check.kind, CheckKind::Alias(_))
+    }
+}
+
 /// The task of one definition of a check. Dropping this ends the task.
 #[derive(Debug)]
 struct CheckTask {
@@ -52,24 +64,25 @@ impl CheckTasks {
         runtime: &Handle,
         shared: &Weak<LocalServicesInner>,
         panics: &Panics,
-        wanted: BTreeMap<Arc<str>, (u64, Arc<Check>)>,
+        changed: Vec<(Arc<str>, Option<NumberedCheck>)>,
     ) {
-        self.tasks.retain(|id, run| wanted.get(id).is_some_and(|(serial, _)| *serial == run.serial));
-        for (id, (serial, check)) in wanted {
-            if check.kind.runs_at_interval() || matches!(check.kind, CheckKind::Alias(_)) {
-                self.tasks.entry(Arc::clone(&id)).or_insert_with(|| {
-                    let reporter = CheckReporter { shared: Weak::clone(shared), id, serial };
-                    let panics = panics.clone();
-                    let task = match &check.kind {
-                        CheckKind::Alias(alias) => {
-                            runtime.spawn(panics.fatal("follows an alias check", follow_alias(reporter, alias.clone())))
-                        }
-                        _ => runtime
-                            .spawn(panics.clone().fatal("repeats a check", run_repeatedly(reporter, check, panics))),
-                    };
-                    CheckTask { serial, task }
-                });
+        for (id, wanted) in changed {
+            let Some(NumberedCheck { serial, check }) = wanted.filter(NumberedCheck::needs_task) else {
+                self.tasks.remove(&id);
+                continue;
+            };
+            if self.tasks.get(&id).is_some_and(|running| running.serial == serial) {
+                continue;
             }
+            let reporter = CheckReporter { shared: Weak::clone(shared), id: Arc::clone(&id), serial };
+            let panics = panics.clone();
+            let task = match &check.kind {
+                CheckKind::Alias(alias) => {
+                    runtime.spawn(panics.fatal("follows an alias check", follow_alias(reporter, alias.clone())))
+                }
+                _ => runtime.spawn(panics.clone().fatal("repeats a check", run_repeatedly(reporter, check, panics))),
+            };
+            self.tasks.insert(id, CheckTask { serial, task });
         }
     }
 }

@@ -9,8 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError, Weak};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, watch};
-use tokio::time::timeout_at;
+use tokio::sync::{Notify, RwLock, watch};
 
 use super::check_tasks::CheckTasks;
 use super::completion::complete;
@@ -18,14 +17,14 @@ use super::error::{BatchError, LocalServiceError};
 use super::local_instance::{LocalCheck, LocalInstance, failed_checks};
 use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
-use super::saved_levels::{self, SavedLevel};
+use super::saver::{SaveScope, ServicesSaver, UnsavedChanges};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::session::Sessions;
 use super::session::copies::{Succession, can_move};
 use super::session::ended::EndedRegistrations;
 use super::session::lease;
 use super::state::LocalServicesState;
-use super::{SERVICES_LOG, external_node, saved};
+use super::{SERVICES_LOG, external_node};
 use crate::checks::{Check, CheckOutcome};
 use tidings::net::data_dir::DataDirError;
 use tidings::net::driver::{MemberClock, unix_ms};
@@ -40,9 +39,6 @@ const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// Delay before saving the registered services is tried again after a failure.
 const SAVE_RETRY_AFTER: Duration = Duration::from_secs(10);
-
-/// How long a change waits for the disk. Then it counts as not saved.
-const SAVE_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// Shortest wait of the task that handles expired checks, retries and saving. Timers are no finer.
 const DUE_WORK_WAIT_MIN: Duration = Duration::from_millis(1);
@@ -59,8 +55,9 @@ pub(super) struct LocalServicesInner {
     pub(super) clock: MemberClock,
     /// The registrations as requested. The member publishes them afterwards. Never locked across an `await`.
     state: Arc<Mutex<LocalServicesState>>,
-    /// The registrations at the member, by instance id. Locked for a whole change, so that changes do not interleave.
-    pub(super) registrations: tokio::sync::Mutex<MemberRegistrations>,
+    /// The registrations at the member. Locked for a whole change, so that changes do not interleave. Only
+    /// registrations of new ids share the lock.
+    pub(super) registrations: RwLock<MemberRegistrations>,
     pub(super) changes: watch::Sender<u64>,
     /// Counts changes of check outputs. The same counter is in the state.
     pub(super) output_revision: Arc<AtomicU64>,
@@ -80,25 +77,19 @@ pub(super) struct LocalServicesInner {
     pub(super) runtime: Handle,
 }
 
-/// The data directory in which the registered services are saved.
-#[derive(Debug)]
-pub(super) struct ServicesSaver {
-    dir: PathBuf,
-    /// The revision that is saved. Locked while a newer revision is being written.
-    pub(super) saved: Arc<tokio::sync::Mutex<u64>>,
-    /// What the file of levels contains. It is written only if that changes.
-    levels: Arc<tokio::sync::Mutex<Vec<SavedLevel>>>,
-}
+/// The registrations at the member, by instance id.
+#[derive(Debug, Default)]
+pub(super) struct MemberRegistrations(Mutex<BTreeMap<Key, Registration>>);
 
-impl ServicesSaver {
-    fn hangs(&self) -> DataDirError {
-        let text = format!("the disk did not answer within {} s", SAVE_WAIT_MAX.as_secs());
-        let error = std::io::Error::new(std::io::ErrorKind::TimedOut, text);
-        DataDirError::Io { doing: "write to", path: self.dir.clone(), error }
+impl MemberRegistrations {
+    fn all(&mut self) -> &mut BTreeMap<Key, Registration> {
+        self.0.get_mut().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn insert(&self, guard: Registration) {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).insert(guard.id().clone(), guard);
     }
 }
-
-type MemberRegistrations = BTreeMap<Key, Registration>;
 
 impl LocalServicesInner {
     /// Registers what is saved in `data_dir`, and starts the task that handles expired checks, retries and saving.
@@ -107,15 +98,10 @@ impl LocalServicesInner {
     /// See [`LocalServices::start`](super::LocalServices::start).
     pub(super) async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Arc<Self>, LocalServiceError> {
         let mut state = LocalServicesState::default();
-        let mut levels = tokio::sync::Mutex::default();
-        if let Some(dir) = data_dir.clone() {
-            let now = unix_ms() / 1_000;
-            let (found, found_levels) =
-                blocking(move || (saved::read(&dir, now), saved_levels::read(&dir, now))).await?;
-            state.restore(found.map_err(LocalServiceError::SavedFileUnreadable)?, registry.clock().now());
-            levels = tokio::sync::Mutex::new(found_levels.entries.clone());
-            state.restore_levels(found_levels);
-        }
+        let saver = match data_dir {
+            Some(dir) => Some(ServicesSaver::open(dir, &mut state, registry.clock().now()).await?),
+            None => None,
+        };
         let ids: Vec<Key> = state.ids().collect();
         let shared = Arc::new_cyclic(|me| Self {
             me: Weak::clone(me),
@@ -123,9 +109,9 @@ impl LocalServicesInner {
             registry,
             output_revision: Arc::clone(&state.output_revision),
             state: Arc::new(Mutex::new(state)),
-            registrations: tokio::sync::Mutex::new(BTreeMap::new()),
+            registrations: RwLock::default(),
             runs: Mutex::default(),
-            saver: data_dir.map(|dir| ServicesSaver { dir, saved: Arc::default(), levels: Arc::new(levels) }),
+            saver,
             loss_warning: Once::new(),
             sessions: Mutex::default(),
             ended: Mutex::default(),
@@ -164,7 +150,7 @@ impl LocalServicesInner {
         let mut state = self.state();
         let result = change(&mut state);
         state.revision += 1;
-        state.save_revision += 1;
+        state.save_levels_soon(self.clock.now());
         let revision = state.revision;
         drop(state);
         self.update_check_tasks();
@@ -176,45 +162,36 @@ impl LocalServicesInner {
     /// Starts the tasks of new checks and ends those of removed ones.
     fn update_check_tasks(&self) {
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);
-        let wanted = {
-            let mut state = self.state();
-            if !std::mem::take(&mut state.must_update_tasks) {
-                return;
-            }
-            state.runs()
-        };
-        runs.update(&self.runtime, &self.me, self.registry.panics(), wanted);
+        let changed = self.state().take_redefined_checks();
+        runs.update(&self.runtime, &self.me, self.registry.panics(), changed);
     }
 
-    /// Saves the registered services, unless the file is current. A caller that waits for the lock often finds its
-    /// change saved by the previous holder.
+    /// Returns when all changes of instances so far are durable.
     pub(super) async fn save(&self) -> Result<(), LocalServiceError> {
-        let Some(keeper) = &self.saver else { return Ok(()) };
+        self.save_scope(SaveScope::Instances).await
+    }
+
+    async fn save_scope(&self, scope: SaveScope) -> Result<(), LocalServiceError> {
+        let Some(saver) = &self.saver else { return Ok(()) };
         let wanted = self.state().save_revision;
-        let deadline = tokio::time::Instant::now() + SAVE_WAIT_MAX;
-        let Ok(mut saved) = timeout_at(deadline, Arc::clone(&keeper.saved).lock_owned()).await else {
-            return self.note_save(Err(keeper.hangs()));
+        let take = |saved| {
+            let is_needed = saved < wanted || scope == SaveScope::InstancesAndLevels;
+            // A member that has stopped saves nothing, because another member may have locked the data directory since.
+            (is_needed && !self.has_stopped())
+                .then(|| UnsavedChanges::take(&mut self.state(), scope, self.registry.peer().addr.ip()))
         };
-        // A member that has stopped saves nothing, because another member may have locked the data directory since.
-        if *saved >= wanted || matches!(self.registry.status(), view::Status::Stopped(_)) {
-            return Ok(());
+        saver.save(take).await?.map_or(Ok(()), |written| self.note_save(written))
+    }
+
+    pub(super) async fn close_files(&self) {
+        let Some(saver) = &self.saver else { return };
+        if let Err(LocalServiceError::NotSaved(error)) = saver.close(!self.has_stopped()).await {
+            tracing::warn!(target: SERVICES_LOG, %error, "an older version may refuse the file of registered services");
         }
-        let (revision, saved_instances, levels) = {
-            let state = self.state();
-            (state.save_revision, state.to_saved(self.registry.peer().addr.ip()), state.to_saved_levels())
-        };
-        let dir = keeper.dir.clone();
-        let mut levels_in_file = Arc::clone(&keeper.levels).lock_owned().await;
-        // The write owns the locks, so that no second write begins while it hangs.
-        let write = blocking(move || {
-            saved::write(&dir, &saved_instances)?;
-            if *levels_in_file != levels {
-                saved_levels::write(&dir, &levels)?;
-            }
-            (*saved, *levels_in_file) = (revision, levels);
-            Ok(())
-        });
-        self.note_save(timeout_at(deadline, write).await.unwrap_or_else(|_| Ok(Err(keeper.hangs())))?)
+    }
+
+    fn has_stopped(&self) -> bool {
+        matches!(self.registry.status(), view::Status::Stopped(_))
     }
 
     /// Counts an attempt to save, and plans the next one if it has failed.
@@ -238,17 +215,12 @@ impl LocalServicesInner {
     /// Makes the member publish an instance as it is registered now, or withdraw it if it is no longer registered.
     async fn publish(&self, guards: &mut MemberRegistrations, id: &Key) -> Result<(), LocalServiceError> {
         let wanted = self.state().effective_instance(id);
-        match (guards.get_mut(id), wanted) {
+        match (guards.all().get_mut(id), wanted) {
             (Some(guard), Some(instance)) => {
                 guard.update_with_time(|offered| *offered = instance).await.map_err(LocalServiceError::from)
             }
-            (None, Some(instance)) => {
-                let guard = self.registry.register_for_agent(instance).await?;
-                self.state().was_registered(id, guard.instance().registered_at);
-                guards.insert(id.clone(), guard);
-                Ok(())
-            }
-            (_, None) => match guards.remove(id) {
+            (None, Some(instance)) => self.publish_new(guards, instance).await,
+            (_, None) => match guards.all().remove(id) {
                 // A member that has left has withdrawn the instance already.
                 Some(guard) => guard.withdraw().await.or(Ok(())),
                 None => Ok(()),
@@ -256,12 +228,22 @@ impl LocalServicesInner {
         }
     }
 
+    async fn publish_new(&self, guards: &MemberRegistrations, instance: Instance) -> Result<(), LocalServiceError> {
+        let guard = self.registry.register_for_agent(instance).await?;
+        self.state().was_registered(guard.id(), guard.instance().registered_at);
+        guards.insert(guard);
+        Ok(())
+    }
+
     /// Publishes instances. Changes that the member cannot take now are tried again later.
     ///
     /// # Errors
     /// The first change that the member refuses for good.
     async fn publish_or_retry(&self, ids: &[Key]) -> Result<(), LocalServiceError> {
-        let mut guards = self.registrations.lock().await;
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let mut guards = self.registrations.write().await;
         self.publish_locked(&mut guards, ids).await
     }
 
@@ -295,8 +277,45 @@ impl LocalServicesInner {
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
         let offers = self.completed(offers)?;
         let ids: Vec<Key> = offers.iter().map(|offer| offer.instance.id.clone()).collect();
+        if !self.register_if_new(&offers).await? {
+            self.register_in_turn(offers, &ids, existing).await?;
+        }
+        self.save().await?;
+        Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
+    }
+
+    /// Registers a single instance whose id is new, and returns whether it was one. Many of these can wait for the
+    /// member together: undoing one takes nothing back that another may have taken, such as the id of a check.
+    async fn register_if_new(&self, offers: &[ServiceDefinition]) -> Result<bool, BatchError> {
+        let [offer] = offers else { return Ok(false) };
+        let id = &offer.instance.id;
+        if self.state().registered(id).is_some() {
+            return Ok(false);
+        }
+        let guards = self.registrations.read().await;
+        let offers = self.with_successions(offers.to_vec())?;
         let now = self.clock.now();
-        let mut guards = self.registrations.lock().await;
+        let replaced = match self.change(|state| state.register_all(offers, ExistingInstance::Refuse, now, unix_ms())) {
+            Err(BatchError { error: LocalServiceError::IdInUse { .. }, .. }) => return Ok(false),
+            replaced => replaced?,
+        };
+        let instance = self.state().effective_instance(id).expect("a withdrawal waits for the lock");
+        if let Err(error) = self.publish_new(&guards, instance).await {
+            self.change(|state| state.undo_all(replaced));
+            return Err(BatchError::at(0, error));
+        }
+        Ok(true)
+    }
+
+    /// Registers all of these instances or none, while no other change is made.
+    async fn register_in_turn(
+        &self,
+        offers: Vec<ServiceDefinition>,
+        ids: &[Key],
+        existing: ExistingInstance,
+    ) -> Result<(), BatchError> {
+        let now = self.clock.now();
+        let mut guards = self.registrations.write().await;
         let offers = self.with_successions(offers)?;
         let replaced = self.change(|state| state.register_all(offers, existing, now, unix_ms()))?;
         for (index, id) in ids.iter().enumerate() {
@@ -307,9 +326,7 @@ impl LocalServicesInner {
                 return Err(BatchError::at(index, error));
             }
         }
-        drop(guards);
-        self.save().await?;
-        Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
+        Ok(())
     }
 
     /// Ranks each instance that can move among its earlier copies.
@@ -350,7 +367,7 @@ impl LocalServicesInner {
         id: &Key,
         is_such: impl FnOnce(&RegisteredInstance) -> bool,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         let local = self.require_instance(id)?;
         if !self.state().registered(id).is_some_and(is_such) {
             return Err(LocalServiceError::unknown(id));
@@ -370,7 +387,7 @@ impl LocalServicesInner {
 
     /// Withdraws an instance if one of its checks is still critical for too long.
     async fn withdraw_overdue(&self, id: &Key) {
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         if !self.state().registered(id).is_some_and(|entry| entry.is_critical_too_long(self.clock.now())) {
             return;
         }
@@ -384,7 +401,7 @@ impl LocalServicesInner {
     pub(super) async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
         let began = self.clock.now();
         let drained = {
-            let mut guards = self.registrations.lock().await;
+            let mut guards = self.registrations.write().await;
             let set = self.change(|state| state.set_draining(id, true));
             let (before, serial) = set.ok_or_else(|| LocalServiceError::unknown(id))?;
             if let Err(error) = self.publish(&mut guards, id).await {
@@ -412,7 +429,7 @@ impl LocalServicesInner {
         id: &Key,
         change: impl FnOnce(&mut Instance),
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         let before = self
             .state()
             .registered(id)
@@ -459,7 +476,7 @@ impl LocalServicesInner {
         }
         // The registrations are locked before the instance is looked up. If the instance were withdrawn in between, its
         // maintenance would stay, and apply to the next instance with the same id.
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         if let Some(id) = id {
             self.require_instance(id)?;
         }
@@ -483,7 +500,7 @@ impl LocalServicesInner {
         let now = self.clock.now();
         // The registrations are locked before the check is added. Otherwise a concurrent registration that fails would
         // restore the earlier checks, without this one.
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         let (id, ids) = self.change(|state| {
             let id = state.add_check(of.as_ref(), check, origin, now, unix_ms())?;
             Ok::<_, LocalServiceError>((id, state.affected_instances(of.as_ref())))
@@ -497,7 +514,7 @@ impl LocalServicesInner {
     }
 
     pub(super) async fn remove_check(&self, id: &Arc<str>) -> Result<(), LocalServiceError> {
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         let ids = self.change(|state| {
             let of = state.remove_check(id)?;
             Ok::<_, LocalServiceError>(state.affected_instances(of.as_ref()))
@@ -561,20 +578,10 @@ impl LocalServicesInner {
             // The services are saved in a separate task, so that a slow disk delays no check. A failure is counted, and
             // saving is tried again.
             let panics = self.registry.panics().clone();
-            self.runtime.spawn(panics.contained("saves registered services", async move { me.save().await.is_ok() }));
+            let save = async move { me.save_scope(SaveScope::InstancesAndLevels).await.is_ok() };
+            self.runtime.spawn(panics.contained("saves registered services", save));
         }
         self.state().next_due(self.clock.now(), unix_ms())
-    }
-}
-
-/// Runs blocking file operations on a separate thread.
-async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, LocalServiceError> {
-    match tokio::task::spawn_blocking(work).await {
-        Ok(result) => Ok(result),
-        Err(error) => match error.try_into_panic() {
-            Ok(panic) => std::panic::resume_unwind(panic),
-            Err(_) => Err(LocalServiceError::Stopped),
-        },
     }
 }
 

@@ -2,11 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use super::check_state::CheckState;
+use super::deadlines::DeadlineIndex;
 use super::registered_instance::RegisteredInstance;
 use crate::checks::Level;
 use tidings_core::records::Key;
+use tidings_core::time::Time;
 
 /// The registered instances with their checks, and the checks of the whole member. Check ids are unique among them all.
 #[derive(Debug, Default)]
@@ -15,16 +18,22 @@ pub(super) struct InstanceTable {
     member_checks: BTreeMap<Arc<str>, CheckState>,
     /// The owner of each check, by check id: an instance, or `None` for the whole member.
     owners: BTreeMap<Arc<str>, Option<Key>>,
+    /// When each check expires, or withdraws its instance.
+    deadlines: DeadlineIndex<Arc<str>, Time>,
 }
 
 impl InstanceTable {
     /// Replaces an instance with its checks, or removes it if `entry` is `None`.
     pub(super) fn replace(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
         if let Some(before) = self.instances.remove(id) {
-            before.checks.keys().for_each(|check| drop(self.owners.remove(check)));
+            for check in before.checks.keys() {
+                self.owners.remove(check);
+                self.deadlines.set(check, None);
+            }
         }
         if let Some(entry) = entry {
             self.owners.extend(entry.checks.keys().map(|check| (Arc::clone(check), Some(id.clone()))));
+            entry.checks.iter().for_each(|(id, check)| self.deadlines.set(id, check.next_due()));
             self.instances.insert(id.clone(), entry);
         }
     }
@@ -39,14 +48,16 @@ impl InstanceTable {
         if let Some(checks) = checks {
             let id = Arc::clone(&check.check.id);
             checks.insert(Arc::clone(&id), check);
-            self.owners.insert(id, of.cloned());
+            self.owners.insert(Arc::clone(&id), of.cloned());
+            self.update_check(&id, |_| ());
         }
     }
 
     /// Removes a check and returns its owner: an instance, or `None` for the whole member. Returns `None` if there is
     /// no such check.
     pub(super) fn remove_check(&mut self, id: &str) -> Option<Option<Key>> {
-        let owner = self.owners.remove(id)?;
+        let (key, owner) = self.owners.remove_entry(id)?;
+        self.deadlines.set(&key, None);
         match &owner {
             None => drop(self.member_checks.remove(id)),
             Some(owner) => {
@@ -66,20 +77,34 @@ impl InstanceTable {
         }
     }
 
+    /// For changes of anything but the checks.
     pub(super) fn get_mut(&mut self, id: &Key) -> Option<&mut RegisteredInstance> {
         self.instances.get_mut(id)
     }
 
-    pub(super) fn check_mut(&mut self, id: &str) -> Option<&mut CheckState> {
-        match self.owners.get(id)? {
-            Some(owner) => self.instances.get_mut(owner)?.checks.get_mut(id),
-            None => self.member_checks.get_mut(id),
+    /// Changes a check, and its deadline with it. `None` if there is no such check.
+    pub(super) fn update_check<T>(&mut self, id: &str, change: impl FnOnce(&mut CheckState) -> T) -> Option<T> {
+        let (id, owner) = self.owners.get_key_value(id)?;
+        let check = match owner {
+            Some(owner) => self.instances.get_mut(owner)?.checks.get_mut(id)?,
+            None => self.member_checks.get_mut(id)?,
+        };
+        let result = change(check);
+        // A check of the member has no instance to withdraw.
+        self.deadlines.set(id, if owner.is_some() { check.next_due() } else { check.expires() });
+        Some(result)
+    }
+
+    /// Gives all TTL checks `span` more time for the next report.
+    pub(super) fn extend_ttls(&mut self, span: Duration) {
+        for id in self.owners.keys().cloned().collect::<Vec<_>>() {
+            self.update_check(&id, |check| check.extend_ttl(span));
         }
     }
 
-    pub(super) fn checks_mut(&mut self) -> impl Iterator<Item = &mut CheckState> {
-        let of_instances = self.instances.values_mut().flat_map(|entry| entry.checks.values_mut());
-        of_instances.chain(self.member_checks.values_mut())
+    /// When each check expires, or withdraws its instance, by check id.
+    pub(super) const fn deadlines(&self) -> &DeadlineIndex<Arc<str>, Time> {
+        &self.deadlines
     }
 
     /// The instances by id.

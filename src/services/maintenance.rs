@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::deadlines::DeadlineIndex;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus, Key};
 
 /// Maintenance mode, set by hand on one instance or on all instances of a member. Instances in maintenance get no
@@ -45,12 +46,17 @@ impl Maintenance {
 #[derive(Debug, Default)]
 pub(super) struct MaintenanceTable {
     of_instances: BTreeMap<Key, Maintenance>,
+    /// When the maintenance of instances ends by itself, in milliseconds since the Unix epoch.
+    ends: DeadlineIndex<Key, u64>,
     of_member: Option<Maintenance>,
 }
 
 impl MaintenanceTable {
     /// Sets or ends the maintenance of an instance, or of the whole member if `id` is `None`. Returns the previous one.
     pub(super) fn set(&mut self, id: Option<&Key>, maintenance: Option<Maintenance>) -> Option<Maintenance> {
+        if let Some(id) = id {
+            self.ends.set(id, maintenance.as_ref().and_then(|maintenance| maintenance.until_ms));
+        }
         match (id, maintenance) {
             (None, maintenance) => std::mem::replace(&mut self.of_member, maintenance),
             (Some(id), Some(maintenance)) => self.of_instances.insert(id.clone(), maintenance),
@@ -62,9 +68,8 @@ impl MaintenanceTable {
     /// maintenance of the whole member ended.
     pub(super) fn end_due(&mut self, unix_ms: u64) -> (Vec<Key>, bool) {
         let is_over = |maintenance: &Maintenance| maintenance.until_ms.is_some_and(|until| until <= unix_ms);
-        let ended = self.of_instances.iter().filter(|(_, maintenance)| is_over(maintenance)).map(|(id, _)| id.clone());
-        let ended = ended.collect();
-        self.of_instances.retain(|_, maintenance| !is_over(maintenance));
+        let ended = self.ends.due(unix_ms);
+        ended.iter().for_each(|id| drop(self.set(Some(id), None)));
         (ended, self.of_member.take_if(|maintenance| is_over(maintenance)).is_some())
     }
 
@@ -84,12 +89,13 @@ impl MaintenanceTable {
     }
 
     /// The instances that have a maintenance of their own.
+    #[cfg(test)]
     pub(super) fn instances(&self) -> impl Iterator<Item = &Key> {
         self.of_instances.keys()
     }
 
     /// When the next maintenance ends by itself, in milliseconds since the Unix epoch.
     pub(super) fn next_end_ms(&self) -> Option<u64> {
-        self.of_instances.values().chain(&self.of_member).filter_map(|maintenance| maintenance.until_ms).min()
+        self.of_member.iter().filter_map(|maintenance| maintenance.until_ms).chain(self.ends.next()).min()
     }
 }

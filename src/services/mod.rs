@@ -30,6 +30,7 @@
 mod check_state;
 mod check_tasks;
 mod completion;
+mod deadlines;
 mod error;
 mod external_node;
 mod inner;
@@ -40,6 +41,7 @@ pub(crate) mod owner;
 mod registered_instance;
 mod saved;
 mod saved_levels;
+mod saver;
 mod schedule;
 mod service_definition;
 #[cfg_attr(not(all(feature = "etcd", feature = "eureka")), allow(dead_code, reason = "those APIs use most of it"))]
@@ -74,14 +76,15 @@ pub use self::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 pub use self::session::lease::{LEASED_META_BYTES_MAX, Lease};
 pub use self::stats::LocalServiceStats;
 
-/// Maximum number of instances registered at one agent.
-pub const LOCAL_INSTANCES_MAX: usize = 4_096;
+/// Maximum number of instances registered at one agent. A member has at most 20,000 records, with those of recent
+/// withdrawals.
+pub const LOCAL_INSTANCES_MAX: usize = 19_000;
 
 /// Maximum number of checks of one instance, and of the member itself.
 pub const CHECKS_MAX: usize = 64;
 
 /// Maximum number of checks of one agent, those of all instances and of the member together.
-pub const LOCAL_CHECKS_MAX: usize = 16_384;
+pub const LOCAL_CHECKS_MAX: usize = 65_536;
 
 /// The services registered at this agent. Clones are handles to the same registrations.
 ///
@@ -110,6 +113,13 @@ impl LocalServices {
     #[doc(hidden)]
     pub fn discard_saved_levels(&self) {
         self.shared.state().saved_levels.clear();
+    }
+
+    /// Leaves the files in the data directory in the format that f32790b reads. For the end of an agent, after its
+    /// member has left. A failure is logged, and loses nothing.
+    #[doc(hidden)]
+    pub async fn close_files(&self) {
+        self.shared.close_files().await;
     }
 
     /// The member that publishes the instances.
@@ -282,6 +292,12 @@ impl LocalServices {
     pub fn instances(&self) -> Vec<Arc<LocalInstance>> {
         let state = self.shared.state();
         state.ids().filter_map(|id| self.shared.local_instance(&state, &id)).collect()
+    }
+
+    /// The first ids of the instances registered at this agent.
+    #[doc(hidden)]
+    pub fn first_ids(&self, count: usize) -> Vec<Key> {
+        self.shared.state().ids().take(count).collect()
     }
 
     /// The instance with this id; `None` if it is not registered at this agent.

@@ -1,7 +1,7 @@
 //! The file of services registered over HTTP and other interfaces, in the data directory. After a restart or a crash
 //! they are registered again with their checks.
 //!
-//! The whole file is written at every change of a registration or of a check's level, but not at every result. After a
+//! An entry is written at every change of its registration or of a check's level, but not at every result. After a
 //! restart a check has its saved level and is run soon. A TTL check gets its whole time again for the next report.
 
 use std::collections::BTreeSet;
@@ -14,11 +14,12 @@ use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use crate::checks::{Check, Level};
 use tidings::net::data_dir::DataDirError;
-use tidings::net::state_file::{StateFile, StateFileContent, reads_whole};
+use tidings::net::journal::{Journal, JournalEntry, replays_whole};
+use tidings::net::state_file::{StateFile, StateFileContent};
 use tidings_core::records::{Host, Instance, Key};
 
 /// Maximum size in bytes of the file of registered services, when it is written and when it is read.
-pub const SERVICES_BYTES_MAX: u64 = 64 * 1024 * 1024;
+pub const SERVICES_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 const SERVICES: StateFile = StateFile { name: "services.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
@@ -43,6 +44,12 @@ pub(super) struct SavedInstance {
     pub(super) maintenance: Option<Maintenance>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) set_weight: Option<WeightOverride>,
+}
+
+impl JournalEntry for SavedInstance {
+    fn key(&self) -> &str {
+        self.id.as_str()
+    }
 }
 
 impl SavedInstance {
@@ -118,19 +125,16 @@ pub(super) struct WeightOverride {
 }
 
 /// Reads the file of registered services in `dir`. `now` is the time in seconds since the Unix epoch.
-pub(super) fn read(dir: &Path, now: u64) -> Result<StateFileContent<SavedInstance>, DataDirError> {
-    SERVICES.recover(dir, now)
-}
-
-/// Replaces the file of registered services in `dir`.
-pub(super) fn write(dir: &Path, kept: &[SavedInstance]) -> Result<(), DataDirError> {
-    SERVICES.write(dir, kept)
+pub(super) fn open(dir: &Path, now: u64) -> Result<(Journal, StateFileContent<SavedInstance>), DataDirError> {
+    let mut journal = Journal::new(SERVICES, dir);
+    let found = journal.recover(now)?;
+    Ok((journal, found))
 }
 
 /// Whether `bytes` are an undamaged file of registered services that this version can read. For fuzzing.
 #[doc(hidden)]
 pub fn can_decode(bytes: &[u8]) -> bool {
-    reads_whole::<SavedInstance>(bytes)
+    replays_whole::<SavedInstance>(bytes)
 }
 
 #[cfg(test)]
@@ -187,11 +191,17 @@ mod tests {
     fn the_file_is_written_as_every_version_of_this_format_reads_it() {
         let golden = include_str!("../../tests/data-dir/services.jsonl");
         let dir = tempfile::tempdir().expect("a temporary directory");
-        write(dir.path(), &kept()).expect("it is written");
+        let mut journal = Journal::new(SERVICES, dir.path());
+        kept().iter().for_each(|entry| journal.set(entry.key(), Some(entry)));
+        journal.commit().expect("it is written");
         let path = dir.path().join(SERVICES.name);
-        assert_eq!(fs::read_to_string(&path).expect("it is there"), golden);
+        // The entries are written in the order of their ids, which is the reverse of the golden file.
+        let mut lines: Vec<_> = golden.split_inclusive('\n').collect();
+        lines[1..].reverse();
+        assert_eq!(fs::read_to_string(&path).expect("it is there"), lines.concat());
         fs::write(path, golden).expect("it is written");
-        let found = read(dir.path(), 1).expect("it is read");
+        let (_, mut found) = open(dir.path(), 1).expect("it is read");
+        found.entries.reverse();
         assert_eq!((found.entries, found.lost), (kept(), 0));
     }
 

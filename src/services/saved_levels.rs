@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::SERVICES_LOG;
 use super::saved::SERVICES_BYTES_MAX;
 use crate::checks::Level;
-use tidings::net::data_dir::DataDirError;
+use tidings::net::journal::{Journal, JournalEntry};
 use tidings::net::state_file::{StateFile, StateFileContent};
 
 const LEVELS: StateFile = StateFile { name: "checks.jsonl", bytes_max: SERVICES_BYTES_MAX };
@@ -24,16 +24,19 @@ pub(super) struct SavedLevel {
     pub(super) since_ms: u64,
 }
 
-/// Reads the file in `dir`. `now` is the time in seconds since the Unix epoch. The agent can do without the levels, so
-/// an error is only logged.
-pub(super) fn read(dir: &Path, now: u64) -> StateFileContent<SavedLevel> {
-    LEVELS.recover(dir, now).unwrap_or_else(|error| {
-        tracing::warn!(target: SERVICES_LOG, "{error}; configured checks start without their last status");
-        StateFileContent { entries: Vec::new(), lost: 0 }
-    })
+impl JournalEntry for SavedLevel {
+    fn key(&self) -> &str {
+        &self.id
+    }
 }
 
-/// Replaces the file in `dir`.
-pub(super) fn write(dir: &Path, levels: &[SavedLevel]) -> Result<(), DataDirError> {
-    LEVELS.write(dir, levels)
+/// Reads the file in `dir`. `now` is the time in seconds since the Unix epoch. The agent can do without the levels, so
+/// an error is only logged.
+pub(super) fn open(dir: &Path, now: u64) -> (Journal, StateFileContent<SavedLevel>) {
+    let mut journal = Journal::new(LEVELS, dir);
+    let found = journal.recover(now).unwrap_or_else(|error| {
+        tracing::warn!(target: SERVICES_LOG, "{error}; configured checks start without their last status");
+        StateFileContent { entries: Vec::new(), lost: 0 }
+    });
+    (journal, found)
 }

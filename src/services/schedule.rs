@@ -1,7 +1,6 @@
 //! When the next work on the services registered at this agent is due.
 
-use std::collections::BTreeMap;
-
+use super::deadlines::DeadlineIndex;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
@@ -21,7 +20,7 @@ pub(super) struct WorkSchedule {
     /// When the registered services must be saved, unless another change saves them sooner.
     save_at: Option<Time>,
     /// Instances whose last change could not be published, and when to try again.
-    retries: BTreeMap<Key, Time>,
+    retries: DeadlineIndex<Key, Time>,
     /// When the next work is due, as last computed. `None` if nothing is due, or if it must be computed again.
     next: Option<Time>,
 }
@@ -40,19 +39,19 @@ impl WorkSchedule {
 
     /// Schedules another attempt to publish an instance.
     pub(super) fn retry(&mut self, id: &Key, at: Time) {
-        self.retries.insert(id.clone(), at);
+        self.retries.set(id, Some(at));
         self.invalidate();
     }
 
     /// Cancels another attempt to publish an instance.
     pub(super) fn cancel_retry(&mut self, id: &Key) {
-        self.retries.remove(id);
+        self.retries.set(id, None);
     }
 
     /// Removes and returns the instances whose publication must be tried again now.
     pub(super) fn take_retries(&mut self, now: Time) -> Vec<Key> {
-        let due = self.retries.iter().filter(|(_, at)| **at <= now).map(|(id, _)| id.clone()).collect();
-        self.retries.retain(|_, at| *at > now);
+        let due = self.retries.due(now);
+        due.iter().for_each(|id| self.cancel_retry(id));
         due
     }
 
@@ -69,7 +68,7 @@ impl WorkSchedule {
     /// Computes when the next work is due; `None` if none is. `others` are the times of work that this schedule does
     /// not contain.
     pub(super) fn find_next(&mut self, others: impl Iterator<Item = Time>) -> Option<Time> {
-        self.next = others.chain(self.save_at).chain(self.retries.values().copied()).min();
+        self.next = others.chain(self.save_at).chain(self.retries.next()).min();
         self.next
     }
 }

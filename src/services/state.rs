@@ -8,6 +8,7 @@ use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use super::check_state::{CheckState, ResultEffect};
+use super::check_tasks::NumberedCheck;
 use super::error::{BatchError, LocalServiceError};
 use super::instance_table::InstanceTable;
 use super::local_instance::{LocalCheck, LocalInstance};
@@ -40,8 +41,12 @@ pub(super) struct LocalServicesState {
     pub(super) revision: u64,
     /// Incremented by each change that must be saved in the data directory.
     pub(super) save_revision: u64,
-    /// Whether checks were added, removed or redefined since the tasks that run them were last adjusted.
-    pub(super) must_update_tasks: bool,
+    /// The instances whose entry in the data directory may be outdated. [`Key::MEMBER`] stands for the member.
+    unsaved_instances: BTreeSet<Key>,
+    /// The checks whose entry in the file of levels may be outdated.
+    unsaved_levels: BTreeSet<Arc<str>>,
+    /// The checks that were added, removed or redefined since the tasks that run them were last adjusted.
+    redefined_checks: BTreeSet<Arc<str>>,
     /// Incremented when the output of a check changes. Atomic, so that readers need no lock on the rest of the state.
     pub(super) output_revision: Arc<AtomicU64>,
     /// Numbers of check results, by service and level.
@@ -265,31 +270,78 @@ impl LocalServicesState {
 
     /// Replaces the entry of an instance, or removes it if `entry` is `None`.
     fn replace_entry(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
+        let both = self.table.instances().get(id).into_iter().chain(&entry);
+        let checks: Vec<_> = both.flat_map(|entry| entry.checks.keys().cloned()).collect();
+        checks.iter().for_each(|check| self.note_redefined(check));
         self.table.replace(id, entry);
-        self.must_update_tasks = true;
+        self.note_unsaved(Some(id));
         self.schedule.invalidate();
     }
 
-    /// All checks by id, each with the number of its definition.
-    pub(super) fn runs(&self) -> BTreeMap<Arc<str>, (u64, Arc<Check>)> {
-        let run = |check: &CheckState| (Arc::clone(&check.check.id), (check.serial, Arc::clone(&check.check)));
-        self.table.checks().map(run).collect()
+    /// Notes that the entry of an instance must be saved, or that of the member if `id` is `None`.
+    fn note_unsaved(&mut self, id: Option<&Key>) {
+        if self.has_data_dir {
+            self.unsaved_instances.insert(id.cloned().unwrap_or_else(Key::member));
+            self.save_revision += 1;
+        }
     }
 
-    /// What the data directory must hold for the next start.
-    pub(super) fn to_saved(&self, member: IpAddr) -> Vec<SavedInstance> {
+    /// Notes that a check was added, removed or redefined.
+    fn note_redefined(&mut self, check: &Arc<str>) {
+        self.redefined_checks.insert(Arc::clone(check));
+        if self.has_data_dir {
+            self.unsaved_levels.insert(Arc::clone(check));
+        }
+    }
+
+    /// Saves the new level of a check soon. `of` is its instance.
+    fn note_new_level(&mut self, id: &str, of: Option<&Key>, now: Time) {
+        let Some(check) = self.table.check(id).filter(|_| self.has_data_dir) else { return };
+        if check.origin == Origin::Program {
+            self.unsaved_levels.insert(Arc::clone(&check.check.id));
+        } else {
+            self.note_unsaved(of);
+        }
+        self.schedule.save_by(now + SAVE_AFTER);
+    }
+
+    /// Schedules saving if the file of levels may be outdated. No client waits for that file.
+    pub(super) fn save_levels_soon(&mut self, now: Time) {
+        if !self.unsaved_levels.is_empty() {
+            self.schedule.save_by(now + SAVE_AFTER);
+        }
+    }
+
+    /// The checks that were added, redefined or removed since the last call, by id.
+    pub(super) fn take_redefined_checks(&mut self) -> Vec<(Arc<str>, Option<NumberedCheck>)> {
+        let numbered = |state: &CheckState| NumberedCheck { serial: state.serial, check: Arc::clone(&state.check) };
+        let ids = std::mem::take(&mut self.redefined_checks);
+        ids.into_iter().map(|id| (Arc::clone(&id), self.table.check(&id).map(numbered))).collect()
+    }
+
+    /// The entries of the data directory that may have changed since the last call.
+    pub(super) fn take_unsaved_instances(&mut self, member: IpAddr) -> Vec<(Key, Option<SavedInstance>)> {
+        let ids = std::mem::take(&mut self.unsaved_instances);
+        ids.into_iter().map(|id| (id.clone(), self.saved_entry(&id, member))).collect()
+    }
+
+    /// The levels of the program's checks that may have changed since the last call. Those of other checks are saved
+    /// with their definitions.
+    pub(super) fn take_unsaved_levels(&mut self) -> Vec<(Arc<str>, Option<SavedLevel>)> {
+        let ids = std::mem::take(&mut self.unsaved_levels);
+        let of_program = |id: &str| self.table.check(id).filter(|check| check.origin == Origin::Program);
+        ids.into_iter().map(|id| (Arc::clone(&id), of_program(&id).map(CheckState::to_saved_level))).collect()
+    }
+
+    /// What the data directory must hold about an instance, or about the member; `None` if nothing.
+    fn saved_entry(&self, id: &Key, member: IpAddr) -> Option<SavedInstance> {
         let of_clients = |checks: &BTreeMap<Arc<str>, CheckState>| -> Vec<SavedCheck> {
             checks.values().filter(|check| check.origin == Origin::Client).map(CheckState::to_saved).collect()
         };
-        let ids: BTreeSet<&Key> = self
-            .table
-            .instances()
-            .keys()
-            .chain(self.waiting.keys())
-            .chain(self.maintenance.instances())
-            .chain(self.set_weights.keys())
-            .collect();
-        let of_instance = |id: &Key| {
+        let saved = if id.is_member() {
+            let checks = of_clients(self.table.member_checks());
+            SavedInstance { checks, maintenance: self.member_maintenance(), ..SavedInstance::member() }
+        } else {
             let entry = self.table.instances().get(id);
             let registered = entry.filter(|entry| entry.origin == Origin::Client);
             let waiting = || self.waiting.get(id).cloned().unwrap_or_default();
@@ -304,40 +356,38 @@ impl LocalServicesState {
                 set_weight: self.set_weights.get(id).copied(),
             }
         };
-        let mut of_member = SavedInstance::member();
-        of_member.checks = of_clients(self.table.member_checks());
-        of_member.maintenance = self.member_maintenance();
-        ids.into_iter().map(of_instance).chain([of_member]).filter(|saved| !saved.is_empty()).collect()
+        (!saved.is_empty()).then_some(saved)
+    }
+
+    /// All that the data directory must hold for the next start.
+    #[cfg(test)]
+    pub(super) fn to_saved(&self, member: IpAddr) -> Vec<SavedInstance> {
+        let others = self.waiting.keys().chain(self.maintenance.instances()).chain(self.set_weights.keys());
+        let ids: BTreeSet<Key> = self.ids().chain(others.cloned()).chain([Key::member()]).collect();
+        ids.iter().filter_map(|id| self.saved_entry(id, member)).collect()
     }
 
     /// Takes over the content of the data directory. Called once, before anything is registered.
     pub(super) fn restore(&mut self, found: StateFileContent<SavedInstance>, now: Time) {
         self.has_data_dir = true;
         self.stats.entries_lost = found.lost;
-        for saved in found.entries {
-            if saved.id.is_member() {
-                self.restore_member(saved, now);
-            } else {
-                self.restore_instance(saved, now);
-            }
-        }
-        self.must_update_tasks = true;
-    }
-
-    /// The levels of the program's checks. Those of other checks are saved with their definitions.
-    pub(super) fn to_saved_levels(&self) -> Vec<SavedLevel> {
-        self.table.checks().filter(|check| check.origin == Origin::Program).map(CheckState::to_saved_level).collect()
+        let (of_member, of_instances): (Vec<_>, _) = found.entries.into_iter().partition(|saved| saved.id.is_member());
+        of_instances.into_iter().for_each(|saved| self.restore_instance(saved, now));
+        of_member.into_iter().for_each(|saved| self.restore_member(saved, now));
     }
 
     /// Takes over the saved levels of the program's checks. Called once, after [`restore`](Self::restore).
     pub(super) fn restore_levels(&mut self, found: StateFileContent<SavedLevel>) {
         self.stats.entries_lost += found.lost;
         self.saved_levels = found.entries.into_iter().map(|saved| (Arc::clone(&saved.id), saved)).collect();
+        // The file keeps only the levels of checks that are defined again.
+        self.unsaved_levels.extend(self.saved_levels.keys().cloned());
     }
 
     fn restore_member(&mut self, saved: SavedInstance, now: Time) {
         for saved in saved.checks {
             let check = self.restored_check(saved, now);
+            self.note_redefined(&check.check.id);
             self.table.insert_check(None, check);
         }
         self.maintenance.set(None, saved.maintenance);
@@ -440,6 +490,7 @@ impl LocalServicesState {
         if let Some(entry) = self.table.get_mut(&id) {
             entry.restate(instance);
         }
+        self.note_unsaved(Some(&id));
         self.table.note_started(&id);
     }
 
@@ -460,6 +511,7 @@ impl LocalServicesState {
             Some(before) => drop(self.set_weights.insert(id.clone(), before)),
             None => drop(self.set_weights.remove(id)),
         }
+        self.note_unsaved(Some(id));
     }
 
     /// Stores the time at which the member registered the instance, in milliseconds since the Unix epoch.
@@ -467,6 +519,7 @@ impl LocalServicesState {
         if let Some(entry) = self.table.get_mut(id) {
             entry.stated.registered_at = at_ms;
         }
+        self.note_unsaved(Some(id));
     }
 
     /// Sets whether an instance is draining. Returns the previous value, and the number of its registration.
@@ -482,6 +535,7 @@ impl LocalServicesState {
         maintenance: Option<Maintenance>,
     ) -> Option<Maintenance> {
         self.schedule.invalidate();
+        self.note_unsaved(id);
         self.maintenance.set(id, maintenance)
     }
 
@@ -517,7 +571,8 @@ impl LocalServicesState {
         let replaced = self.table.check(&id).cloned();
         let check = self.new_check_state(check, origin, replaced, now, unix_ms);
         self.table.insert_check(of, check);
-        self.must_update_tasks = true;
+        self.note_redefined(&id);
+        self.note_unsaved(of);
         self.schedule.invalidate();
         Ok(id)
     }
@@ -525,7 +580,8 @@ impl LocalServicesState {
     /// Removes a check. Returns the instance that it checked; `None` for a check of the whole member.
     pub(super) fn remove_check(&mut self, id: &str) -> Result<Option<Key>, LocalServiceError> {
         let owner = self.table.remove_check(id).ok_or_else(|| LocalServiceError::unknown_check(id))?;
-        self.must_update_tasks = true;
+        self.note_redefined(&Arc::from(id));
+        self.note_unsaved(owner.as_ref());
         if let Some(owner) = &owner {
             self.table.note_started(owner);
         }
@@ -554,21 +610,20 @@ impl LocalServicesState {
         unix_ms: u64,
     ) -> ResultEffect {
         let output_revision = Arc::clone(&self.output_revision);
-        let Some(check) = self.table.check_mut(id).filter(|check| run.is_none_or(|run| run == check.serial)) else {
+        let level = outcome.level;
+        let apply = |check: &mut CheckState| {
+            let is_current = run.is_none_or(|run| run == check.serial);
+            is_current.then(|| (check.apply(outcome, now, unix_ms, &output_revision), check.next_due()))
+        };
+        let Some((update, next_due)) = self.table.update_check(id, apply).flatten() else {
             return ResultEffect::default();
         };
-        let level = outcome.level;
-        let update = check.apply(outcome, now, unix_ms, &output_revision);
-        let (is_saved, next_due) = (check.origin == Origin::Client || self.has_data_dir, check.next_due());
         self.stats.level_changes += u64::from(update.has_changed);
         self.stats.held_down += u64::from(level != Level::Critical && update.remaining_hold.is_some());
         let of = self.count_result(id, level);
         if update.has_changed {
             self.affected_instances(of.as_ref()).iter().for_each(|id| self.table.note_started(id));
-        }
-        if update.has_changed && is_saved {
-            self.save_revision += 1;
-            self.schedule.save_by(now + SAVE_AFTER);
+            self.note_new_level(id, of.as_ref(), now);
         }
         let is_due_sooner = update.has_changed || next_due.is_some_and(|at| self.schedule.is_sooner(at));
         ResultEffect { of, has_changed: update.has_changed, is_due_sooner }
@@ -593,8 +648,8 @@ impl LocalServicesState {
     /// Notes that a check could not be run, because this machine lacks a resource. Returns whether to log this now.
     pub(super) fn note_not_run(&mut self, id: &str, run: u64, why: &str, now: Time) -> bool {
         let output_revision = Arc::clone(&self.output_revision);
-        if let Some(check) = self.table.check_mut(id).filter(|check| check.serial == run) {
-            check.note_not_run(why, &output_revision);
+        if self.table.check(id).is_some_and(|check| check.serial == run) {
+            self.table.update_check(id, |check| check.note_not_run(why, &output_revision));
         }
         self.stats.not_run += 1;
         let is_due = self.not_run_warned_at.is_none_or(|logged| now.since(logged) >= NOT_RUN_WARNING_EVERY);
@@ -611,7 +666,7 @@ impl LocalServicesState {
     /// Extends all TTLs by a time for which this process was stalled. The process could not receive reports in that
     /// time.
     pub(super) fn extend_ttls(&mut self, span: Duration) {
-        self.table.checks_mut().for_each(|check| check.extend_ttl(span));
+        self.table.extend_ttls(span);
         self.schedule.invalidate();
     }
 
@@ -621,12 +676,16 @@ impl LocalServicesState {
         self.expire_checks(now, unix_ms, &mut due);
         let (ended, has_member_ended) = self.maintenance.end_due(unix_ms);
         due.has_changed |= has_member_ended || !ended.is_empty();
+        ended.iter().for_each(|id| self.note_unsaved(Some(id)));
         due.publish.extend(ended);
         if has_member_ended {
+            self.note_unsaved(None);
             due.publish.extend(self.ids());
         }
-        let overdue = self.table.instances().iter().filter(|(_, entry)| entry.is_critical_too_long(now));
-        due.deregister = overdue.map(|(id, _)| id.clone()).collect();
+        // The checks that are still due have been critical for too long.
+        let overdue = self.table.deadlines().due(now);
+        let overdue: BTreeSet<_> = overdue.iter().filter_map(|id| self.table.owners().get(id)?.clone()).collect();
+        due.deregister = overdue.into_iter().collect();
         due.publish.extend(self.schedule.take_retries(now));
         due.save = self.schedule.take_save(now);
         due
@@ -635,17 +694,16 @@ impl LocalServicesState {
     /// Makes the TTL checks critical whose report did not arrive in time.
     fn expire_checks(&mut self, now: Time, unix_ms: u64, due: &mut DueWork) {
         let output_revision = Arc::clone(&self.output_revision);
-        let expired = self.table.checks().filter(|check| check.expires().is_some_and(|at| at <= now));
-        let expired: Vec<_> = expired.map(|check| Arc::clone(&check.check.id)).collect();
-        for id in expired {
-            let Some(check) = self.table.check_mut(&id) else { continue };
-            let has_changed = check.expire(now, unix_ms, &output_revision);
-            if has_changed && (check.origin == Origin::Client || self.has_data_dir) {
-                // Otherwise a restart would bring the instance of a dead program back for a whole TTL.
-                self.save_revision += 1;
-                self.schedule.save_by(now + SAVE_AFTER);
-            }
+        let expire = |check: &mut CheckState| {
+            check.expires().is_some_and(|at| at <= now).then(|| check.expire(now, unix_ms, &output_revision))
+        };
+        for id in self.table.deadlines().due(now) {
+            let Some(has_changed) = self.table.update_check(&id, expire).flatten() else { continue };
             let of = self.count_result(&id, Level::Critical);
+            if has_changed {
+                // Otherwise a restart would bring the instance of a dead program back for a whole TTL.
+                self.note_new_level(&id, of.as_ref(), now);
+            }
             self.stats.level_changes += u64::from(has_changed);
             self.stats.ttl_expired += 1;
             due.has_changed |= has_changed;
@@ -657,9 +715,7 @@ impl LocalServicesState {
     pub(super) fn next_due(&mut self, now: Time, unix_ms: u64) -> Option<Time> {
         let end = self.maintenance.next_end_ms();
         let end = end.map(|end| now + Duration::from_millis(end.saturating_sub(unix_ms)));
-        let expire = self.table.checks().filter_map(CheckState::expires).min();
-        let deregister = self.table.instances().values().filter_map(RegisteredInstance::deregister_at).min();
-        self.schedule.find_next(end.into_iter().chain(expire).chain(deregister))
+        self.schedule.find_next(end.into_iter().chain(self.table.deadlines().next()))
     }
 
     fn limit(&mut self, what: &'static str, count: usize, limit: usize) -> Result<(), LocalServiceError> {
@@ -700,6 +756,10 @@ mod tests {
         state.register(offer(id, checks), ExistingInstance::KeepChecks, NOW, 1).map(drop)
     }
 
+    fn serial_of(state: &LocalServicesState, id: &str) -> u64 {
+        state.table.check(id).expect("it is there").serial
+    }
+
     fn level(state: &LocalServicesState, id: &str) -> Level {
         state.check(id, NOW).expect("it is there").level
     }
@@ -710,9 +770,9 @@ mod tests {
         for n in 0..LOCAL_INSTANCES_MAX {
             put(&mut state, &n.to_string(), 0).expect("there is room");
         }
-        assert!(matches!(put(&mut state, "more", 0), Err(LocalServiceError::TooMany { count: 4_097, .. })));
+        assert!(matches!(put(&mut state, "more", 0), Err(LocalServiceError::TooMany { count: 19_001, .. })));
         put(&mut state, "0", 1).expect("one that is there may be another");
-        assert_eq!((state.stats().limited, state.stats().instances), (1, 4_096));
+        assert_eq!((state.stats().limited, state.stats().instances), (1, 19_000));
     }
 
     #[test]
@@ -724,7 +784,7 @@ mod tests {
         assert!(matches!(put(&mut state, "more", 1), Err(LocalServiceError::TooMany { what: "checks", .. })));
         assert!(state.add_check(None, Check::tcp("h:1").with_id("more"), Origin::Client, NOW, 1).is_err());
         put(&mut state, "0", CHECKS_MAX).expect("the same checks again");
-        assert_eq!((state.stats().limited, state.stats().checks), (2, 16_384));
+        assert_eq!((state.stats().limited, state.stats().checks), (2, 65_536));
     }
 
     #[test]
@@ -734,16 +794,16 @@ mod tests {
         state.apply_result("service:w", None, CheckOutcome::passing(""), NOW, 2);
         let more = Check::tcp("h:1").with_id("more").with_initial(Level::Warning);
         state.add_check(Some(&Key::from("w")), more, Origin::Program, NOW, 2).expect("there is room");
-        let serial = state.runs()["service:w"].0;
+        let serial = serial_of(&state, "service:w");
         put(&mut state, "w", 1).expect("it is replaced");
         assert_eq!((level(&state, "service:w"), level(&state, "more")), (Level::Passing, Level::Warning));
-        assert_eq!(state.runs()["service:w"].0, serial, "what is the same goes on");
+        assert_eq!(serial_of(&state, "service:w"), serial, "what is the same goes on");
 
         let mut other = offer("w", 0).with_check(Check::ttl(Duration::from_secs(9)));
         other.origin = Origin::Program;
         state.register(other, ExistingInstance::KeepClientChecks, NOW, 3).expect("it is replaced");
         assert_eq!(level(&state, "service:w"), Level::Passing, "of the same kind");
-        assert!(state.runs()["service:w"].0 != serial && state.check("more", NOW).is_none());
+        assert!(serial_of(&state, "service:w") != serial && state.check("more", NOW).is_none());
         state.register(offer("w", 0), ExistingInstance::Replace, NOW, 4).expect("it is replaced");
         assert!(state.checks(NOW).is_empty());
     }
@@ -870,7 +930,7 @@ mod tests {
         state
             .register(offer("w", 0).with_check(Check::tcp("h:1")), ExistingInstance::Refuse, NOW, 1)
             .expect("there is room");
-        let serial = state.runs()["service:w"].0;
+        let serial = serial_of(&state, "service:w");
         assert!(!state.apply_result("service:w", Some(serial + 1), CheckOutcome::passing(""), NOW, 1).has_changed);
         assert!(state.apply_result("service:w", Some(serial), CheckOutcome::passing(""), NOW, 1).has_changed);
     }

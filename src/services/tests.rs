@@ -212,7 +212,7 @@ async fn maintenance_of_a_withdrawn_instance_leaves_nothing_behind() {
     let (offers, _b) = pair().await;
     let id = Key::from("web@a:80");
     soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
-    let turn = offers.shared.registrations.lock().await;
+    let turn = offers.shared.registrations.write().await;
     // Both operations already wait for the lock when it is released, and get it in this order.
     let mut both = std::pin::pin!(async {
         tokio::join!(offers.deregister(&id), offers.set_maintenance(&id, Some(Maintenance::new("late"))))

@@ -299,8 +299,8 @@ impl<'a> Control<'a> {
         if self.offers.instance(&key).is_some() {
             return Ok(key);
         }
-        let all = self.offers.instances();
-        let mut known: Vec<_> = all.iter().take(NAMED_MAX).map(|local| local.instance.id.as_str()).collect();
+        let all = self.offers.first_ids(NAMED_MAX + 1);
+        let mut known: Vec<_> = all.iter().take(NAMED_MAX).map(Key::as_str).collect();
         match all.len() {
             0 => known.push("none"),
             1..=NAMED_MAX => {}

@@ -117,6 +117,7 @@ async fn run_until_left(
         ControlFlow::Continue(ending) => ending,
         ControlFlow::Break(result) => {
             servers.close().await;
+            agent.offers.close_files().await;
             return result;
         }
     };
@@ -132,7 +133,9 @@ async fn run_until_left(
         notify.stopping(limit);
         // The servers close first: once the member has left, its own view lacks the instances that the others keep.
         servers.close().await;
-        return leave_within(limit, restart::leave(&agent.registry, within)).await;
+        let left = leave_within(limit, restart::leave(&agent.registry, within)).await;
+        agent.offers.close_files().await;
+        return left;
     }
     let limit = args.drain_timeout + LEAVE_WAIT_MAX;
     notify.stopping(limit);
@@ -140,6 +143,7 @@ async fn run_until_left(
     let me = OwnMember { peer: agent.registry.peer(), ..me };
     let ended = leave_within(limit, end(args, mode, &agent.registry, &me, output)).await;
     servers.close().await;
+    agent.offers.close_files().await;
     ended
 }
 

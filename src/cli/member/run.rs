@@ -197,6 +197,7 @@ pub(crate) async fn run(
     // If the member was drained, it has left already, and this does nothing.
     leave_without_drain(&agent.registry).await;
     servers.close().await;
+    agent.offers.close_files().await;
     outcome(&agent.registry, status)
 }
 

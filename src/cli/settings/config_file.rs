@@ -17,7 +17,7 @@ use super::setting::{is_boolean, is_list, is_table, key};
 use super::{spec, spelling};
 
 /// Largest size of a configuration file, in bytes. A larger file is refused.
-const FILE_BYTES_MAX: u64 = 1024 * 1024;
+const FILE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 
 /// Largest edit distance from a known key at which an unknown key counts as a misspelling. The error then suggests the
 /// known key.

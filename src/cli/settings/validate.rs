@@ -9,7 +9,7 @@ use tidings::registry::Builder;
 use tidings_agent::dns::DnsServerConfig;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServerConfig;
-use tidings_agent::services::{LocalServiceError, check_definitions};
+use tidings_agent::services::{LOCAL_INSTANCES_MAX, LocalServiceError, check_definitions};
 use tidings_core::settings::estimate::Estimate;
 
 use super::config::is_default;
@@ -19,9 +19,6 @@ use super::spelling::variable;
 use super::tags;
 use crate::cli::Cli;
 use crate::cli::exit::{CliFailure, Exit};
-
-/// The maximum number of services in the settings. More instances can be registered by control commands or over HTTP.
-const SERVICES_MAX: usize = 1_024;
 
 /// Settings that are refused without others, because they would protect or serve nothing.
 const NEEDS: [(&str, &[&str]); 10] = [
@@ -162,8 +159,8 @@ fn has_default_value(entry: &ConfigEntry) -> bool {
 }
 
 fn check_services(args: &NodeArgs) -> Result<(), String> {
-    if args.service.len() > SERVICES_MAX {
-        return Err(format!("{} services in the settings, the limit is {SERVICES_MAX}", args.service.len()));
+    if args.service.len() > LOCAL_INSTANCES_MAX {
+        return Err(format!("{} services in the settings, the limit is {LOCAL_INSTANCES_MAX}", args.service.len()));
     }
     check_definitions(&args.service, &args.name).map_err(|(service, error)| match error {
         LocalServiceError::IdInUse { id } => format!("two services have the id {id:?}; give one of them id=..."),

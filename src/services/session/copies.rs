@@ -162,7 +162,7 @@ impl LocalServicesInner {
     async fn withdraw_replaced(self: Arc<Self>, copies: Vec<Arc<Instance>>) {
         // A member that heard of the withdrawal before the new copy would have no instance for a moment.
         tokio::time::sleep(GOSSIP_WAIT).await;
-        let mut guards = self.registrations.lock().await;
+        let mut guards = self.registrations.write().await;
         for copy in copies {
             let is_back = |entry: &RegisteredInstance| {
                 entry.stated.registered_at != copy.registered_at

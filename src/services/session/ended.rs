@@ -12,7 +12,7 @@ use tidings_core::records::Key;
 use tidings_core::view::ServiceInstance;
 
 /// Maximum number of ended registrations that an agent remembers.
-const ENDED_REGISTRATIONS_MAX: usize = 16_384;
+const ENDED_REGISTRATIONS_MAX: usize = 32_768;
 
 /// One registration by a client. It stays the same one when an agent takes it over.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -33,7 +33,8 @@ pub(super) struct SessionIndex {
     reader: ViewReader,
     me: NodeId,
     terms_of: TermsReader,
-    instances: BTreeMap<SessionId, Vec<SessionInstance>>,
+    /// By session, and then by service.
+    instances: BTreeMap<SessionId, BTreeMap<Arc<str>, Vec<SessionInstance>>>,
     by_service: BTreeMap<Arc<str>, BTreeSet<SessionId>>,
 }
 
@@ -51,7 +52,7 @@ impl SessionIndex {
     }
 
     pub(super) fn of(&self, id: SessionId) -> impl Iterator<Item = &SessionInstance> {
-        self.instances.get(&id).into_iter().flatten()
+        self.instances.get(&id).into_iter().flat_map(BTreeMap::values).flatten()
     }
 
     /// Reads the services that have changed. Returns the sessions that have instances in them.
@@ -67,7 +68,7 @@ impl SessionIndex {
     fn remove(&mut self, service: &str) {
         for id in self.by_service.remove(service).unwrap_or_default() {
             let instances = self.instances.entry(id).or_default();
-            instances.retain(|one| *one.copy.instance.service != *service);
+            instances.remove(service);
             if instances.is_empty() {
                 self.instances.remove(&id);
             }
@@ -80,7 +81,8 @@ impl SessionIndex {
         for copy in service.all() {
             let Some(terms) = (self.terms_of)(&copy.instance) else { continue };
             let holder = copy.member.peer.id;
-            self.instances.entry(terms.id).or_default().push(SessionInstance {
+            let of_session = self.instances.entry(terms.id).or_default();
+            of_session.entry(Arc::clone(service.name())).or_default().push(SessionInstance {
                 copy: copy.clone(),
                 terms,
                 is_here: holder == self.me,

@@ -28,7 +28,7 @@ use crate::catalog::changes::{Changes, Topic};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// Maximum number of sessions of one protocol at one agent.
-pub(crate) const SESSIONS_MAX: usize = 16_384;
+pub(crate) const SESSIONS_MAX: usize = 32_768;
 
 /// The id of a session. Its protocol chooses it, for the whole cluster.
 pub(crate) type SessionId = i64;
