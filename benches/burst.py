@@ -1,0 +1,118 @@
+#!/usr/bin/env python3
+"""Measures a burst of registrations from 64 clients at one agent with a data directory, beside as many puts at etcd.
+
+    benches/burst.py TIDINGS ETCD
+
+Each instance has a TTL check, and a service has 50. The table has the medians of three runs. The written bytes include
+the answers to the clients. The data directories are below TMPDIR, which should be on a disk.
+
+Needs Linux, ip (iproute2), Go with Debian's golang-etcd-server-dev, and the right to make a network namespace, in which
+everything runs. docs/performance.md has the results.
+"""
+
+import argparse
+import contextlib
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+from typing import NamedTuple
+
+FEW, MANY = 1_900, 19_000
+ADDRESS = "127.0.0.1:8500"
+PATIENCE_S = 60
+# Work that a server puts off until after its answers counts too.
+SETTLE_S = 1
+
+
+class Figures(NamedTuple):
+    seconds: float
+    processor_s: float
+    written_mb: float
+    clients_processor_s: float
+
+
+def command(kind: str, program: str, folder: str) -> list[str]:
+    if kind == "tidings":
+        options = f"node --name a --cluster burst --bind 127.0.0.1:7900 --http {ADDRESS}"
+    else:
+        clients = f"--listen-client-urls http://{ADDRESS} --advertise-client-urls http://{ADDRESS}"
+        options = f"--listen-peer-urls http://127.0.0.1:7900 {clients}"
+    return [program, *options.split(), "--data-dir", f"{folder}/data"]
+
+
+def wait_until_ready(kind: str) -> None:
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    url = f"http://{ADDRESS}/{'readyz' if kind == 'tidings' else 'health'}"
+    for _ in range(PATIENCE_S * 10):
+        with contextlib.suppress(OSError), opener.open(url, timeout=PATIENCE_S):
+            return
+        time.sleep(0.1)
+    sys.exit(f"{kind} does not get ready")
+
+
+def processor_s(pid: int) -> float:
+    threads = Path(f"/proc/{pid}/task").iterdir()
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
+
+
+def written_mb(pid: int) -> float:
+    counters = dict(line.split(": ") for line in Path(f"/proc/{pid}/io").read_text().splitlines())
+    return int(counters["wchar"]) / 1e6
+
+
+def burst(kind: str, program: str, clients: str, count: int) -> Figures:
+    with tempfile.TemporaryDirectory() as folder:
+        quiet = subprocess.DEVNULL
+        server = subprocess.Popen(command(kind, program, folder), stdin=quiet, stdout=quiet, stderr=quiet)
+        try:
+            wait_until_ready(kind)
+            used, written = processor_s(server.pid), written_mb(server.pid)
+            printed = subprocess.check_output([clients, kind, ADDRESS, str(count)], env={})
+            seconds, of_clients = map(float, printed.split())
+            time.sleep(SETTLE_S)
+            return Figures(seconds, processor_s(server.pid) - used, written_mb(server.pid) - written, of_clients)
+        finally:
+            server.kill()
+            server.wait()
+
+
+def build_clients(folder: str) -> str:
+    environment = {**os.environ, "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "CGO_ENABLED": "0"}
+    source = Path(__file__).resolve().parent / "burst_clients"
+    subprocess.run(["go", "build", "-o", f"{folder}/clients"], cwd=source, env=environment, check=True)
+    return f"{folder}/clients"
+
+
+def compare(tidings: str, etcd: str, clients: str, runs: int) -> None:
+    cases = [("tidings", tidings, FEW), ("tidings", tidings, MANY), ("etcd", etcd, MANY)]
+    rounds = [[burst(kind, program, clients, count) for kind, program, count in cases] for _ in range(runs)]
+    medians = [Figures(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
+    print("| | seconds | processor seconds | MB written | processor seconds of the clients |\n|---|---|---|---|---|")
+    for (kind, _, count), figures in zip(cases, medians):
+        print(f"| {kind}, {count:,} | {' | '.join(f'{figure:,.2f}' for figure in figures)} |")
+    few, many, _ = medians
+    print(f"\n{MANY // FEW} times the registrations cost {many.processor_s / few.processor_s:.1f} times", end=" ")
+    print(f"the processor time, and {many.written_mb / few.written_mb:.1f} times the bytes.")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("tidings")
+    parser.add_argument("etcd")
+    parser.add_argument("--runs", type=int, default=3)
+    arguments = parser.parse_args()
+    if "BURST_ISOLATED" not in os.environ:
+        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
+        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "BURST_ISOLATED": "1"})
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    with tempfile.TemporaryDirectory() as folder:
+        compare(arguments.tidings, arguments.etcd, build_clients(folder), arguments.runs)
+
+
+if __name__ == "__main__":
+    main()
