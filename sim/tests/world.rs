@@ -1,10 +1,11 @@
 //! The simulated world: faults take effect, and the same seed gives the same run.
 
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::time::Duration;
 
 use tidings_core::effect::UnconfirmedReason;
-use tidings_core::node::Tuning;
+use tidings_core::node::{Node, Tuning};
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::{KeepReason, LookupError, ViewReader};
 use tidings_sim::experiment::{self, Measurement};
@@ -295,4 +296,107 @@ fn a_member_behind_a_flapping_link_returns_once_and_then_stays_unreachable() {
         changes_until.push(seen.status.incarnation);
     }
     assert!(changes_until[20..].iter().all(|changes| *changes == 3), "{changes_until:?}");
+}
+
+/// Registers `count` instances at each of the `owners` in one moment. Each has `meta_bytes` of metadata.
+fn register_many(world: &mut World, owners: Range<HostIndex>, count: usize, meta_bytes: usize) {
+    for host in owners {
+        for n in 0..count {
+            let instance = instance("web").with_id(&format!("{host}-{n}")).with_meta("m", "x".repeat(meta_bytes));
+            world.register(host, instance).expect("it is within the limits");
+        }
+    }
+}
+
+/// Runs `change`, and then until the views are settled. Returns how long that took, and the bytes that all hosts sent
+/// until a second later.
+fn cost_of(world: &mut World, change: impl FnOnce(&mut World)) -> (Duration, f64) {
+    let (began, before) = (world.now(), world.traffic().bytes());
+    change(world);
+    let end = world.run_until_settled(Duration::from_secs(60)).unwrap_or_else(|| panic!("{:?}", check::settled(world)));
+    world.run_for(Duration::from_secs(1));
+    (end.since(began), (world.traffic().bytes() - before) as f64)
+}
+
+/// The bytes of one copy of all records, which is what a join costs.
+fn one_copy(world: &mut World) -> f64 {
+    cost_of(world, |world| _ = world.add_node(&[0])).1
+}
+
+#[test]
+fn a_burst_of_registrations_costs_each_member_little_more_than_one_copy() {
+    let mut world = world(SEED, 25);
+    let (took, bytes) = cost_of(&mut world, |world| register_many(world, 0..4, 1_000, 200));
+    let owner_bytes = (0..4).map(|host| world.traffic_of(host).bytes()).max().expect("there are owners") as f64;
+    let copy = one_copy(&mut world);
+    let copies = bytes / 24.0 / copy;
+    println!("{took:?}, {:.0} bytes and {copies:.2} copies for each member", bytes / 24.0);
+    assert!(copies < 1.4 && took < Duration::from_millis(1_500), "{copies} copies in {took:?}");
+    assert!(owner_bytes < 8.0 * copy, "an owner serves few members: {owner_bytes} of {copy} bytes");
+}
+
+#[test]
+fn a_healed_partition_costs_each_member_little_more_than_one_copy() {
+    let mut world = world(SEED, 12);
+    world.partition(&[(0..6).collect(), (6..12).collect()]);
+    world.run_for(Duration::from_secs(5));
+    register_many(&mut world, 4..8, 500, 600);
+    world.run_for(Duration::from_secs(10));
+    let (took, bytes) = cost_of(&mut world, World::end_partition);
+    // Each member lacks half of the records.
+    let copies = bytes / 6.0 / one_copy(&mut world);
+    println!("{took:?}, {copies:.2} copies for each member");
+    assert!(copies < 1.4 && took < Duration::from_secs(10), "{copies} copies in {took:?}");
+}
+
+#[test]
+fn a_drain_of_many_instances_is_confirmed_after_little_more_than_one_copy() {
+    let mut world = world(SEED, 12);
+    cost_of(&mut world, |world| register_many(world, 3..4, 2_000, 200));
+    let copy = one_copy(&mut world);
+    let before = world.traffic().bytes();
+    world.drain(3, Duration::from_secs(5)).expect("it runs");
+    world.run_until_cond(Duration::from_secs(6), |world| !world.drains().is_empty()).expect("a drain ends");
+    let copies = (world.traffic().bytes() - before) as f64 / 12.0 / copy;
+    println!("{:?}, {copies:.2} copies for each member", world.drains()[0].took);
+    assert_eq!(world.drains()[0].confirmations.confirmed, 12);
+    assert!(copies < 2.0, "{copies} copies");
+}
+
+#[test]
+fn steady_changes_and_a_single_one_during_a_burst_do_not_wait_for_a_batch() {
+    let mut world = world(SEED, 12);
+    let is_everywhere = |world: &World, name: &str| {
+        world.running().all(|(_, node)| node.live_records().iter().any(|(_, key, _)| key.as_str() == name))
+    };
+    for n in 0..300 {
+        world.register(1, instance(&format!("steady-{n}"))).expect("it runs");
+        world.run_for(Duration::from_micros(2_500));
+    }
+    world.run_for(Duration::from_millis(20));
+    assert!(is_everywhere(&world, "steady-299"));
+    register_many(&mut world, 2..3, 500, 0);
+    world.run_for(Duration::from_millis(150));
+    world.register(3, instance("single")).expect("it runs");
+    world.run_for(Duration::from_millis(20));
+    assert!(is_everywhere(&world, "single"));
+}
+
+#[test]
+fn a_join_of_many_pages_is_complete_when_it_is_ready_and_spares_the_seed() {
+    let mut world = world(SEED, 12);
+    // The records of each owner fill more than two pages.
+    cost_of(&mut world, |world| register_many(world, 1..5, 60, 40_000));
+    let (seed_before, before) = (world.traffic_of(0).bytes(), world.traffic().bytes());
+    for _ in 0..4 {
+        let all = world.node(0).expect("it runs").digest().live_records + 1;
+        let host = world.add_node(&[0]);
+        let is_ready = |world: &World| world.node(host).and_then(|node| node.as_tidings()).is_some_and(Node::is_ready);
+        world.run_until_cond(Duration::from_secs(5), is_ready).expect("it joins");
+        assert_eq!(world.node(host).expect("it runs").digest().live_records, all);
+        world.run_for(Duration::from_secs(1));
+    }
+    let seed_share = (world.traffic_of(0).bytes() - seed_before) as f64 / (world.traffic().bytes() - before) as f64;
+    println!("the seed sent {seed_share:.2} of all bytes");
+    assert!(seed_share < 0.5, "{seed_share}");
 }

@@ -129,7 +129,9 @@ impl Node {
                         self.counters.changes_limited += 1;
                         continue;
                     }
+                    let rumor = (record.owner, record.version);
                     self.store_record(now, record, Some(until), Some(sender), out);
+                    self.note_backlog(now, rumor, sender.id, until);
                 }
                 Ok(())
             }
@@ -174,6 +176,9 @@ impl Node {
         let ours = self.fingerprints(false);
         let (told, own) = ((theirs.records, theirs.members), (ours.records, ours.members));
         self.note_fingerprints(sender.id, theirs);
+        if theirs.records == ours.records {
+            self.notices.confirm_bulk(sender.id);
+        }
         if told == own {
             self.counters.fingerprints_equal += 1;
         } else {

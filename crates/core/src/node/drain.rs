@@ -12,6 +12,7 @@ use std::time::Duration;
 use super::Node;
 use crate::effect::{DeliveryResult, Event, InputError, Outbox, UnconfirmedMember, UnconfirmedReason};
 use crate::membership::{MemberState, NodeId, Peer};
+use crate::records::batch::BULK_MIN;
 use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
 use crate::time::Time;
 use crate::wire::{NOTICE_RECORDS_BYTES_MAX, Record, RecordBody, WireError, encode_instance};
@@ -76,6 +77,14 @@ impl Notices {
     /// When [`Node::repeat_notices`] must be called next.
     pub(super) fn next_wake(&self) -> Option<Time> {
         self.current.iter().map(|notice| notice.next_at.min(notice.until)).min()
+    }
+
+    /// Notes that a member has the same records as this one. It has fetched those of a long notice over a stream, so
+    /// it need not get them again, one datagram after the other.
+    pub(super) fn confirm_bulk(&mut self, member: NodeId) {
+        for notice in self.current.iter_mut().filter(|notice| notice.datagrams.len() as u64 >= BULK_MIN) {
+            notice.confirmed += usize::from(notice.waiting.remove(&member).is_some());
+        }
     }
 
     /// Stops sending the present notices.
@@ -313,7 +322,9 @@ impl Node {
             if self.exceeds_change_limit(now, &record) {
                 self.counters.changes_limited += 1;
             } else {
-                self.store_record(now, record, Some(0), Some(sender), out);
+                // Bulk is not passed on, because the other members fetch it.
+                let is_bulk = self.backlogs.covers(owner.id, &self.table);
+                self.store_record(now, record, (!is_bulk).then_some(0), Some(sender), out);
             }
             let is_over = self.table.epoch(owner.id).is_some_and(|epoch| epoch > owner.epoch);
             is_known &= is_over || self.table.version(owner, &key) >= version;

@@ -14,11 +14,13 @@ use super::responder::Responder;
 use crate::effect::{InputError, Outbox, StreamFailure, StreamReply, StreamRequest};
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{MemberState, NodeId, Peer};
-use crate::records::anti_entropy::{AntiEntropyStep, GAP_MAX, ROUNDS_MAX, plan_exchange};
+use crate::records::anti_entropy::{
+    AntiEntropyStep, DELTA_BYTES_MAX, GAP_MAX, PAGE_BYTES_MAX, ROUNDS_MAX, delta_bytes, is_bulk, plan_exchange,
+};
 use crate::time::Time;
 use crate::wire::{
     Delta, DeltaRequest, FrameRequest, FrameResponse, ListedMember, ListedState, OwnerDigest, Record, RecordBody,
-    content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
+    WIRE_OLDEST, content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
 };
 
 /// If anti-entropy brings at most this many records, they are also passed on as rumors. Otherwise the other members get
@@ -85,7 +87,7 @@ impl Node {
         }
     }
 
-    fn present(&self, id: NodeId) -> Option<Peer> {
+    pub(super) fn present(&self, id: NodeId) -> Option<Peer> {
         self.roster.get(id).filter(|entry| entry.state.is_present()).map(|entry| entry.peer)
     }
 
@@ -94,6 +96,8 @@ impl Node {
     pub(super) fn request_missing_records(&mut self, now: Time, out: &mut Outbox) {
         let before = Time::from_nanos(now.as_nanos().saturating_sub(GAP_MAX.as_nanos() as u64));
         let mut gaps: Vec<_> = self.table.gaps(before).collect();
+        let requested = self.requests.wanted_owners();
+        gaps.retain(|id| !requested.contains(id) && !self.backlogs.covers(*id, &self.table));
         if gaps.len() > REPAIRS_MAX {
             // Choose owners at random. Otherwise owners whose missing records cannot be found would keep the other
             // owners waiting.
@@ -101,7 +105,7 @@ impl Node {
             gaps.rotate_left(first);
             gaps.truncate(REPAIRS_MAX);
         }
-        if gaps.is_empty() || self.requests.is_repairing() {
+        if gaps.is_empty() || self.requests.is_repairing() || self.requests.is_pulling() {
             return;
         }
         for id in gaps {
@@ -126,11 +130,16 @@ impl Node {
         let above: Vec<_> = want.iter().copied().filter(|want| want.id == with.id && !want.whole).collect();
         let ask = FrameRequest::Trade {
             asker: self.peer(),
-            want,
-            give: self.responder().deltas(&above),
+            want: want.clone(),
+            give: self.responder().deltas(&above, PAGE_BYTES_MAX),
             members: Vec::new(),
         };
-        self.send_request(with, &ask, OpenRequest::Repair { with, rounds }, out);
+        self.send_request(with, &ask, OpenRequest::Repair { with, want, rounds }, out);
+    }
+
+    /// A request that only asks for records.
+    pub(super) fn ask_for(&self, want: &[DeltaRequest]) -> FrameRequest {
+        FrameRequest::Trade { asker: self.peer(), want: want.to_vec(), give: Vec::new(), members: Vec::new() }
     }
 
     /// Requests the content of a large record, unless that is under way already.
@@ -226,13 +235,26 @@ impl Node {
                 if let Some(known) = own.map(|want| want.since).max() {
                     self.on_own_version(now, known, out);
                 }
-                FrameResponse::Traded { deltas: self.responder().deltas(&want) }
+                FrameResponse::Traded { deltas: self.wanted_deltas(now, &asker, want) }
             }
             FrameRequest::Content { asker, owner, key, version } => {
                 self.add_requester(now, from, asker, out);
                 self.responder().content(owner, &key, version)
             }
         }
+    }
+
+    /// A page of the records that `asker` wants.
+    fn wanted_deltas(&mut self, now: Time, asker: &Peer, mut want: Vec<DeltaRequest>) -> Vec<Delta> {
+        if self.common_wire_version(asker) > WIRE_OLDEST {
+            return self.responder().deltas(&want, PAGE_BYTES_MAX);
+        }
+        let wants_bulk = want.iter().any(|want| is_bulk(&self.table, want));
+        if wants_bulk && !self.limits.take_version_1_page(now, self.table.live_len()) {
+            want.retain(|want| !is_bulk(&self.table, want));
+        }
+        // A member of wire version 1 does not ask again for the owners that did not fit, so it gets large pages.
+        self.responder().deltas(&want, DELTA_BYTES_MAX)
     }
 
     fn responder(&self) -> Responder<'_> {
@@ -279,29 +301,35 @@ impl Node {
                     self.add_reported(now, teller, true, out);
                 }
                 self.handle_member_list(now, &members, with, out);
-                let rest = rest.into_iter().chain(remaining_wants(&deltas)).collect();
+                let rest = rest.into_iter().chain(remaining_wants(&[], &deltas)).collect();
                 self.take_page(now, with, deltas, out);
                 self.after_page(now, with, is_ready, rest, after, out);
             }
-            (OpenRequest::PullRest { with, rounds }, Some(FrameResponse::Traded { deltas })) => {
-                let rest = remaining_wants(&deltas);
-                self.take_page(now, with, deltas, out);
-                self.pull_rest(now, with, rest, rounds + 1, out);
+            (OpenRequest::PullRest { with, want, rounds }, Some(FrameResponse::Traded { deltas })) => {
+                let rest = remaining_wants(&want, &deltas);
+                let brought = self.take_page(now, with, deltas, out);
+                self.pull_rest(now, with, rest, next_round(rounds, brought), out);
             }
             (OpenRequest::Pull { .. } | OpenRequest::PullRest { .. }, _) => self.pull_later(now),
             (OpenRequest::Compare { with, salt }, Some(FrameResponse::Differs { buckets, digests, members })) => {
                 self.on_differences(now, with, salt, buckets, &digests, members, out);
             }
-            (OpenRequest::Exchange { with, rounds, brought }, Some(FrameResponse::Traded { deltas })) => {
-                self.on_trade(now, with, rounds, brought, deltas, out);
+            (OpenRequest::Exchange { with, want, rounds, brought }, Some(FrameResponse::Traded { deltas })) => {
+                let rest = remaining_wants(&want, &deltas);
+                let is_new = self.take_deltas(now, deltas, with, out);
+                self.exchange_rest(now, with, rest, next_round(rounds, is_new), brought || is_new, out);
             }
-            (OpenRequest::Repair { with, rounds }, Some(FrameResponse::Traded { deltas })) => {
-                let rest = remaining_wants(&deltas);
-                self.take_deltas(now, deltas, with, out);
-                if !rest.is_empty() && rounds < ROUNDS_MAX {
-                    self.request_missing_from(with, rest, rounds + 1, out);
+            (OpenRequest::Repair { with, want, rounds }, Some(FrameResponse::Traded { deltas })) => {
+                let rest = remaining_wants(&want, &deltas);
+                let brought = self.take_deltas(now, deltas, with, out);
+                if let Some(rounds) = next_round(rounds, brought).filter(|_| !rest.is_empty()) {
+                    self.request_missing_from(with, rest, rounds, out);
                 }
             }
+            (OpenRequest::Backlog { with, want, rounds }, Some(FrameResponse::Traded { deltas })) => {
+                self.on_backlog_page(now, with, &want, rounds, deltas, out);
+            }
+            (OpenRequest::Backlog { with, .. }, _) => self.on_backlog_failure(now, with),
             (OpenRequest::Repair { .. }, _) => self.counters.anti_entropy_exchanges_failed += 1,
             (OpenRequest::Compare { .. } | OpenRequest::Exchange { .. }, _) => {
                 self.counters.anti_entropy_exchanges_failed += 1;
@@ -349,6 +377,7 @@ impl Node {
                 .is_some_and(|entry| entry.peer.epoch() == digest.owner.epoch && entry.state != MemberState::Left)
         };
         let mut found = plan_exchange(&self.table, digests, &buckets, salt, is_welcome);
+        found.want.retain(|want| !self.backlogs.covers(want.id, &self.table));
         for want in found.disputed.drain(..).take(REPAIRS_MAX) {
             match self.present(want.id) {
                 Some(owner) if owner.id != with.id => self.request_missing_from(owner, vec![want], 0, out),
@@ -361,21 +390,26 @@ impl Node {
             return;
         }
         let brought = !found.give.is_empty();
+        let want = found.want.clone();
         let ask = FrameRequest::Trade { asker: self.peer(), want: found.want, give: found.give, members: listing };
-        if !self.send_request(with, &ask, OpenRequest::Exchange { with, rounds: 0, brought }, out) {
+        if !self.send_request(with, &ask, OpenRequest::Exchange { with, want, rounds: 0, brought }, out) {
             self.end_anti_entropy(now, false);
         }
     }
 
-    fn on_trade(&mut self, now: Time, with: Peer, rounds: u8, brought: bool, deltas: Vec<Delta>, out: &mut Outbox) {
-        let more = remaining_wants(&deltas);
-        let brought = self.take_deltas(now, deltas, with, out) || brought;
-        if more.is_empty() || rounds >= ROUNDS_MAX {
-            self.end_anti_entropy(now, brought);
-            return;
-        }
-        let ask = FrameRequest::Trade { asker: self.peer(), want: more, give: Vec::new(), members: Vec::new() };
-        if !self.send_request(with, &ask, OpenRequest::Exchange { with, rounds: rounds + 1, brought }, out) {
+    /// Requests the records that did not fit into the last answer, or ends the exchange.
+    fn exchange_rest(
+        &mut self,
+        now: Time,
+        with: Peer,
+        want: Vec<DeltaRequest>,
+        rounds: Option<u8>,
+        brought: bool,
+        out: &mut Outbox,
+    ) {
+        let Some(rounds) = rounds.filter(|_| !want.is_empty()) else { return self.end_anti_entropy(now, brought) };
+        let ask = self.ask_for(&want);
+        if !self.send_request(with, &ask, OpenRequest::Exchange { with, want, rounds, brought }, out) {
             self.end_anti_entropy(now, brought);
         }
     }
@@ -410,7 +444,11 @@ impl Node {
         // The member's own record comes first: it may begin a new generation, without which the others are not
         // accepted.
         let (own, others): (Vec<_>, Vec<_>) = delta.records.iter().partition(|record| record.key.is_member());
+        let is_few = delta.records.len() <= SYNCED_RUMORS_MAX;
+        let newest = delta.records.last().map(|record| record.version);
         for record in own.into_iter().chain(others) {
+            // Many records are announced by the newest one, as their owner does it.
+            let until = until.filter(|_| is_few || record.key.is_member() || Some(record.version) == newest);
             match self.store_record(now, record.clone(), until, Some(from), out) {
                 StoreResult::Stored => {
                     self.counters.anti_entropy_records += 1;
@@ -513,8 +551,18 @@ impl Node {
     }
 }
 
-/// Returns the requests for the rest of each delta that was cut off at the size limit.
-fn remaining_wants(deltas: &[Delta]) -> Vec<DeltaRequest> {
+/// Counts the requests in a row that `brought` nothing new; `None` if there were too many to go on.
+pub(super) fn next_round(rounds: u8, brought: bool) -> Option<u8> {
+    if brought { Some(0) } else { (rounds < ROUNDS_MAX).then(|| rounds + 1) }
+}
+
+/// Returns the requests for what did not fit into the answer to `asked`: the rest of each delta that was cut off, and
+/// the owners behind the last delta of a full page.
+pub(super) fn remaining_wants(asked: &[DeltaRequest], deltas: &[Delta]) -> Vec<DeltaRequest> {
+    let Some(last) = deltas.last() else { return Vec::new() };
+    let is_full = last.more || deltas.iter().map(delta_bytes).sum::<usize>() >= PAGE_BYTES_MAX;
+    let answered = asked.iter().rposition(|want| want.id == last.owner.id).filter(|_| is_full);
+    let unanswered = answered.map_or(&[][..], |at| &asked[at + 1..]);
     deltas
         .iter()
         .filter(|delta| delta.more)
@@ -524,5 +572,6 @@ fn remaining_wants(deltas: &[Delta]) -> Vec<DeltaRequest> {
             since: delta.watermark,
             whole: delta.is_whole,
         })
+        .chain(unanswered.iter().copied())
         .collect()
 }

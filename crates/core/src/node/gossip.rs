@@ -264,6 +264,15 @@ impl Node {
         }
     }
 
+    /// Sends the present version of an own record to all members.
+    pub(super) fn gossip_own_record(&mut self, now: Time, key: &Key) {
+        let owner = self.owner();
+        let version = self.table.version(owner, key);
+        if !self.gossip.records.add((owner, key.clone()), version, self.roster.position(), now) {
+            self.counters.rumors_limited += 1;
+        }
+    }
+
     /// Passes a status update on that is new here. `until` ends the part of the ring that gets it.
     pub(super) fn gossip_update(&mut self, now: Time, update: &StatusUpdate, until: u64) {
         if !self.gossip.updates.add((update.subject, update.generation), update.version(), until, now) {

@@ -12,7 +12,7 @@ use crate::effect::{Event, Fatal, Outbox, Warning};
 use crate::membership::join::PresentMembers;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId, Peer};
-use crate::records::anti_entropy::{DELTA_BYTES_MAX, ROUNDS_MAX};
+use crate::records::anti_entropy::DELTA_BYTES_MAX;
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, FrameRequest};
 
@@ -23,12 +23,34 @@ const PULL_AGAIN_AFTER: Duration = Duration::from_millis(150);
 /// got as complete.
 const PULLS_FROM_JOINING_MAX: u32 = 4;
 
+/// How many random members are asked for the next page. Then every second attempt goes to the last source.
+const RANDOM_SOURCES_FIRST: u32 = 3;
+
+/// After this many attempts to get the next page, the pull begins again.
+const PAGE_ATTEMPTS_MAX: u32 = 32;
+
+/// No owner is behind this id, so the page that begins there only tells whether its sender is ready.
+const BEHIND_ALL_OWNERS: NodeId = NodeId(u64::MAX);
+
 /// How long a member without seeds looks for the members that it remembers, before it takes itself to be the first of
 /// its cluster.
 const REMEMBERED_SEARCH: Duration = Duration::from_secs(1);
 
 /// After this many rounds of asking all seeds without an answer, the operator is warned.
 const SEED_ROUNDS_BEFORE_WARNING: u32 = 6;
+
+/// How far a pull of several pages has come. Any member that is ready can send the next page.
+#[derive(Debug)]
+struct PullProgress {
+    /// The owner behind which the next page begins.
+    after: NodeId,
+    /// The records that did not fit into the pages so far.
+    rest: Vec<DeltaRequest>,
+    /// The member that sent the last page. It was ready.
+    source: Peer,
+    /// The attempts to get the next page from another member.
+    attempts: u32,
+}
 
 /// How far this member has come with joining.
 #[derive(Debug)]
@@ -41,6 +63,7 @@ pub(super) struct Joining {
     /// overloaded. A request also tells them about this member. If they first heard of it through gossip, they would
     /// have to ask who it is.
     pull_candidates: Vec<Peer>,
+    progress: Option<PullProgress>,
     /// How often records were fetched from a member that was itself still joining.
     pulls_from_joining: u32,
     /// Whether this member has joined. It is also ready, unless a member with the same name may still answer.
@@ -58,6 +81,7 @@ impl Joining {
             needs_pull: true,
             pull_at: now,
             pull_candidates: Vec::new(),
+            progress: None,
             pulls_from_joining: 0,
             is_joined: false,
             ready_at: None,
@@ -83,11 +107,13 @@ impl Joining {
     /// Makes this member fetch all records from one of `candidates`, beginning with the last.
     pub(super) fn pull_from_any(&mut self, now: Time, candidates: Vec<Peer>) {
         (self.needs_pull, self.pull_at, self.pull_candidates) = (true, now, candidates);
+        self.progress = None;
     }
 
     fn end_pull(&mut self) {
         self.needs_pull = false;
         self.pull_candidates.clear();
+        self.progress = None;
     }
 
     /// Notes that another member has the name of this one.
@@ -141,9 +167,20 @@ impl Node {
         if self.next_pull().is_none_or(|at| now < at) {
             return;
         }
-        if let Some(with) = self.joining.pull_candidates.pop().or_else(|| self.any_member()) {
+        if let Some(progress) = self.joining.progress.take().filter(|progress| progress.attempts < PAGE_ATTEMPTS_MAX) {
+            self.resume_pull(now, progress, out);
+        } else if let Some(with) = self.joining.pull_candidates.pop().or_else(|| self.any_member()) {
             self.pull_from(now, with, out);
         }
+    }
+
+    /// Asks a random member for the next page. While many members join, few are ready, so the last source is asked too.
+    fn resume_pull(&mut self, now: Time, progress: PullProgress, out: &mut Outbox) {
+        let is_random = progress.attempts < RANDOM_SOURCES_FIRST || progress.attempts.is_multiple_of(2);
+        let with = is_random.then(|| self.any_member()).flatten().unwrap_or(progress.source);
+        self.pull_later(now);
+        self.ask_for_page(with, Some(progress.after), progress.rest.clone(), out);
+        self.joining.progress = Some(PullProgress { attempts: progress.attempts + 1, ..progress });
     }
 
     pub(super) fn pull_from(&mut self, now: Time, with: Peer, out: &mut Outbox) {
@@ -166,11 +203,13 @@ impl Node {
     }
 
     /// Stores the records of a page, or some that did not fit into one. They are not passed on, because the other
-    /// members have them.
-    pub(super) fn take_page(&mut self, now: Time, with: Peer, deltas: Vec<Delta>, out: &mut Outbox) {
+    /// members have them. Returns whether any record was new.
+    pub(super) fn take_page(&mut self, now: Time, with: Peer, deltas: Vec<Delta>, out: &mut Outbox) -> bool {
+        let mut brought = false;
         for delta in deltas {
-            self.take_delta(now, delta, None, with, out);
+            brought |= self.take_delta(now, delta, None, with, out);
         }
+        brought
     }
 
     /// Goes on fetching all records when a page has arrived. Requests the next page, which begins behind the owner
@@ -185,8 +224,20 @@ impl Node {
         after: Option<NodeId>,
         out: &mut Outbox,
     ) {
-        if after.is_some() {
-            self.ask_for_page(with, after, rest, out);
+        let is_resumed = self.joining.progress.is_some();
+        if is_resumed && !is_ready {
+            return self.pull_later(now);
+        }
+        if let Some(after) = after {
+            let progress = is_ready.then(|| PullProgress { after, rest: rest.clone(), source: with, attempts: 0 });
+            match progress {
+                // The first page, with the members, usually comes from a seed. The others come from a random member.
+                Some(progress) if !is_resumed => self.resume_pull(now, progress, out),
+                _ => {
+                    self.joining.progress = progress;
+                    self.ask_for_page(with, Some(after), rest, out);
+                }
+            }
             return;
         }
         if !is_ready && self.joining.pulls_from_joining < PULLS_FROM_JOINING_MAX {
@@ -196,17 +247,29 @@ impl Node {
             self.pull_later(now);
             return;
         }
-        self.pull_rest(now, with, rest, 0, out);
+        self.pull_rest(now, with, rest, Some(0), out);
     }
 
-    pub(super) fn pull_rest(&mut self, now: Time, with: Peer, want: Vec<DeltaRequest>, rounds: u8, out: &mut Outbox) {
-        if want.is_empty() || rounds >= ROUNDS_MAX {
+    /// Requests the records that did not fit into the pages. Ends the pull if there are none, or `rounds` is `None`.
+    pub(super) fn pull_rest(
+        &mut self,
+        now: Time,
+        with: Peer,
+        want: Vec<DeltaRequest>,
+        rounds: Option<u8>,
+        out: &mut Outbox,
+    ) {
+        let Some(rounds) = rounds.filter(|_| !want.is_empty()) else {
             self.joining.end_pull();
+            self.announce_own_bulk(now);
             self.become_joined(out);
             return;
+        };
+        if let Some(progress) = &mut self.joining.progress {
+            *progress = PullProgress { after: BEHIND_ALL_OWNERS, rest: want.clone(), source: with, attempts: 0 };
         }
-        let ask = FrameRequest::Trade { asker: self.peer(), want, give: Vec::new(), members: Vec::new() };
-        if !self.send_request(with, &ask, OpenRequest::PullRest { with, rounds }, out) {
+        let ask = self.ask_for(&want);
+        if !self.send_request(with, &ask, OpenRequest::PullRest { with, want, rounds }, out) {
             self.pull_later(now);
         }
     }

@@ -291,6 +291,16 @@ fn record_changes_of_one_member_are_accepted_up_to_a_rate_limit() {
 }
 
 #[test]
+fn members_of_wire_version_1_get_bulk_slowly_if_they_cannot_store_all_records() {
+    let mut limits = InputLimits::new(Time::ZERO);
+    let mut pages_in_a_minute = |records| {
+        let moments = (0..600).map(|tenth| Time::ZERO + Duration::from_millis(100 * tenth));
+        moments.filter(|now| limits.take_version_1_page(*now, records)).count()
+    };
+    assert_eq!([pages_in_a_minute(500_000), pages_in_a_minute(500_001)], [600, 12]);
+}
+
+#[test]
 fn rumors_are_remembered_up_to_a_limit() {
     let mut pressed = NodeUnderTest::with_member();
     for key in 0..RUMORS_MAX as u64 + 10 {

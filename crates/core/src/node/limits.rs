@@ -23,6 +23,13 @@ pub const HELLOS_PER_SECOND: u32 = 2_000;
 /// Rate limit, per second, on refusals sent. Further refusals are counted and not sent.
 pub const REFUSALS_PER_SECOND: u32 = 20;
 
+/// The most records that a member of wire version 1 stores.
+const VERSION_1_RECORDS_MAX: usize = 500_000;
+
+/// Rate limit, per second, on answers with bulk to members of wire version 1, while there are more records than they
+/// store. They drop the excess, and ask for it again without end.
+const VERSION_1_PAGES_PER_SECOND: f64 = 0.2;
+
 /// Limit on the status updates that are disputed while one input is handled. Further ones are ignored; they will arrive
 /// again.
 const DISPUTES_AT_ONCE: u8 = 16;
@@ -36,6 +43,7 @@ const CHANGE_LIMITS_BEFORE_CLEANUP: usize = 64;
 pub(super) struct InputLimits {
     hellos: TokenBucket,
     refusals: TokenBucket,
+    version_1_pages: TokenBucket,
     /// Which warnings the operator got, and when.
     warnings: WarningLimiter,
     /// Rate limits on the record changes of other members, for those that made changes lately.
@@ -51,6 +59,7 @@ impl InputLimits {
         Self {
             hellos: TokenBucket::new(HELLOS_PER_SECOND, HELLOS_PER_SECOND, now),
             refusals: TokenBucket::new(REFUSALS_PER_SECOND, REFUSALS_PER_SECOND, now),
+            version_1_pages: TokenBucket::new(VERSION_1_PAGES_PER_SECOND, 1, now),
             warnings: WarningLimiter::default(),
             changes: BTreeMap::new(),
             changes_cleaned_len: 0,
@@ -71,6 +80,11 @@ impl InputLimits {
     /// Whether another refusal may be sent.
     pub(super) fn take_refusal(&mut self, now: Time) -> bool {
         self.refusals.take(now)
+    }
+
+    /// Whether a member of wire version 1 may get bulk, in a cluster with this many `records`.
+    pub(super) fn take_version_1_page(&mut self, now: Time, records: usize) -> bool {
+        records <= VERSION_1_RECORDS_MAX || self.version_1_pages.take(now)
     }
 
     /// Whether the operator may get a warning about `from`.

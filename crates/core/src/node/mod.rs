@@ -11,13 +11,14 @@
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
-//!   arrive
+//!   arrive; `backlog`: fetching many changes of one owner
 //! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
 //!   theirs
 //! - `reports`: what the program is told about members and instances
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
 //! - `measurement`: round trips and loss, measured on request
 
+mod backlog;
 mod canary;
 mod clock;
 mod config;
@@ -73,6 +74,7 @@ use crate::membership::roster::{self, MEMBER_TOMBSTONE_KEPT, Roster, RosterEntry
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::anti_entropy::AntiEntropy;
+use crate::records::batch::Batch;
 use crate::records::interner::Interner;
 use crate::records::table::{RecordTable, TOMBSTONE_KEPT};
 use crate::records::{Key, Owner, Version};
@@ -80,6 +82,7 @@ use crate::swim::Swim;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
+use backlog::Backlogs;
 pub use canary::CANARIES_MAX;
 use canary::Canaries;
 use clock::NodeClock;
@@ -178,6 +181,8 @@ pub struct Node {
     table: RecordTable,
     orphans: OrphanRecords,
     gossip: Gossip,
+    batch: Batch,
+    backlogs: Backlogs,
     sync: AntiEntropy,
     requests: OpenRequests,
     survey: Option<FingerprintSurvey>,
@@ -226,6 +231,8 @@ impl Node {
             table: RecordTable::new(),
             orphans: OrphanRecords::default(),
             gossip: Gossip::new(now),
+            batch: Batch::new(now),
+            backlogs: Backlogs::new(now),
             sync,
             requests: OpenRequests::default(),
             survey: None,
@@ -351,6 +358,8 @@ impl Node {
             Some(self.sync.next_wake()),
             Some(self.clock.next_housekeeping()),
             self.gossip.next_flush(),
+            self.batch.next_wake(),
+            self.backlogs.next_wake(),
             self.notices.next_wake(),
             self.next_pull(),
             self.measurement.as_ref().and_then(Measurement::next_wake),
@@ -539,6 +548,10 @@ impl Node {
         self.report_forgotten(out);
         self.report_states(now, out);
         self.finish_notices(out);
+        if !self.has_left {
+            self.gossip_batch(now);
+            self.fetch_backlogs(now, out);
+        }
         // Status updates that the rate limit holds back are sent after a later input. There is an input at least every
         // second, because the housekeeping needs a wake-up.
         let has_due = self.gossip.has_due(self.sendable_updates(now)) || self.canaries.has_due();
@@ -569,6 +582,7 @@ impl Node {
         self.end_survey(now);
         self.forget_canaries(now);
         self.reports.note_alive(now);
+        self.backlogs.remove_old(now, &self.table);
         self.request_missing_records(now, out);
     }
 

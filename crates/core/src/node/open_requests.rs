@@ -1,8 +1,8 @@
 //! The open requests to other members, with what is needed to handle their answers.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::membership::Peer;
+use crate::membership::{NodeId, Peer};
 use crate::wire::{DeltaRequest, Record};
 
 /// Limit on open requests to other members. Beyond it, large records wait for anti-entropy.
@@ -14,14 +14,16 @@ pub(super) enum OpenRequest {
     /// Fetches all records, page by page. `rest` lists those that did not fit into the pages.
     Pull { with: Peer, rest: Vec<DeltaRequest> },
     /// Fetches the records that did not fit into the pages of a [`OpenRequest::Pull`].
-    PullRest { with: Peer, rounds: u8 },
+    PullRest { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
     /// Compares the records of both members by their checksums, which depend on `salt`.
     Compare { with: Peer, salt: u64 },
     /// Exchanges the records that a comparison found different. `brought` says whether any of them was new to either
     /// side so far.
-    Exchange { with: Peer, rounds: u8, brought: bool },
+    Exchange { with: Peer, want: Vec<DeltaRequest>, rounds: u8, brought: bool },
     /// Fetches missing records from their owner, or from a member that may have them. Runs beside other anti-entropy.
-    Repair { with: Peer, rounds: u8 },
+    Repair { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
+    /// Fetches bulk that a rumor has announced.
+    Backlog { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
     /// Fetches the content of a large record.
     Content { record: Record, len: u32, hash: u64, until: Option<u64> },
 }
@@ -62,6 +64,15 @@ impl OpenRequests {
     /// Whether missing records are being fetched.
     pub(super) fn is_repairing(&self) -> bool {
         self.by_token.values().any(|open| matches!(open, OpenRequest::Repair { .. }))
+    }
+
+    /// The owners whose records anti-entropy is fetching.
+    pub(super) fn wanted_owners(&self) -> BTreeSet<NodeId> {
+        let wants = self.by_token.values().flat_map(|open| match open {
+            OpenRequest::Exchange { want, .. } | OpenRequest::Repair { want, .. } => want.as_slice(),
+            _ => &[],
+        });
+        wants.map(|want| want.id).collect()
     }
 
     /// Whether the content of `wanted` is being fetched. That record has just arrived again, and `until` ends the part

@@ -7,6 +7,7 @@ use super::Node;
 use crate::effect::{InputError, Outbox, Warning};
 use crate::membership::Peer;
 use crate::rate_limit::TokenBucket;
+use crate::records::batch::BULK_MIN;
 use crate::records::table::{MergeResult, RECORDS_MAX, RECORDS_PER_OWNER_MAX};
 use crate::records::{Instance, Key, MemberRecord, MemberTags, RestartPhase, Version};
 use crate::time::Time;
@@ -174,13 +175,35 @@ impl Node {
         self.counters.own_changes += 1;
         let (record, merge) = self.next_record(now, key, body);
         self.report_change(&record, merge, out);
-        self.gossip_record(now, &record, Some(self.roster.position()));
+        self.gossip_change(now, &record.key);
     }
 
     /// Publishes an own record again, in a new version. The program is not told, because it knows the content already.
     pub(super) fn republish_record(&mut self, now: Time, key: Key, body: RecordBody) {
         let (record, _) = self.next_record(now, key, body);
-        self.gossip_record(now, &record, Some(self.roster.position()));
+        self.gossip_change(now, &record.key);
+    }
+
+    /// Gossips the change of an own record, at once or with the next batch. The member's own record never waits.
+    fn gossip_change(&mut self, now: Time, key: &Key) {
+        if key.is_member() || !self.batch.holds_back(now, key) {
+            self.gossip_own_record(now, key);
+        }
+    }
+
+    /// Gossips the own changes that have waited, if that is due.
+    pub(super) fn gossip_batch(&mut self, now: Time) {
+        for key in self.batch.take_due(now) {
+            self.gossip_own_record(now, &key);
+        }
+    }
+
+    /// Gossips the newest own record again if there are many, because members may have missed them before the join.
+    pub(super) fn announce_own_bulk(&mut self, now: Time) {
+        let has_bulk = self.table.live_count(self.config.id) as u64 > BULK_MIN;
+        if let Some((key, ..)) = self.own_records.last_change.clone().filter(|_| has_bulk) {
+            self.gossip_own_record(now, &key);
+        }
     }
 
     fn next_record(&mut self, now: Time, key: Key, body: RecordBody) -> (Record, MergeResult) {

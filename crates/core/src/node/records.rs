@@ -148,6 +148,8 @@ impl Node {
         self.gossip_record(now, &record, until);
         if record.key.is_member() {
             self.report_member(now, record.owner.id, out);
+        } else if self.is_ready() {
+            self.batch.count_change(now);
         }
         self.ask_down_member(now, record.owner.id);
         StoreResult::Stored

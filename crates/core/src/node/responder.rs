@@ -97,16 +97,15 @@ impl Responder<'_> {
         FrameResponse::Differs { buckets: buckets.into_iter().collect(), digests, members }
     }
 
-    /// The records that another member wants, as many as fit.
-    pub(super) fn deltas(&self, wants: &[DeltaRequest]) -> Vec<Delta> {
+    /// The records that another member wants, as many as fit into `room` bytes.
+    pub(super) fn deltas(&self, wants: &[DeltaRequest], mut room: usize) -> Vec<Delta> {
         let mut deltas = Vec::new();
-        let mut room = DELTA_BYTES_MAX;
         for want in wants {
             if room == 0 {
                 break;
             }
             if let Some(delta) = self.table.delta(want.id, want.epoch, want.since, want.whole, room) {
-                room = room.saturating_sub(delta_bytes(&delta));
+                room = if delta.more { 0 } else { room.saturating_sub(delta_bytes(&delta)) };
                 deltas.push(delta);
             }
         }

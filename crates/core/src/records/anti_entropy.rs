@@ -9,6 +9,7 @@ use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::membership::NodeId;
+use crate::records::batch::BULK_MIN;
 use crate::records::table::{RecordTable, record_bytes};
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, OwnerDigest};
@@ -39,7 +40,11 @@ pub(crate) const BACKSTOP_EVERY: Duration = Duration::from_secs(300);
 /// The most bytes of records in one request or response. The limit of a frame leaves room for everything else.
 pub(crate) const DELTA_BYTES_MAX: usize = 1024 * 1024;
 
-/// The most requests in one exchange.
+/// The most bytes of records in the answer to a request for some owners. A member handles nothing else while it stores
+/// them, not even a probe, so these are only some hundred records.
+pub(crate) const PAGE_BYTES_MAX: usize = 128 * 1024;
+
+/// The most requests in a row that bring nothing new, before an exchange ends.
 pub(crate) const ROUNDS_MAX: u8 = 64;
 
 /// A difference between the fingerprints of two members. Rumors that are on their way may still resolve it.
@@ -203,7 +208,8 @@ pub(crate) fn plan_exchange(
     let mut exchange = Exchange::default();
     let mut room = DELTA_BYTES_MAX;
     let mut give = |exchange: &mut Exchange, id, epoch, since, whole| {
-        if room == 0 {
+        // The other member fetches bulk itself. Otherwise several members would send it the same records.
+        if room == 0 || is_bulk(table, &DeltaRequest { id, epoch, since, whole }) {
             return;
         }
         if let Some(delta) = table.delta(id, epoch, since, whole, room) {
@@ -241,6 +247,13 @@ pub(crate) fn plan_exchange(
         }
     }
     exchange
+}
+
+/// Whether a request is for many changes of an owner with many records.
+pub(crate) fn is_bulk(table: &RecordTable, want: &DeltaRequest) -> bool {
+    let Some(ours) = table.digest(want.id, 0) else { return false };
+    let since = if ours.owner.epoch == want.epoch { want.since } else { 0 };
+    ours.watermark.saturating_sub(since).min(table.live_count(want.id) as u64) >= BULK_MIN
 }
 
 /// The approximate size of a delta in bytes.
@@ -360,6 +373,15 @@ mod tests {
         assert_eq!(wants, [(2, 1), (4, 0)]);
         let gives: Vec<_> = found.give.iter().map(|delta| (delta.owner.id.0, delta.records.len())).collect();
         assert_eq!(gives, [(1, 1), (3, 1)]);
+    }
+
+    #[test]
+    fn bulk_is_requested_but_not_sent_unasked() {
+        let many: Vec<_> = (1..=BULK_MIN).map(|version| (1, version)).collect();
+        let (ahead, behind) = (table(&many), table(&[]));
+        let all: BTreeSet<_> = (0..=255).collect();
+        assert!(plan_exchange(&ahead, &behind.digests(0, |_| true), &all, 0, |_| true).give.is_empty());
+        assert_eq!(plan_exchange(&behind, &ahead.digests(0, |_| true), &all, 0, |_| true).want.len(), 1);
     }
 
     #[test]

@@ -35,6 +35,12 @@ impl KnownVersions {
         self.gap.as_ref().and_then(|gap| gap.above.last()).copied().unwrap_or(0).max(self.watermark)
     }
 
+    /// How many versions up to `version` are missing at least.
+    pub(super) fn missing_up_to(&self, version: Version) -> u64 {
+        let above = self.gap.as_ref().map_or(0, |gap| gap.above.len());
+        version.saturating_sub(self.watermark + above as u64)
+    }
+
     /// Since when a version below the highest one is missing; `None` if none is.
     pub(super) fn missing_since(&self) -> Option<Time> {
         self.gap.as_ref().map(|gap| gap.since)

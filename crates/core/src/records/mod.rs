@@ -2,6 +2,7 @@
 //! types in this file do not depend on the wire format, nor on how records spread.
 
 pub(crate) mod anti_entropy;
+pub(crate) mod batch;
 mod endpoint;
 mod instance;
 mod instance_error;

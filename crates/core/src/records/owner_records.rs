@@ -42,10 +42,13 @@ pub(super) struct LiveTotals {
     pub(super) sum: u64,
 }
 
+/// The approximate size of a record without its key, proof and content.
+const RECORD_HEAD_BYTES: usize = 48;
+
 /// The approximate size of a record in a stream frame, in bytes.
 pub(crate) fn record_bytes(record: &Record) -> usize {
     let body = if let RecordBody::Live(bytes) = &record.body { bytes.len() } else { 0 };
-    48 + record.key.as_str().len() + record.proof.0.len() + body
+    RECORD_HEAD_BYTES + record.key.as_str().len() + record.proof.0.len() + body
 }
 
 impl OwnerRecords {
@@ -74,6 +77,10 @@ impl OwnerRecords {
     /// Since when a version is missing; `None` if none is.
     pub(super) fn missing_since(&self) -> Option<Time> {
         self.versions.missing_since()
+    }
+
+    pub(super) fn missing_up_to(&self, version: Version) -> u64 {
+        self.versions.missing_up_to(version)
     }
 
     fn find(&self, key: &Key) -> Result<usize, usize> {
@@ -228,20 +235,30 @@ impl OwnerRecords {
         let starts_over = epoch < self.epoch || (since < self.floor && !whole);
         let is_whole = whole || starts_over;
         let since = if starts_over { 0 } else { since };
+        if !is_whole && self.versions.highest() <= since && self.missing_since().is_none() {
+            return None;
+        }
         let mut newer: Vec<_> = self
             .entries
             .iter()
             .filter(|held| held.version > since)
             .filter(|held| !is_whole || !held.is_gone())
+            .map(|held| (held.version, held))
             .collect();
-        newer.sort_by_key(|held| held.version);
+        // Only the records that may fit are sorted, and one more to see that the delta is cut off.
+        let fitting = bytes_max / RECORD_HEAD_BYTES + 2;
+        if newer.len() > fitting {
+            newer.select_nth_unstable_by_key(fitting, |(version, _)| *version);
+            newer.truncate(fitting);
+        }
+        newer.sort_by_key(|(version, _)| *version);
         let owner = Owner { id, epoch: self.epoch };
         // If the asking member is ahead of this member's watermark, it misses nothing up to `since`, and the delta must
         // not claim more than that.
         let watermark = self.versions.watermark().max(since);
         let mut delta = Delta { owner, since, watermark, is_whole, more: false, records: Vec::new() };
         let mut bytes = 0;
-        for held in newer {
+        for (_, held) in newer {
             let body = match &held.body {
                 StoredBody::Live { bytes, .. } => RecordBody::Live(Bytes::copy_from_slice(bytes)),
                 StoredBody::Gone { .. } => RecordBody::Gone,

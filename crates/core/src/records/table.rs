@@ -28,7 +28,7 @@ use crate::wire::{BodyRef, Delta, OwnerDigest, Proof, Record, RecordBody, conten
 pub const RECORDS_PER_OWNER_MAX: usize = 20_000;
 
 /// The most records of all owners together, tombstones included. Further ones are dropped and counted.
-pub const RECORDS_MAX: usize = 500_000;
+pub const RECORDS_MAX: usize = 2_000_000;
 
 /// How long a tombstone is kept.
 pub const TOMBSTONE_KEPT: Duration = Duration::from_secs(300);
@@ -356,6 +356,11 @@ impl RecordTable {
         self.owners.get(id).map_or(0, OwnerRecords::floor)
     }
 
+    /// How many versions of an owner up to `version` are missing at least; 0 if this start of it is not known.
+    pub(crate) fn missing_up_to(&self, owner: Owner, version: Version) -> u64 {
+        self.of_start(owner).map_or(0, |owned| owned.missing_up_to(version))
+    }
+
     /// The digest of one owner, even if the owner is down.
     pub(crate) fn digest(&self, id: NodeId, salt: u64) -> Option<OwnerDigest> {
         self.owners.get(id).map(|owned| owned.digest(id, salt))
@@ -594,7 +599,7 @@ mod tests {
         assert!(matches!(table.merge(&live("0", 1), Time::ZERO), MergeResult::Known), "it stays withdrawn");
     }
 
-    /// Fills the table with half a million records. Each owner has as many as one owner may have.
+    /// Fills the table with two million records. Each owner has as many as one owner may have.
     #[test]
     fn records_of_all_members_have_a_limit_and_members_themselves_still_fit() {
         let mut table = RecordTable::new();
