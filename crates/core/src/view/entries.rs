@@ -101,9 +101,9 @@ impl ServicePart {
         self.unpacked = Some(Box::new(of_reader.unwrap_or_else(|| self.packed.unpack())));
     }
 
-    fn snapshot(&mut self, name: &Arc<str>) -> Arc<Service> {
+    fn snapshot(&mut self, name: &Arc<str>, revision: u64) -> Arc<Service> {
         Arc::clone(self.snapshot.get_or_insert_with(|| {
-            let part = Service::part(Arc::clone(name), self.scope.clone(), self.packed.clone(), self.kept);
+            let part = Service::part(Arc::clone(name), self.scope.clone(), self.packed.clone(), self.kept, revision);
             Arc::new(part.with_unpacked(self.unpacked.as_deref().cloned()))
         }))
     }
@@ -152,6 +152,7 @@ impl ServiceEntries {
         members: &BTreeMap<NodeId, Arc<Member>>,
         now: Time,
         keep: Option<KeepReason>,
+        revision: u64,
     ) -> Arc<Service> {
         if !self.is_read && self.slot.as_ref().is_some_and(|slot| slot.load().is_read()) {
             self.is_read = true;
@@ -169,13 +170,13 @@ impl ServiceEntries {
         }
         if let [only] = &mut self.parts[..] {
             self.merged_lists = None;
-            return only.snapshot(&self.name);
+            return only.snapshot(&self.name, revision);
         }
         if self.is_read && self.merged_lists.is_none() {
             let of_parts = self.parts.iter().filter_map(|part| part.unpacked.as_deref());
             self.merged_lists = Some(Box::new(Lists::merged(of_parts)));
         }
-        let parts = self.parts.iter_mut().map(|part| part.snapshot(&self.name)).collect();
+        let parts = self.parts.iter_mut().map(|part| part.snapshot(&self.name, revision)).collect();
         let whole = Service::combined(Arc::clone(&self.name), LookupScope::all(), parts);
         Arc::new(whole.with_unpacked(self.merged_lists.as_deref().cloned()))
     }

@@ -144,6 +144,7 @@ pub struct Service {
     packed: Lists<PackedEntry>,
     unpacked: UnpackedLists,
     kept: Option<KeepReason>,
+    revision: u64,
     /// The same instances, grouped by the namespace and the group that they name, and sorted by these. Empty if all
     /// instances name the same ones, which is the usual case.
     parts: Vec<Arc<Self>>,
@@ -175,14 +176,15 @@ impl Service {
         scope: LookupScope,
         packed: Lists<PackedEntry>,
         kept: Option<KeepReason>,
+        revision: u64,
     ) -> Self {
-        Self { name, scope, packed, unpacked: UnpackedLists::default(), kept, parts: Vec::new() }
+        Self { name, scope, packed, unpacked: UnpackedLists::default(), kept, revision, parts: Vec::new() }
     }
 
     /// Combines several parts of a service.
     pub(super) fn combined(name: Arc<str>, scope: LookupScope, parts: Vec<Arc<Self>>) -> Self {
         let kept = parts.iter().find_map(|part| part.kept);
-        Self { name, scope, packed: Lists::default(), unpacked: UnpackedLists::default(), kept, parts }
+        Self { name, scope, packed: Lists::default(), unpacked: UnpackedLists::default(), kept, revision: 0, parts }
     }
 
     /// Adds the decoded instances, if there are any.
@@ -252,6 +254,12 @@ impl Service {
     /// The group of the instances, for one of the [`parts`](Self::parts).
     pub fn group(&self) -> Option<&str> {
         self.packed().next()?.instance.group()
+    }
+
+    /// For one of the [`parts`](Self::parts), the publication in which it has last changed. Private copies have it too.
+    #[doc(hidden)]
+    pub const fn revision(&self) -> u64 {
+        self.revision
     }
 
     /// Every known instance without decoding it: the healthy ones first, each sorted by part and instance id.

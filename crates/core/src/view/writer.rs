@@ -158,7 +158,8 @@ impl View {
         let Some(offers) = self.services.get_mut(&name) else { return Arc::new(Service::empty(&name)) };
         let keep = self.keep_reason.or(self.shared.status.is_isolated().then_some(KeepReason::Isolated));
         let was_guarded = offers.mass_drop().is_some();
-        let now = offers.publish(&self.members, self.now, keep);
+        let revision = self.shared.published.load(Ordering::Relaxed) + 1;
+        let now = offers.publish(&self.members, self.now, keep, revision);
         let dropped = offers.mass_drop();
         let is_gone = offers.is_empty();
         match &offers.slot {
