@@ -80,11 +80,15 @@ impl Fallback {
 
     /// The service in the scope of `live`, from the first source that has an instance to call.
     pub(crate) fn service(&self, live: &ViewReader, name: &str) -> Option<Arc<Service>> {
-        let own = live.service(name);
-        let Some(sources) = self.sources().filter(|_| own.as_ref().is_none_or(|own| own.healthy().is_empty())) else {
+        self.find(live, |reader| reader.service(name))
+    }
+
+    fn find(&self, live: &ViewReader, get: impl Fn(&ViewReader) -> Option<Arc<Service>>) -> Option<Arc<Service>> {
+        let own = get(live);
+        let Some(sources) = self.sources().filter(|_| own.as_ref().is_none_or(|own| own.healthy_len() == 0)) else {
             return own;
         };
-        sources.readers.iter().find_map(|reader| reader.scoped(live.scope().clone()).service(name)).or(own)
+        sources.readers.iter().find_map(|reader| get(&reader.scoped(live.scope().clone()))).or(own)
     }
 
     /// All services in the scope of `live`, by name, each as [`service`](Self::service) returns it.
@@ -92,7 +96,8 @@ impl Fallback {
         let own = live.services();
         let Some(sources) = self.sources() else { return own };
         let names = own.iter().map(|service| service.name()).chain(sources.names.iter().map(|(_, name)| name));
-        names.collect::<BTreeSet<_>>().into_iter().filter_map(|name| self.service(live, name)).collect()
+        let names: BTreeSet<_> = names.collect();
+        names.into_iter().filter_map(|name| self.find(live, |reader| reader.peek(name))).collect()
     }
 
     /// The services whose name is `lower` in lower case. `None` unless the saved view or the fixed list has one.
@@ -141,7 +146,7 @@ async fn until_known(member: WeakRegistry, mut events: EventStream) {
             }
         }
         drop(registry);
-        if events.next().await.is_none() {
+        if events.next_report().await.is_none() {
             return;
         }
     }

@@ -1392,3 +1392,47 @@ async fn the_history_tells_a_drain_from_a_withdrawal() {
     let events: Vec<_> = a.history_of_web(7).await.iter().map(|event| event["event"].clone()).collect();
     assert_eq!(events[3..], ["instance_not_drained", "instance_draining", "service_lost", "instance_drained"]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn lists_counts_history_and_events_leave_a_service_packed() {
+    let a = agent("a", &[]).await;
+    let b = member("b", &[&a.registry]).await;
+    let mut events = a.registry.events();
+    let web = b.register(web(80).with_id("w").with_tag("old")).await.unwrap();
+    a.history_of_web(2).await;
+    web.update(|instance| instance.tags = ["new".into()].into()).await.unwrap();
+    a.until("/v1/catalog/services", |services| services["web"] == json!(["new"])).await;
+    a.put("/v1/agent/service/register", json!({"Name": "Db", "Port": 80})).await;
+    let of_v1 = ["catalog/nodes", "catalog/node/b", "health/state/any", "health/service/db", "agent/services"];
+    let of_v2 = ["services", "instances", "view", "agreement", "members/b/instances/w/explain"];
+    let paths = of_v1.map(|path| format!("/v1/{path}")).into_iter().chain(of_v2.map(|path| format!("/v2/{path}")));
+    for path in paths.chain(["/metrics".to_owned(), "/v1/sd/prometheus".to_owned()]) {
+        assert_eq!(a.get(&path).await.status, 200, "{path}");
+        assert!(!a.registry.reader().is_read("web"), "{path}");
+    }
+    while events.try_next().is_some() {}
+    assert!(!a.registry.reader().is_read("web"));
+    a.get("/v1/health/service/web").await;
+    assert!(a.registry.reader().is_read("web"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn cached_lists_follow_every_change_of_a_service() {
+    let a = agent("a", &[]).await;
+    let paths = ["/v1/catalog/services", "/v1/health/state/any", "/v1/catalog/node/a", "/v2/services"];
+    for round in 0..3 {
+        let tags = [format!("first-{round}"), format!("second-{round}")];
+        let web = a.registry.register(web(80).with_tag(&*tags[0])).await.unwrap();
+        for path in paths {
+            assert!(a.get(path).await.text().contains(&tags[0]), "{path}");
+        }
+        let second = tags[1].clone();
+        web.update(move |instance| instance.tags = [second.into()].into()).await.unwrap();
+        for path in paths {
+            let text = a.get(path).await.text();
+            assert!(text.contains(&tags[1]) && !text.contains(&tags[0]), "{path}: {text}");
+        }
+        // No list is asked for between the end of the service and its return.
+        web.withdraw().await.unwrap();
+    }
+}

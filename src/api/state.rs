@@ -178,6 +178,7 @@ impl HttpState {
     ) -> u64 {
         self.note_discovery(subject.subject);
         let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
+        let _urgency = (query.index != 0).then(|| self.changes.urgency());
         let mut closing = self.closing.clone();
         let query = WaitFor { index: query.index, wait: query.wait };
         if !self.fallback.is_active() {

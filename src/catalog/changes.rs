@@ -1,6 +1,7 @@
 //! Which services have changed since a revision, and wake-ups for the tasks that wait for a change.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -9,7 +10,7 @@ use tokio::sync::Notify;
 use super::pace::Pace;
 use crate::fallback::Fallback;
 use tidings::registry::{EventStream, Registry};
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
@@ -20,11 +21,27 @@ const CHANGED_SERVICES_MAX: usize = 16_384;
 const WAKES_AT_ONCE: u32 = 4;
 const WAKE_EVERY: Duration = Duration::from_millis(5);
 
+/// While no client waits for a change, subscribers are woken at most once in this time. Waking a thread costs more than
+/// receiving a change.
+const UNAWAITED_WAKE_EVERY: Duration = Duration::from_millis(500);
+
 /// The changes of one member's view.
 pub(crate) struct Changes {
     reader: ViewReader,
     log: Mutex<(EventStream, ChangeLog)>,
     subscribers: Mutex<Subscribers>,
+    /// The number of [`Urgency`] guards.
+    urgent: AtomicUsize,
+    became_urgent: Notify,
+}
+
+/// While one exists, subscribers are woken without delay.
+pub(crate) struct Urgency(Arc<Changes>);
+
+impl Drop for Urgency {
+    fn drop(&mut self) {
+        self.0.urgent.fetch_sub(1, Ordering::SeqCst);
+    }
 }
 
 /// How far a reader has followed the changes. A new one has seen nothing.
@@ -57,6 +74,8 @@ impl Changes {
             reader: registry.reader().scoped(LookupScope::all()),
             log: Mutex::new((registry.events(), ChangeLog::default())),
             subscribers: Mutex::default(),
+            urgent: AtomicUsize::new(0),
+            became_urgent: Notify::new(),
         });
         let mut cursor = ChangeCursor::default();
         let events = registry.events();
@@ -75,33 +94,49 @@ impl Changes {
 
     /// A subscription to these topics. It gets the changes from now on.
     pub(crate) fn subscribe(self: &Arc<Self>, topics: BTreeSet<Topic>) -> Subscription {
+        let mut subscription = self.subscribe_patiently(topics);
+        subscription.urgency = Some(self.urgency());
+        subscription
+    }
+
+    /// Like [`subscribe`](Self::subscribe), but changes may come late unless there is an [`Urgency`].
+    pub(crate) fn subscribe_patiently(self: &Arc<Self>, topics: BTreeSet<Topic>) -> Subscription {
         let mut subscribers = lock(&self.subscribers);
         let id = subscribers.next_id;
         subscribers.next_id += 1;
         let wake = Arc::new(Notify::new());
         subscribers.by_id.insert(id, Arc::clone(&wake));
         drop(subscribers);
-        let mut subscription = Subscription { changes: Arc::clone(self), id, wake, topics: BTreeSet::new() };
+        let mut subscription =
+            Subscription { changes: Arc::clone(self), id, wake, topics: BTreeSet::new(), urgency: None };
         subscription.set_topics(topics);
         subscription
     }
 
+    /// Says that a client waits for a change, until the guard is dropped.
+    pub(crate) fn urgency(self: &Arc<Self>) -> Urgency {
+        if self.urgent.fetch_add(1, Ordering::SeqCst) == 0 {
+            self.became_urgent.notify_one();
+        }
+        Urgency(Arc::clone(self))
+    }
+
     fn note_events(&self, events: &mut EventStream, log: &mut ChangeLog) {
         let mut members = BTreeSet::new();
-        while let Some(event) = events.try_next() {
-            match event {
-                Ok(Event::ServiceUp { instance, .. } | Event::ServiceDown { instance, .. }) => {
-                    log.note(&instance.service);
-                }
-                Ok(Event::ServiceChanged { before, instance, .. }) => {
-                    log.note(&before.service);
-                    log.note(&instance.service);
+        while let Some(report) = events.try_next_report() {
+            match report {
+                Ok(Report::Up { instance, .. } | Report::Down { instance, .. }) => log.note(instance.service()),
+                Ok(Report::Changed { before, instance, .. }) => {
+                    log.note(before.service());
+                    log.note(instance.service());
                 }
                 // A member that is no longer listed has lost each instance by an event of its own.
-                Ok(Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member)) => {
+                Ok(Report::Event(
+                    Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member),
+                )) => {
                     members.insert(member.peer.id);
                 }
-                Ok(Event::Ready | Event::CutOff(_)) | Err(_) => log.note_all(),
+                Ok(Report::Event(Event::Ready | Event::CutOff(_))) | Err(_) => log.note_all(),
                 Ok(_) => {}
             }
         }
@@ -109,7 +144,7 @@ impl Changes {
             return;
         }
         for service in self.reader.services() {
-            if service.all().iter().any(|one| members.contains(&one.member.peer.id)) {
+            if service.packed().any(|one| members.contains(&one.member.peer.id)) {
                 log.note(service.name());
             }
         }
@@ -120,7 +155,7 @@ impl Changes {
         let mut has_fallback = fallback.is_active();
         loop {
             tokio::select! {
-                event = events.next() => if event.is_none() {
+                event = events.next_report() => if event.is_none() {
                     break;
                 },
                 () = fallback.ended(), if has_fallback => {
@@ -129,9 +164,12 @@ impl Changes {
                 }
             }
             pace.wait().await;
-            while events.try_next().is_some() {}
+            while events.try_next_report().is_some() {}
             let changed = self.since(&mut cursor);
             lock(&self.subscribers).wake(&changed);
+            if self.urgent.load(Ordering::SeqCst) == 0 {
+                let _ = tokio::time::timeout(UNAWAITED_WAKE_EVERY, self.became_urgent.notified()).await;
+            }
         }
         let mut subscribers = lock(&self.subscribers);
         subscribers.has_stopped = true;
@@ -152,6 +190,14 @@ impl ChangedServices {
         };
         names.iter().map(|name| reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)))).collect()
     }
+
+    /// The services that still exist. Unlike [`snapshots`](Self::snapshots), this leaves them packed in the view.
+    pub(crate) fn peek(self, reader: &ViewReader) -> Vec<Arc<Service>> {
+        match self {
+            Self::These(names) => names.iter().filter_map(|name| reader.peek(name)).collect(),
+            Self::All => reader.services(),
+        }
+    }
 }
 
 /// The wake-ups of one task.
@@ -160,6 +206,7 @@ pub(crate) struct Subscription {
     id: u64,
     wake: Arc<Notify>,
     topics: BTreeSet<Topic>,
+    urgency: Option<Urgency>,
 }
 
 impl Subscription {
@@ -221,12 +268,12 @@ struct ChangeLog {
 }
 
 impl ChangeLog {
-    fn note(&mut self, service: &Arc<str>) {
+    fn note(&mut self, service: &str) {
         self.revision += 1;
-        if let Some(earlier) = self.by_service.insert(Arc::clone(service), self.revision) {
-            self.by_revision.remove(&earlier);
-        }
-        self.by_revision.insert(self.revision, Arc::clone(service));
+        let known = self.by_service.get(service).and_then(|earlier| self.by_revision.remove(earlier));
+        let service = known.unwrap_or_else(|| Arc::from(service));
+        self.by_service.insert(Arc::clone(&service), self.revision);
+        self.by_revision.insert(self.revision, service);
         if self.by_revision.len() > CHANGED_SERVICES_MAX
             && let Some((oldest, service)) = self.by_revision.pop_first()
         {
@@ -267,9 +314,9 @@ mod tests {
     #[test]
     fn a_reader_that_is_behind_the_log_reads_everything() {
         let mut log = ChangeLog::default();
-        ["a", "b", "a"].into_iter().for_each(|name| log.note(&name.into()));
+        ["a", "b", "a"].into_iter().for_each(|name| log.note(name));
         assert_eq!([log.since(0), log.since(2), log.since(3)], [these(&["a", "b"]), these(&["a"]), these(&[])]);
-        (1..CHANGED_SERVICES_MAX).for_each(|number| log.note(&number.to_string().into()));
+        (1..CHANGED_SERVICES_MAX).for_each(|number| log.note(&number.to_string()));
         assert_eq!((log.since(1), log.by_service.len()), (ChangedServices::All, CHANGED_SERVICES_MAX));
         assert_ne!(log.since(2), ChangedServices::All);
     }

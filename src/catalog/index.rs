@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,6 +20,10 @@ use tidings_core::view::{ServiceSlot, ViewReader};
 /// Maximum number of vanished services whose change index is remembered. Of services that vanished earlier, only the
 /// highest change index is remembered.
 pub const VANISHED_SERVICES_MAX: usize = 4_096;
+
+/// Maximum size of the cached responses. When as many bytes have been cached, the cache is emptied, which also frees
+/// the responses that are outdated and were not requested again. A larger response is cached alone.
+const CACHED_RESPONSE_BYTES_MAX: usize = 64 << 20;
 
 /// The clients that wait for one subject are answered at once this often in a row, and then once in [`ANSWER_EVERY`].
 const ANSWERS_AT_ONCE: u32 = 2;
@@ -140,6 +144,8 @@ pub(crate) struct ChangeIndexes {
     last: AtomicU64,
     services: Mutex<ServiceIndexes>,
     lists: Mutex<[Option<SubjectIndex>; LISTS]>,
+    /// The bytes that were cached since the cache was last emptied.
+    cached_bytes: AtomicUsize,
     jitter: AtomicU64,
 }
 
@@ -223,6 +229,7 @@ impl ChangeIndexes {
             last: AtomicU64::new(first),
             services: Mutex::new(ServiceIndexes { absent_index: first, ..ServiceIndexes::default() }),
             lists: Mutex::new(std::array::from_fn(|_| None)),
+            cached_bytes: AtomicUsize::new(0),
             jitter: AtomicU64::new(first),
         }
     }
@@ -326,6 +333,7 @@ impl ChangeIndexes {
         let before = self.source_versions(subject);
         let printed = (self.local.has_local_data)(subject).then(|| (self.local.output_version)());
         let body = make();
+        self.make_room(body.len());
         self.with_entry(subject, |entry| {
             // If something changed while the response was made, the response may lack that change. So it is used for
             // this request, but not cached.
@@ -338,6 +346,15 @@ impl ChangeIndexes {
             }
         });
         (index, body)
+    }
+
+    fn make_room(&self, bytes: usize) {
+        if self.cached_bytes.fetch_add(bytes, Ordering::Relaxed) + bytes <= CACHED_RESPONSE_BYTES_MAX {
+            return;
+        }
+        self.cached_bytes.store(bytes, Ordering::Relaxed);
+        self.services().known.values_mut().for_each(|entry| entry.cached_responses.clear());
+        self.lists().iter_mut().flatten().for_each(|entry| entry.cached_responses.clear());
     }
 
     /// Calls `visit` with the entry of a subject, if it has one.

@@ -27,7 +27,7 @@ impl ChangeIndexUpdater {
     /// Must be made before the first response, so that no later change is missed. `local` tells of changes of data
     /// that only this agent has.
     pub(crate) fn new(changes: &Arc<Changes>, local: watch::Receiver<u64>, indexes: Arc<ChangeIndexes>) -> Self {
-        let wakes = changes.subscribe([Topic::Any].into());
+        let wakes = changes.subscribe_patiently([Topic::Any].into());
         Self { changes: Arc::clone(changes), cursor: ChangeCursor::default(), wakes, local, indexes }
     }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use super::metadata::id_space;
+use super::metadata::{has_id_space, id_space};
 use tidings_core::membership::{MemberState, NodeId};
 use tidings_core::records::{Instance, Key};
-use tidings_core::view::{Service, ServiceInstance};
+use tidings_core::view::{PackedEntry, Service, ServiceInstance, ViewReader};
 
 /// An instance, with the catalog's decision about it.
 #[derive(Clone, Copy, Debug)]
@@ -61,6 +61,16 @@ pub(crate) fn replaced(service: &Service) -> impl Iterator<Item = &ServiceInstan
 /// ids are separate.
 pub(crate) fn has_cluster_wide_id(instance: &Instance) -> bool {
     id_space(instance).is_some()
+}
+
+/// Whether an instance of the service has a [cluster-wide id](has_cluster_wide_id). Decodes nothing.
+pub(crate) fn may_have_copies(service: &Service) -> bool {
+    service.packed().any(|one| has_id_space(&one.instance))
+}
+
+/// The services that have such an instance. Decodes nothing.
+pub(crate) fn services_with(reader: &ViewReader, is_such: impl Fn(&PackedEntry) -> bool) -> Vec<Arc<Service>> {
+    reader.services().into_iter().filter(|service| service.packed().any(&is_such)).collect()
 }
 
 /// The copies of an instance at all members; the one that counts is the first. Empty unless its id is cluster-wide.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, PackedInstance};
 
 /// The key with an operator's changes of a leased instance, which move along with it.
 pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
@@ -47,6 +47,11 @@ pub(crate) fn public_record(instance: &Instance) -> Cow<'_, Instance> {
 /// The set of ids in which the id of this instance is unique. `None` if it is unique only within its member.
 pub(super) fn id_space(instance: &Instance) -> Option<&'static str> {
     ID_SPACES.into_iter().find(|key| instance.meta.contains_key(*key))
+}
+
+/// Whether the instance has an [`id_space`].
+pub(super) fn has_id_space(instance: &PackedInstance) -> bool {
+    ID_SPACES.into_iter().any(|key| instance.has_meta(key))
 }
 
 fn is_private(key: &str) -> bool {

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 /// A rate limit that delays, and drops nothing.
 #[derive(Debug)]
-pub(super) struct Pace {
+pub(crate) struct Pace {
     every: Duration,
     at_once: u32,
     /// The time that was last given out, and the time from which a whole burst is allowed again.
@@ -15,7 +15,7 @@ pub(super) struct Pace {
 
 impl Pace {
     /// Allows `at_once` turns after a quiet time, and then one in each interval `every`.
-    pub(super) const fn new(at_once: u32, every: Duration) -> Self {
+    pub(crate) const fn new(at_once: u32, every: Duration) -> Self {
         Self { every, at_once, last: None }
     }
 
@@ -32,7 +32,7 @@ impl Pace {
     }
 
     /// Waits for the turn of a change that happens now.
-    pub(super) async fn wait(&mut self) {
+    pub(crate) async fn wait(&mut self) {
         wait_until(self.turn(Instant::now())).await;
     }
 }

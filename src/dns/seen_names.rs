@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::view::ViewReader;
 
 /// Maximum number of remembered names of services and members. Above it, names that are no longer in the view are
@@ -32,12 +32,12 @@ pub(super) struct NewNames {
 }
 
 impl NewNames {
-    pub(super) fn note(&mut self, event: &Event) {
-        match event {
-            Event::ServiceUp { instance, .. } | Event::ServiceChanged { instance, .. } => {
-                self.services.insert(Arc::clone(&instance.service));
+    pub(super) fn note(&mut self, report: &Report) {
+        match report {
+            Report::Up { instance, .. } | Report::Changed { instance, .. } => {
+                self.services.insert(Arc::from(instance.service()));
             }
-            Event::MemberUp(member) | Event::MemberChanged(member) => {
+            Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) => {
                 self.nodes.insert(Arc::clone(&member.name));
             }
             _ => {}

@@ -80,8 +80,8 @@ const RANK_ZONES_EVERY: Duration = Duration::from_secs(30);
 /// because the first handshake measures each link.
 const FIRST_RANK_ZONES_EVERY: Duration = Duration::from_secs(1);
 
-/// After a new name, the server collects further names for this time, and then remembers all of them together.
-const NEW_NAMES_DELAY: Duration = Duration::from_millis(20);
+/// After an event, the server collects further ones for this time, and then remembers their names together.
+const NEW_NAMES_DELAY: Duration = Duration::from_millis(50);
 
 /// Why the DNS server could not be started. Nothing is left running.
 #[derive(Debug, thiserror::Error)]
@@ -358,21 +358,21 @@ async fn remember_names(zone: Arc<DnsZone>, mut events: EventStream, mut closing
         let event = tokio::select! {
             biased;
             () = until_closing(&mut closing) => return,
-            event = events.next() => event,
+            event = events.next_report() => event,
         };
         match event {
             Some(Ok(event)) => news.note(&event),
             Some(Err(_)) => news.everything = true,
             None => return,
         }
-        sleep(NEW_NAMES_DELAY).await;
-        while let Some(event) = events.try_next() {
+        while let Some(event) = events.try_next_report() {
             match event {
                 Ok(event) => news.note(&event),
                 Err(_) => news.everything = true,
             }
         }
         zone.remember(&news);
+        sleep(NEW_NAMES_DELAY).await;
     }
 }
 

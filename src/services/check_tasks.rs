@@ -165,7 +165,7 @@ async fn follow_alias(reporter: CheckReporter, alias: AliasCheck) {
             }
         }
         let is_over = match &mut events {
-            Some(events) => events.next().await.is_none(),
+            Some(events) => events.next_report().await.is_none(),
             None => changes.changed().await.is_err(),
         };
         if is_over {
@@ -217,9 +217,9 @@ fn evaluate_member(registry: &Registry, name: &str, instance: Option<&str>) -> C
         return CheckOutcome::critical(format!("member {name} is {}", state.as_str()));
     }
     let services = registry.scoped(LookupScope::all()).services();
-    let mut offered = services.iter().flat_map(|service| service.all());
-    let found = offered.find(|one| one.member.peer.id == member.peer.id && one.instance.id.as_str() == id);
-    alias_outcome(id, found.map(|found| &found.instance.status))
+    let mut offered = services.iter().flat_map(|service| service.packed());
+    let found = offered.find(|one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
+    alias_outcome(id, found.map(|found| found.instance.unpack().status.clone()).as_ref())
 }
 
 fn alias_outcome(id: &str, status: Option<&InstanceStatus>) -> CheckOutcome {

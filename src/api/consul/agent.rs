@@ -165,7 +165,7 @@ fn local_key(http: &HttpState, id: &str) -> Result<Key, ErrorResponse> {
 
 pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&INSTANCES)?;
-    let services = api.http.within(&query.scope).services();
+    let services = api.shapes.own_services(&query.scope, None);
     let mine = api.shapes.own_entries(&services).map(|entry| entry.service).filter(|instance| filter.matches(instance));
     let datacenter = &*api.http.datacenter;
     let mine: BTreeMap<_, _> = mine
@@ -184,7 +184,7 @@ pub(super) async fn service(
     let asked = query.parameters.text("hash").map(str::to_owned);
     let deadline = tokio::time::Instant::now() + query.blocking.wait;
     loop {
-        let services = api.http.reader.services();
+        let services = api.shapes.own_services(api.http.reader.scope(), Some(&id));
         let found = api.shapes.own_entries(&services).find(|entry| entry.service.id == id);
         let Some(entry) = found else { return Err(ErrorResponse::not_found(format!("unknown service ID: {id}"))) };
         let name = nearest_name(&entry.service.service).into_owned();
@@ -212,7 +212,7 @@ pub(super) async fn service(
 
 pub(super) async fn checks(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&CHECKS)?;
-    let services = api.http.within(&query.scope).services();
+    let services = api.shapes.own_services(&query.scope, None);
     let members = api.http.reader.members();
     let own = api.http.registry.id();
     let mut checks = BTreeMap::new();
@@ -296,7 +296,7 @@ pub(super) async fn health_by_id(
     Path(id): Path<String>,
     query: ConsulQuery,
 ) -> Result<Response, ErrorResponse> {
-    let services = api.http.reader.services();
+    let services = api.shapes.own_services(api.http.reader.scope(), Some(&id));
     let health =
         AggregatedHealth::of(api.shapes.own_entries(&services).filter(|entry| entry.service.id == id).collect());
     Ok(health.answer(&query, true))

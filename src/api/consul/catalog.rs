@@ -8,22 +8,23 @@ use axum::response::Response;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::conversion::ConsulShapes;
+use super::conversion::{ConsulShapes, uuid};
 use super::filter::{INSTANCES, NODES, ROWS};
 use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
+use super::summaries::TaggedName;
 use super::{ConsulApi, register};
 use crate::api::state::HttpState;
 use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
-use crate::catalog::listing::listed;
+use crate::catalog::listing::{listed, services_with};
 use crate::checks::{Check, CheckKind, CheckOutcome};
 use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
-use crate::services::{ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
+use crate::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
@@ -36,8 +37,13 @@ pub(super) async fn services(State(api): State<ConsulApi>, query: ConsulQuery) -
     let is_wanted =
         |entry: ServiceEntry<'_>| query.meets_node_meta(&entry.node) && filter.matches(&CatalogService::from(entry));
     Ok(query.shared_answer(&api, WatchedSubject::Services, 0, index, || {
-        let services = api.http.within(&query.scope).services();
-        query.json(&ConsulShapes::tags(&services, |offered| takes_all || is_wanted(api.shapes.entry(offered))))
+        let tagged = if takes_all {
+            api.shapes.summaries.tags.within(&query.scope, |part| TaggedName::of(part, |_| true))
+        } else {
+            let wanted = |service| Arc::new(TaggedName::of(&service, |offered| is_wanted(api.shapes.entry(offered))));
+            api.http.within(&query.scope).services().into_iter().map(wanted).collect()
+        };
+        query.json(&TaggedName::merged(&tagged))
     }))
 }
 
@@ -70,12 +76,21 @@ pub(super) async fn nodes(State(api): State<ConsulApi>, query: ConsulQuery) -> R
     let filter = query.filter(&NODES)?;
     let index = api.wait_for_change(WatchedSubject::Members, &query).await?;
     let members = api.http.reader.members();
-    let services = api.http.reader.services();
+    let services = api.shapes.external_services();
     let mut nodes: Vec<ConsulNode<'_>> = members.iter().map(|member| api.shapes.member(member)).collect();
     nodes.extend(api.shapes.external_nodes(&services));
     nodes.retain(|node| query.meets_node_meta(node) && filter.matches(node));
     nodes.sort_by(|a, b| a.node.cmp(&b.node));
     Ok(query.answer(index, &nodes))
+}
+
+/// The services among which [`on_node`] finds the instances of a node.
+pub(super) fn services_on(shapes: &ConsulShapes, asked: &str) -> Vec<Arc<Service>> {
+    let members = shapes.reader.members();
+    let is_named = |name: &str| name.eq_ignore_ascii_case(asked);
+    let named = members.iter().filter(|member| is_named(&member.name) || is_named(&uuid(member.peer.id)));
+    let named: Vec<_> = named.map(|member| member.peer.id).collect();
+    services_with(&shapes.reader, |one| named.contains(&one.member.peer.id) || one.instance.has_meta(EXTERNAL_NODE))
 }
 
 /// Finds a node by name or id. Returns it with its instances in the requested scope; `None` if there is no such node.
@@ -112,7 +127,7 @@ pub(super) async fn node(
     }
     let filter = query.filter(&INSTANCES)?;
     let index = api.wait_for_change(WatchedSubject::All, &query).await?;
-    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let (services, members) = (services_on(&api.shapes, &name), api.http.reader.members());
     let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) else {
         return Ok(query.answer(index, &Value::Null));
     };
@@ -134,7 +149,7 @@ pub(super) async fn node_services(
     }
     let filter = query.filter(&INSTANCES)?;
     let index = api.wait_for_change(WatchedSubject::All, &query).await?;
-    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let (services, members) = (services_on(&api.shapes, &name), api.http.reader.members());
     let (node, on) = match on_node(&api.shapes, (&services, &members), &query.scope, &name) {
         Some((node, on)) => (Some(node), on),
         None => (None, Vec::new()),
@@ -222,7 +237,7 @@ fn removable(http: &HttpState, node: &str, id: Option<&str>) -> BTreeSet<(NodeId
         };
         found.extend(is_wanted.then(|| (own, local.instance.id.clone())));
     }
-    for service in http.reader.services() {
+    for service in services_with(&http.reader, |one| one.instance.has_meta(EXTERNAL_NODE)) {
         let present = service.all().iter().filter(|one| one.is_present);
         let meant = present.filter(|one| ExternalNode::of(&one.instance).as_ref().is_some_and(is_meant));
         found.extend(meant.map(|one| (one.member.peer.id, one.instance.id.clone())));

@@ -8,14 +8,16 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
+use super::summaries::ConsulSummaries;
 use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::{ListedInstance, listed, with_replaced};
+use crate::catalog::listing::{ListedInstance, listed, services_with, with_replaced};
 use crate::catalog::metadata::public_meta;
 use crate::catalog::spellings::Spellings;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, ServiceInstance, ViewReader};
 
 /// Id of the check that says whether a member is reachable. Clients of Consul know it.
@@ -40,6 +42,7 @@ pub(super) struct ConsulShapes {
     /// Reads the instances of all scopes.
     pub(super) reader: ViewReader,
     pub(super) spellings: Arc<Spellings>,
+    pub(super) summaries: ConsulSummaries,
     pub(super) offers: LocalServices,
     pub(super) datacenter: Arc<str>,
 }
@@ -232,19 +235,21 @@ impl ConsulShapes {
         }
     }
 
-    /// The names of the services that have an instance for which `is_such` holds, each with the tags of these
-    /// instances.
-    pub(super) fn tags(
-        services: &[Arc<Service>],
-        is_such: impl Fn(ListedInstance<'_>) -> bool,
-    ) -> BTreeMap<Cow<'_, str>, BTreeSet<Cow<'_, str>>> {
-        let mut names = BTreeMap::<_, BTreeSet<_>>::new();
-        for offered in services.iter().flat_map(listed).filter(|offered| is_such(*offered)) {
-            let instance = &*offered.one.instance;
-            let original = ConsulOriginal::of(instance);
-            names.entry(original.name(instance)).or_default().extend(original.tags(instance));
-        }
-        names
+    /// The services in a scope that have an instance of this agent; with `id`, the instance with that id.
+    pub(super) fn own_services(&self, scope: &LookupScope, id: Option<&str>) -> Vec<Arc<Service>> {
+        let own = self.own_id();
+        let reader = self.reader.scoped(scope.clone());
+        services_with(&reader, |one| one.member.peer.id == own && id.is_none_or(|id| one.instance.id().as_str() == id))
+    }
+
+    /// The services that have an instance on an external node.
+    pub(super) fn external_services(&self) -> Vec<Arc<Service>> {
+        let name_if_external = |part: &Arc<Service>| {
+            part.packed().any(|one| one.instance.has_meta(EXTERNAL_NODE)).then(|| Arc::clone(part.name()))
+        };
+        let names = self.summaries.external.within(self.reader.scope(), name_if_external);
+        let names: BTreeSet<_> = names.iter().filter_map(|name| name.as_deref()).collect();
+        names.into_iter().filter_map(|name| self.reader.peek(name)).collect()
     }
 
     /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
@@ -261,7 +266,7 @@ impl ConsulShapes {
             WatchedSubject::Service(name) => {
                 let own = self.own_id();
                 let services = self.spellings.services(name, scope);
-                services.iter().flat_map(|service| service.all()).any(|offered| offered.member.peer.id == own)
+                services.iter().flat_map(|service| service.packed()).any(|offered| offered.member.peer.id == own)
             }
             WatchedSubject::Services | WatchedSubject::Members => false,
             WatchedSubject::Checks | WatchedSubject::All => true,

@@ -10,9 +10,11 @@ use xxhash_rust::xxh3::{Xxh3, Xxh3Default};
 
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
+use super::summaries::EntryHashes;
 use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::listed;
+use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
 /// A hash of the response about a subject. Leaves out the output of checks, so that a change of the output wakes no
@@ -30,22 +32,43 @@ pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: Sc
                 hasher.add(&listed(&service).map(|listed| listed.is_last_resort()).collect::<Vec<_>>());
             }
         }
-        WatchedSubject::Services => reader.services().iter().for_each(|service| hasher.add_registrations(service)),
+        WatchedSubject::Services => {
+            let hashes = shapes.summaries.registration_hashes.within(scope, registrations_hash);
+            hashes.iter().for_each(|hash| hasher.hash.write_u64(**hash));
+        }
         WatchedSubject::Members => hasher.add_nodes(),
         WatchedSubject::Checks => {
             hasher.add_member_checks(&reader);
-            for service in reader.services() {
-                hasher.add_registrations(&service);
-                entries_without_output(shapes, &service).for_each(|entry| hasher.add(&entry.checks));
-            }
+            entry_hashes(shapes, scope).iter().for_each(|hashes| hasher.hash.write_u64(hashes.checks));
         }
         WatchedSubject::All => {
             hasher.add_nodes();
             hasher.add_member_checks(&reader);
-            reader.services().iter().for_each(|service| hasher.add_entries(service));
+            entry_hashes(shapes, scope).iter().for_each(|hashes| hasher.hash.write_u64(hashes.entries));
         }
     }
     hasher.hash.finish()
+}
+
+fn entry_hashes(shapes: &ConsulShapes, scope: &LookupScope) -> Vec<Arc<EntryHashes>> {
+    let hash = |part: &Arc<Service>| {
+        let mut entries = ResponseHasher { shapes, hash: Xxh3::new() };
+        let mut checks = ResponseHasher { shapes, hash: Xxh3::new() };
+        checks.hash.write_u64(registrations_hash(part));
+        for entry in entries_without_output(shapes, part) {
+            entries.add(&entry);
+            checks.add(&entry.checks);
+        }
+        let own = shapes.own_id();
+        let is_local = part.packed().any(|one| one.member.peer.id == own);
+        EntryHashes { entries: entries.hash.finish(), checks: checks.hash.finish(), is_local }
+    };
+    shapes.summaries.entry_hashes.renewing(scope, |hashes| hashes.is_local, hash)
+}
+
+/// A sum, because the order of the instances changes with their health.
+fn registrations_hash(service: &Arc<Service>) -> u64 {
+    listed(service).map(|listed| registration_hash(listed.one)).fold(0, u64::wrapping_add)
 }
 
 fn entries_without_output<'a>(
@@ -86,7 +109,7 @@ impl ResponseHasher<'_> {
         for member in shapes.reader.members().iter() {
             self.add(&shapes.member(member));
         }
-        self.add(&shapes.external_nodes(&shapes.reader.services()));
+        self.add(&shapes.external_nodes(&shapes.external_services()));
     }
 
     fn add_member_checks(&mut self, reader: &ViewReader) {
@@ -98,12 +121,6 @@ impl ResponseHasher<'_> {
                 self.add(&ConsulCheck { output: Cow::Borrowed(""), ..check });
             }
         }
-    }
-
-    fn add_registrations(&mut self, service: &Arc<Service>) {
-        // A sum, because the order of the instances changes with their health.
-        let sum = listed(service).map(|listed| registration_hash(listed.one)).fold(0, u64::wrapping_add);
-        self.hash.write_u64(sum);
     }
 
     fn add_entries(&mut self, service: &Arc<Service>) {

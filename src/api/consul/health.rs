@@ -2,10 +2,10 @@
 
 use axum::extract::{Path, State};
 use axum::response::Response;
-use bytes::Bytes;
+use serde::ser::{Serialize, SerializeSeq as _, Serializer};
 
 use super::ConsulApi;
-use super::catalog::{has_tags, on_node};
+use super::catalog::{has_tags, on_node, services_on};
 use super::conversion::uuid;
 use super::filter::{CHECKS, ENTRIES, RequestFilter};
 use super::query::ConsulQuery;
@@ -71,7 +71,7 @@ pub(super) async fn node(
 ) -> Result<Response, ErrorResponse> {
     let filter = query.filter(&CHECKS)?;
     let index = api.wait_for_change(WatchedSubject::All, &query).await?;
-    let (services, members) = (api.http.reader.services(), api.http.reader.members());
+    let (services, members) = (services_on(&api.shapes, &name), api.http.reader.members());
     let mut checks = Vec::new();
     if let Some((node, on)) = on_node(&api.shapes, (&services, &members), &query.scope, &name) {
         if let Some(member) = members.iter().find(|member| uuid(member.peer.id) == node.id) {
@@ -98,23 +98,37 @@ pub(super) async fn state(
     };
     let filter = query.filter(&CHECKS)?;
     let index = api.wait_for_change(WatchedSubject::Checks, &query).await?;
-    Ok(query
-        .shared_answer(&api, WatchedSubject::Checks, kind, index, || checks_in_state(&api, &state, &filter, &query)))
+    let checks = ChecksInState { api: &api, state: &state, filter: &filter, query: &query };
+    Ok(query.shared_answer(&api, WatchedSubject::Checks, kind, index, || query.json(&checks)))
 }
 
-fn checks_in_state(api: &ConsulApi, state: &str, filter: &RequestFilter, query: &ConsulQuery) -> Bytes {
-    let (services, members) = (api.http.within(&query.scope).services(), api.http.reader.members());
-    let mut checks = Vec::new();
-    for member in members.iter() {
-        let node = api.shapes.member(member);
-        if query.meets_node_meta(&node) {
-            checks.extend(api.shapes.member_checks(&node, member));
+/// The checks of the cluster that a request asks for. They are written service by service, so that only one is decoded
+/// at a time.
+struct ChecksInState<'a> {
+    api: &'a ConsulApi,
+    state: &'a str,
+    filter: &'a RequestFilter,
+    query: &'a ConsulQuery,
+}
+
+impl Serialize for ChecksInState<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { api, state, filter, query } = *self;
+        let mut list = serializer.serialize_seq(None)?;
+        let mut write = |check: ConsulCheck<'_>| {
+            let is_wanted = (state == "any" || check.status == state) && filter.matches(&check);
+            if is_wanted { list.serialize_element(&check) } else { Ok(()) }
+        };
+        for member in api.http.reader.members().iter() {
+            let node = api.shapes.member(member);
+            if query.meets_node_meta(&node) {
+                api.shapes.member_checks(&node, member).into_iter().try_for_each(&mut write)?;
+            }
         }
+        for service in api.http.within(&query.scope).services() {
+            let entries = api.shapes.entries(&service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
+            of_services(entries.collect()).try_for_each(&mut write)?;
+        }
+        list.end()
     }
-    for service in &services {
-        let entries = api.shapes.entries(service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
-        checks.extend(of_services(entries.collect()));
-    }
-    checks.retain(|check| (state == "any" || check.status == state) && filter.matches(check));
-    query.json(&checks)
 }

@@ -12,6 +12,7 @@ mod kv;
 mod query;
 mod register;
 mod shape;
+mod summaries;
 mod warnings;
 
 use std::borrow::Cow;
@@ -33,6 +34,7 @@ use conversion::ConsulShapes;
 use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
+use summaries::ConsulSummaries;
 use tidings::net::driver::unix_ms;
 use tidings_core::view::Service;
 use warnings::RegistrationWarnings;
@@ -61,8 +63,14 @@ impl ConsulApi {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         let (reader, services) = (http.reader.clone(), http.services.clone());
         let spellings = Arc::new(Spellings::new(&reader, Arc::clone(&http.changes)));
-        let shapes =
-            ConsulShapes { reader, spellings, offers: services.clone(), datacenter: Arc::clone(&http.datacenter) };
+        let summaries = ConsulSummaries::new(&reader);
+        let shapes = ConsulShapes {
+            reader,
+            spellings,
+            summaries,
+            offers: services.clone(),
+            datacenter: Arc::clone(&http.datacenter),
+        };
         let shapes = Arc::new(shapes);
         let (hashed, local, changes) = (Arc::clone(&shapes), Arc::clone(&shapes), services.changes());
         let local = LocalDataSource {

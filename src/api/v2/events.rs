@@ -19,7 +19,7 @@ use crate::api::state::HttpState;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Instance;
 
@@ -40,6 +40,15 @@ struct EventFilter {
 }
 
 impl EventFilter {
+    /// Whether the report is about an instance of another service, so that it need not be decoded.
+    fn excludes(&self, report: &Report) -> bool {
+        self.service.as_deref().is_some_and(|service| match report {
+            Report::Event(_) => false,
+            Report::Up { instance, .. } | Report::Down { instance, .. } => instance.service() != service,
+            Report::Changed { before, instance, .. } => before.service() != service && instance.service() != service,
+        })
+    }
+
     fn matches(&self, name: &str, services: &[&str]) -> bool {
         let is_named = self.names.is_empty() || self.names.iter().any(|wanted| wanted == name) || name == "lagged";
         let is_of = match &self.service {
@@ -101,8 +110,9 @@ async fn send_events(open: EventStreamGuard, mut events: EventStream, wish: Even
             biased;
             () = tell.closed() => return,
             _ = closing.wait_for(|is_closing| *is_closing) => return,
-            event = events.next() => match event {
-                Some(Ok(event)) => event_text(http, &event, &wish),
+            event = events.next_report() => match event {
+                Some(Ok(report)) if wish.excludes(&report) => None,
+                Some(Ok(report)) => event_text(http, &report.into_event(), &wish),
                 Some(Err(lagged)) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
                 None => return,
             },

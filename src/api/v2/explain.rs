@@ -8,7 +8,7 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, MemberJson};
 use crate::api::state::HttpState;
-use crate::catalog::listing::with_replaced;
+use crate::catalog::listing::{services_with, with_replaced};
 use crate::http::error_response::ErrorResponse;
 use tidings::registry::Explanation;
 use tidings_core::membership::Member;
@@ -41,7 +41,9 @@ pub(super) async fn instance(
     State(http): State<Arc<HttpState>>,
     Path((asked, id)): Path<(String, String)>,
 ) -> Result<Response, ErrorResponse> {
-    let (member, services) = (super::member(&http, &asked)?, http.reader.services());
+    let member = super::member(&http, &asked)?;
+    let services =
+        services_with(&http.reader, |one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
     let all = services.iter().flat_map(with_replaced);
     let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::Response;
@@ -11,17 +12,25 @@ use super::json::ok;
 use super::past_events::PastEventWriter;
 use super::types::{HistoryJson, PastEvent};
 use crate::api::state::HttpState;
+use crate::catalog::pace::Pace;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use tidings::net::driver::unix_ms;
 use tidings::registry::{EventStream, Registry};
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::membership::MemberState;
 use tidings_core::view::ViewReader;
 
 /// Maximum number of kept events about single members and instances. As many are kept about whole services and the
 /// network, so that a flood of the first kind does not push them out.
 const PAST_EVENTS_MAX: usize = 1_000;
+
+/// Events are taken at once this often in a row, and then once in [`TAKE_EVERY`], which spares a thread most wake-ups.
+const TAKES_AT_ONCE: u32 = 16;
+const TAKE_EVERY: Duration = Duration::from_millis(50);
+
+/// After events were lost, the history starts again when none was lost for this time. Each start walks the whole view.
+const CALM_FOR: Duration = Duration::from_millis(200);
 
 #[derive(Clone, Default)]
 pub(super) struct KeptEvents(Arc<Mutex<EventQueues>>);
@@ -51,19 +60,33 @@ impl KeptEvents {
     }
 
     async fn keep(self, registry: Registry, reader: ViewReader, mut events: EventStream, mut writer: PastEventWriter) {
-        while let Some(event) = events.next().await {
-            let Ok(event) = event else {
-                while events.try_next().is_some() {}
+        let mut pace = Pace::new(TAKES_AT_ONCE, TAKE_EVERY);
+        while let Some(first) = events.next_report().await {
+            let mut next = Some(first);
+            while let Some(Ok(report)) = next {
+                let reason = why_unreachable(&registry, &report).await;
+                writer.apply(&report, reason).into_iter().for_each(|past| self.add(past));
+                tokio::task::consume_budget().await;
+                next = events.try_next_report();
+            }
+            if next.is_some() {
+                self.skip_flood(&mut events).await;
                 writer = self.begin(&reader);
-                continue;
-            };
-            let reason = match &event {
-                Event::MemberChanged(member) if member.state == MemberState::Unreachable => {
-                    registry.explain_locally(member.peer.id).await.ok().flatten().and_then(|found| found.reason)
-                }
-                _ => None,
-            };
-            writer.apply(&event, reason).into_iter().for_each(|past| self.add(past));
+            }
+            pace.wait().await;
+        }
+    }
+
+    /// Drops events until no more are lost.
+    async fn skip_flood(&self, events: &mut EventStream) {
+        loop {
+            self.lock().complete_since_ms = unix_ms();
+            while events.try_next_report().is_some() {}
+            tokio::time::sleep(CALM_FOR).await;
+            if !matches!(events.try_next_report(), Some(Err(_))) {
+                while events.try_next_report().is_some() {}
+                return;
+            }
         }
     }
 
@@ -82,6 +105,15 @@ impl KeptEvents {
 
     fn lock(&self) -> MutexGuard<'_, EventQueues> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+async fn why_unreachable(registry: &Registry, report: &Report) -> Option<String> {
+    match report {
+        Report::Event(Event::MemberChanged(member)) if member.state == MemberState::Unreachable => {
+            registry.explain_locally(member.peer.id).await.ok()??.reason
+        }
+        _ => None,
     }
 }
 

@@ -1,5 +1,6 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
+mod digest;
 mod events;
 mod explain;
 mod forget;
@@ -19,7 +20,6 @@ mod tags;
 pub mod types;
 mod write;
 
-use std::hash::Hasher as _;
 use std::sync::Arc;
 
 use axum::Router;
@@ -28,7 +28,6 @@ use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::Response;
 use tokio::sync::Mutex;
-use xxhash_rust::xxh3::Xxh3;
 
 pub use self::events::STREAMS_MAX;
 use self::query::V2Query;
@@ -36,11 +35,12 @@ use self::read::SharedView;
 use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
 use super::operations::{drain_all, member};
 use super::state::HttpState;
-use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
+use crate::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
+use crate::catalog::summaries::ServiceSummaries;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{QueryError, QueryString};
 use tidings::net::driver::unix_ms;
-use tidings_core::view::{Service, Status, ViewReader};
+use tidings_core::view::Status;
 
 /// Refuses query parameters that the operation does not have, because a request with a misspelt filter would
 /// get everything. `token` is always allowed.
@@ -74,6 +74,7 @@ pub(super) struct V2Api {
     indexes: Arc<ChangeIndexes>,
     /// The last response with the whole view. Locked while a new one is made, so that concurrent requests share it.
     shared_view: Arc<Mutex<Option<SharedView>>>,
+    summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
     kept_events: history::KeptEvents,
 }
 
@@ -86,12 +87,12 @@ impl FromRef<V2Api> for Arc<HttpState> {
 impl V2Api {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         http.registry.time_stalls_closely();
-        let reader = http.reader.clone();
-        let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&reader, subject));
+        let hash = digest::digest(http.reader.clone());
         let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none()));
         // No response of `/v2` with an index has data that only this agent has.
         http.follow(&indexes, tokio::sync::watch::channel(0).1);
-        Self { kept_events: history::KeptEvents::start(&http), http, indexes, shared_view: Arc::default() }
+        let summaries = Arc::new(ServiceSummaries::new(&http.reader));
+        Self { kept_events: history::KeptEvents::start(&http), http, indexes, summaries, shared_view: Arc::default() }
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least
@@ -109,41 +110,6 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         .fold(Router::new(), |router, (path, handler)| router.route(path, handler))
         .route_layer(axum::middleware::from_fn(refuse_unknown_parameters))
         .with_state(api)
-}
-
-/// A hash of the response about a subject, for its change index. The time since a member was last heard from is left
-/// out, because it changes all the time.
-fn digest(reader: &ViewReader, ScopedSubject { subject, scope }: ScopedSubject<'_>) -> u64 {
-    let reader = reader.scoped(scope.clone());
-    let mut hasher = Xxh3::new();
-    let mut take = |value: &dyn std::fmt::Debug| {
-        hasher.write(format!("{value:?}").as_bytes());
-        hasher.write_u8(0);
-    };
-    let mut take_service = |service: &Service| {
-        take(&(service.name(), service.kept()));
-        for offered in service.all() {
-            let (member, is) = (&offered.member, (offered.is_present, offered.is_kept()));
-            take(&(&offered.instance, member.peer.id, &member.name, member.state, is));
-        }
-    };
-    match subject {
-        WatchedSubject::Service(name) => {
-            if let Some(service) = reader.service(name) {
-                take_service(&service);
-            }
-        }
-        WatchedSubject::Members => {
-            for member in reader.members().iter() {
-                take(&(member.peer, &member.name, &member.zone, member.state, &member.software, member.wire));
-                take(&(&member.tags, member.back_within, member.has_ended));
-            }
-        }
-        WatchedSubject::Services | WatchedSubject::Checks | WatchedSubject::All => {
-            reader.services().iter().for_each(|service| take_service(service));
-        }
-    }
-    hasher.finish()
 }
 
 fn text(status: StatusCode, text: impl Into<String>) -> Response {

@@ -77,7 +77,7 @@ fn only_owner(http: &HttpState, id: &Key) -> Result<Arc<Member>, ErrorResponse> 
         return member(http, &http.registry.id().to_string());
     }
     let services = http.reader.services();
-    let all = services.iter().flat_map(|service| service.all()).filter(|one| one.instance.id == *id);
+    let all = services.iter().flat_map(|service| service.packed()).filter(|one| one.instance.id() == id);
     let (present, lost): (Vec<_>, Vec<_>) = all.partition(|one| one.is_present);
     let shown: String = id.as_str().chars().take(64).collect();
     match if present.is_empty() { &lost[..] } else { &present[..] } {

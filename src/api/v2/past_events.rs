@@ -8,10 +8,11 @@ use std::sync::Arc;
 
 use super::explain::why_not_serving;
 use super::types::PastEvent;
+use crate::catalog::instance_set::InstanceSet;
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
-use tidings_core::effect::{Event, GoneReason};
+use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, InstanceStatus, Key};
+use tidings_core::records::{Instance, InstanceStatus, Key, PackedInstance};
 use tidings_core::view::{Status, ViewReader};
 
 impl PastEvent {
@@ -25,16 +26,17 @@ impl PastEvent {
     }
 
     fn about(self, owner: NodeId, instance: Option<&Instance>) -> Self {
-        let [service, namespace, group] = instance.map(scoped_name).unwrap_or_default();
+        let names = |one: &Instance| [Some(Arc::clone(&one.service)), one.namespace.clone(), one.group.clone()];
+        let [service, namespace, group] = instance.map(names).unwrap_or_default();
         let (instance, member_id) = (instance.map(|instance| instance.id.clone()), Some(owner.to_string()));
         Self { service, namespace, group, instance, member_id, ..self }
     }
 }
 
-type ScopedName = [Option<Arc<str>>; 3];
+type ScopedName = [Option<Box<str>>; 3];
 
-fn scoped_name(instance: &Instance) -> ScopedName {
-    [Some(Arc::clone(&instance.service)), instance.namespace.clone(), instance.group.clone()]
+fn scoped_name(instance: &PackedInstance) -> [Option<&str>; 3] {
+    [Some(instance.service()), instance.namespace(), instance.group()]
 }
 
 #[derive(Default)]
@@ -55,22 +57,40 @@ struct FollowedMember {
     /// Why the instances of the member get no calls. A suspicion of this agent alone does not count.
     why_out: Option<String>,
     has_drain_timed_out: bool,
-    /// Each instance, and why it gets no calls.
-    instances: BTreeMap<Key, (Arc<Instance>, Option<String>)>,
+    instances: InstanceSet,
+}
+
+/// Why an instance gets no calls, given why the instances of its member get none.
+fn why_out(of_member: Option<&String>, instance: &PackedInstance) -> Option<String> {
+    of_member.cloned().or_else(|| if instance.is_serving() { None } else { why_not_serving(&instance.unpack()) })
 }
 
 impl PastEventWriter {
     pub(super) fn new(reader: &ViewReader) -> Self {
-        let mut writer = Self { is_joining: reader.status() == Status::Joining, ..Self::default() };
+        let is_joining = reader.status() == Status::Joining;
+        let mut writer = Self { is_joining: true, ..Self::default() };
         reader.members().iter().for_each(|member| writer.set_member(member, None));
-        for one in reader.services().iter().flat_map(|service| service.all()) {
-            writer.set_instance(one.member.peer.id, &one.instance);
+        for service in reader.services() {
+            service.packed().for_each(|one| writer.set_instance(one.member.peer.id, &one.instance));
         }
-        Self { written: Vec::new(), ..writer }
+        Self { written: Vec::new(), is_joining, ..writer }
     }
 
     /// Returns what is worth keeping of an event. `reason` says why its member is unreachable.
-    pub(super) fn apply(&mut self, event: &Event, reason: Option<String>) -> Vec<PastEvent> {
+    pub(super) fn apply(&mut self, report: &Report, reason: Option<String>) -> Vec<PastEvent> {
+        match report {
+            Report::Event(event) => self.apply_event(event, reason),
+            Report::Up { owner, instance } | Report::Changed { owner, instance, .. } => {
+                self.set_instance(*owner, instance);
+            }
+            Report::Down { reason: GoneReason::OwnerDown, .. } => {}
+            Report::Down { owner, instance, reason } => self.remove_instance(*owner, instance.id(), *reason),
+        }
+        let written = std::mem::take(&mut self.written);
+        if self.is_joining { Vec::new() } else { written }
+    }
+
+    fn apply_event(&mut self, event: &Event, reason: Option<String>) {
         match event {
             Event::Ready => self.is_joining = false,
             Event::MemberUp(member) | Event::MemberChanged(member) => self.set_member(member, reason),
@@ -83,14 +103,8 @@ impl PastEventWriter {
                 self.write_member("member_left", member, "has left");
             }
             Event::MemberForgotten(member) => self.remove_member(member.peer.id, GoneReason::Forgotten),
-            Event::ServiceUp { owner, instance } | Event::ServiceChanged { owner, instance, .. } => {
-                self.set_instance(*owner, instance);
-            }
-            Event::ServiceDown { reason: GoneReason::OwnerDown, .. } => {}
-            Event::ServiceDown { owner, instance, reason } => self.remove_instance(*owner, &instance.id, *reason),
             _ => self.written.extend(of_network(event)),
         }
-        self.written.drain(..).filter(|_| !self.is_joining).collect()
     }
 
     fn set_member(&mut self, member: &Member, reason: Option<String>) {
@@ -109,16 +123,18 @@ impl PastEventWriter {
             _ if is_new => ("member_joined", "has joined".to_owned()),
             _ => return,
         };
-        followed.why_out = is_out.then(|| format!("its member {what}"));
-        let instances: Vec<_> = followed.instances.values().map(|(instance, _)| Arc::clone(instance)).collect();
+        let was_out = std::mem::replace(&mut followed.why_out, is_out.then(|| format!("its member {what}")));
+        let instances: Vec<_> = followed.instances.iter().cloned().collect();
         self.write_member(event, member, &what);
-        instances.iter().for_each(|instance| self.set_instance(id, instance));
+        for instance in &instances {
+            self.write_transition(id, instance, Some(why_out(was_out.as_ref(), instance)));
+        }
     }
 
     fn remove_member(&mut self, id: NodeId, reason: GoneReason) {
-        let keys: Vec<_> =
-            self.members.get(&id).into_iter().flat_map(|member| member.instances.keys()).cloned().collect();
-        keys.iter().for_each(|key| self.remove_instance(id, key, reason));
+        let instances: Vec<_> =
+            self.members.get(&id).into_iter().flat_map(|member| member.instances.iter()).cloned().collect();
+        instances.iter().for_each(|instance| self.remove_instance(id, instance.id(), reason));
         self.members.remove(&id);
     }
 
@@ -126,16 +142,21 @@ impl PastEventWriter {
         self.written.push(PastEvent::new(event, format!("{} {what}", member.name)).about(member.peer.id, None));
     }
 
-    fn set_instance(&mut self, owner: NodeId, instance: &Arc<Instance>) {
-        let old = self.members.get(&owner).and_then(|member| member.instances.get(&instance.id));
-        if old.is_some_and(|(old, _)| scoped_name(old) != scoped_name(instance)) {
-            self.remove_instance(owner, &instance.id, GoneReason::Withdrawn);
+    fn set_instance(&mut self, owner: NodeId, instance: &PackedInstance) {
+        let old = self.members.get(&owner).and_then(|member| member.instances.get(instance.id()));
+        if old.is_some_and(|old| scoped_name(old) != scoped_name(instance)) {
+            self.remove_instance(owner, instance.id(), GoneReason::Withdrawn);
         }
         let member = self.members.entry(owner).or_default();
-        let why_out = member.why_out.clone().or_else(|| why_not_serving(instance));
-        let before = member.instances.insert(instance.id.clone(), (Arc::clone(instance), why_out.clone()));
-        let before = before.map(|(_, why_out)| why_out);
-        let is_draining = instance.status == InstanceStatus::Draining && member.why_out.is_none();
+        let before = member.instances.replace(instance.clone()).map(|old| why_out(member.why_out.as_ref(), &old));
+        self.write_transition(owner, instance, before);
+    }
+
+    /// `before` says why the instance got no calls so far. It is `None` for a new instance.
+    fn write_transition(&mut self, owner: NodeId, instance: &PackedInstance, before: Option<Option<String>>) {
+        let member = &self.members[&owner];
+        let why_out = why_out(member.why_out.as_ref(), instance);
+        let is_draining = is_draining(instance) && member.why_out.is_none();
         let (event, what) = match (&before, &why_out) {
             (Some(before), now) if before == now => return,
             (None, None) => ("instance_registered", "is registered".to_owned()),
@@ -152,12 +173,11 @@ impl PastEventWriter {
     }
 
     fn remove_instance(&mut self, owner: NodeId, id: &Key, reason: GoneReason) {
-        let Some((instance, why_out)) = self.members.get_mut(&owner).and_then(|member| member.instances.remove(id))
-        else {
-            return;
-        };
+        let Some(member) = self.members.get_mut(&owner) else { return };
+        let Some(instance) = member.instances.take(id) else { return };
+        let why_out = why_out(member.why_out.as_ref(), &instance);
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
-        let is_drained = is_by_owner && instance.status == InstanceStatus::Draining;
+        let is_drained = is_by_owner && is_draining(&instance);
         let (event, what) = match &why_out {
             _ if is_drained && self.members[&owner].has_drain_timed_out => {
                 ("instance_drain_timed_out", "was withdrawn after a drain that timed out: calls may have been cut off")
@@ -172,16 +192,21 @@ impl PastEventWriter {
 
     /// Writes an event of an instance, and one of its service if that gains its first or loses its last instance.
     /// `change` is by how much the number of instances that get calls has grown.
-    fn write_instance(&mut self, event: PastEvent, owner: NodeId, instance: &Instance, change: isize) {
+    fn write_instance(&mut self, event: PastEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
+        let name = scoped_name(instance).map(|part| part.map(Box::from));
+        let before = self.serving.remove(&name).unwrap_or(0);
+        let now = before.saturating_add_signed(change);
+        self.serving.extend((now > 0).then_some((name, now)));
+        if self.is_joining {
+            return;
+        }
+        let instance = &*instance.unpack();
         let (service, member) = (&instance.service, &self.members[&owner].name);
         let version = instance.version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
         let scope = [("namespace", &instance.namespace), ("group", &instance.group)];
         let scope = scope.into_iter().filter_map(|(what, name)| Some(format!(" {what}={}", name.as_ref()?)));
         let service = format!("{service}{}", scope.collect::<String>());
         let text = format!("{service}{version} on {member} ({}) {}", instance.address, event.text);
-        let before = self.serving.remove(&scoped_name(instance)).unwrap_or(0);
-        let now = before.saturating_add_signed(change);
-        self.serving.extend((now > 0).then(|| (scoped_name(instance), now)));
         let of_service = match (before, now) {
             (1, 0) => Some(PastEvent::new("service_lost", format!("{service} has lost its last healthy instance"))),
             (0, 1) => Some(PastEvent::new("service_available", format!("{service} has a healthy instance"))),
@@ -190,6 +215,10 @@ impl PastEventWriter {
         let events = [PastEvent { text, ..event }].into_iter().chain(of_service);
         self.written.extend(events.map(|event| event.about(owner, Some(instance))));
     }
+}
+
+fn is_draining(instance: &PackedInstance) -> bool {
+    instance.status_word() == InstanceStatus::Draining.as_str()
 }
 
 fn of_network(event: &Event) -> Option<PastEvent> {

@@ -1,5 +1,6 @@
 //! The `GET` handlers of `/v2`: the view, the agent, and the services registered at it.
 
+use std::collections::BTreeSet;
 use std::hash::Hasher as _;
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +32,7 @@ use crate::http::query::QueryString;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
-use tidings_core::view::{Members, Service, Status};
+use tidings_core::view::{Service, Status};
 
 fn with_index(index: u64, value: &impl Serialize) -> Response {
     let mut response = ok(value);
@@ -133,22 +134,32 @@ pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, 
 
 pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result<Response, ErrorResponse> {
     let index = api.wait_for_change(WatchedSubject::Services, &query).await;
-    let services = api.http.fallback.services(&api.http.within(&query.scope));
-    let parts = services.iter().flat_map(Service::parts);
-    let summaries = parts.filter_map(|service| Some((service, &service.all().first()?.instance)));
-    let summaries = summaries.map(|(service, one)| ServiceSummaryJson {
-        service: Arc::clone(service.name()),
-        namespace: one.namespace.clone(),
-        group: one.group.clone(),
-        instances: listed(service).count(),
-        healthy: listed(service).filter(|one| one.is_healthy()).count(),
-        kept: json::keep_reason(service),
-        tags: service.all().iter().flat_map(|one| one.instance.tags.iter().cloned()).collect(),
-        versions: service.all().iter().filter_map(|one| one.instance.version.clone()).collect(),
-    });
-    let services: Vec<_> = summaries.collect();
+    let services = if api.http.fallback.is_active() {
+        let services = api.http.fallback.services(&api.http.within(&query.scope)).into_iter();
+        services.flat_map(|service| service.parts().iter().map(summary).collect::<Vec<_>>()).collect()
+    } else {
+        api.summaries.within(&query.scope, summary).into_iter().map(Arc::unwrap_or_clone).collect()
+    };
     let stale = api.http.why_outdated().is_some();
     Ok(with_index(index, &ServicesJson { stale, services }))
+}
+
+fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
+    let mut summary = ServiceSummaryJson {
+        service: Arc::clone(part.name()),
+        namespace: part.namespace().map(Arc::from),
+        group: part.group().map(Arc::from),
+        instances: listed(part).count(),
+        healthy: listed(part).filter(|one| one.is_healthy()).count(),
+        kept: json::keep_reason(part),
+        tags: BTreeSet::new(),
+        versions: BTreeSet::new(),
+    };
+    for one in part.all() {
+        summary.tags.extend(one.instance.tags.iter().cloned());
+        summary.versions.extend(one.instance.version.clone());
+    }
+    summary
 }
 
 pub(super) async fn service(
@@ -163,7 +174,7 @@ pub(super) async fn service(
         if knows_nothing {
             return Err(api.http.cannot_tell());
         }
-        let others = api.http.reader.service(&name).map_or(0, |service| service.all().len());
+        let others = api.http.reader.service(&name).map_or(0, |service| service.len());
         let known = match others {
             0 => format!("no instance of {name:?} is known"),
             _ => format!(
@@ -199,12 +210,10 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
             && member.is_none_or(|asked| *offered.member.name == *asked || offered.member.peer.id.to_string() == asked)
             && query.matches_filter(offered)
     };
-    let instances: Vec<_> = services
-        .iter()
-        .flat_map(listed)
-        .filter(is_wanted)
-        .map(|offered| InstanceJson::of(&api.http, offered))
-        .collect();
+    let mut instances = Vec::new();
+    for service in services {
+        instances.extend(listed(&service).filter(is_wanted).map(|offered| InstanceJson::of(&api.http, offered)));
+    }
     let stale = api.http.why_outdated().is_some();
     Ok(with_index(index, &InstancesJson { stale, instances }))
 }
@@ -215,27 +224,30 @@ const UNHASHED_MEMBER_KEYS: &[&str] = &["evidence_ms", "is_self", "tags", "resta
 /// The same for an instance.
 const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls"];
 
-/// The members and instances of the view, in an order that is the same at every member, and a fingerprint that is equal
-/// at members with the same view.
-fn whole_view(http: &HttpState, members: &Members, services: &[Arc<Service>]) -> ViewJson {
-    let mut all: Vec<_> = services.iter().flat_map(with_replaced).collect();
-    all.sort_by_key(|&ListedInstance { one, .. }| {
-        (&one.instance.service, &one.member.name, &one.instance.id, one.member.peer.id)
-    });
-    let members: Vec<_> = members.iter().map(|member| MemberJson::of(http, member)).collect();
-    let instances: Vec<_> = all.iter().map(|listed| in_whole_view(http, *listed)).collect();
+/// A fingerprint that is equal at members with the same view. Gives each instance to `show`, in an order that is the
+/// same at every member.
+fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(InstanceJson)) -> String {
     let mut hasher = Xxh3::new();
-    for member in &members {
+    for member in members {
         hash_without(&mut hasher, member, UNHASHED_MEMBER_KEYS);
     }
-    for (shown, listed) in instances.iter().zip(all) {
-        // Private metadata counts too.
-        let record = Arc::clone(&listed.instance);
-        let whole = InstanceJson { record, old_keys: Default::default(), ..shown.clone() };
-        hash_without(&mut hasher, &whole, UNHASHED_INSTANCE_KEYS);
+    for service in http.reader.services() {
+        let mut all: Vec<_> = with_replaced(&service).collect();
+        all.sort_by_key(|&ListedInstance { one, .. }| (&one.member.name, &one.instance.id, one.member.peer.id));
+        for listed in all {
+            let shown = in_whole_view(http, listed);
+            // Private metadata counts too.
+            let record = Arc::clone(&listed.instance);
+            let whole = InstanceJson { record, old_keys: Default::default(), ..shown.clone() };
+            hash_without(&mut hasher, &whole, UNHASHED_INSTANCE_KEYS);
+            show(shown);
+        }
     }
-    let fingerprint = format!("{:016x}", hasher.finish());
-    ViewJson { stale: http.why_outdated().is_some(), fingerprint, members, instances }
+    format!("{:016x}", hasher.finish())
+}
+
+fn shown_members(http: &HttpState) -> Vec<MemberJson> {
+    http.reader.members().iter().map(|member| MemberJson::of(http, member)).collect()
 }
 
 /// Leaves `gets_calls` out where it adds nothing, because `tidings diff` of f32790b would show it as a difference.
@@ -259,30 +271,29 @@ fn hash_without(hasher: &mut Xxh3, object: &impl Serialize, left_out: &[&str]) {
 /// to this time.
 const VIEW_SHARED_FOR: Duration = Duration::from_millis(100);
 
-/// The last response with the whole view, and the snapshots from which it was made.
+/// The last response with the whole view, and the publication from which it was made.
 #[derive(Debug)]
 pub(super) struct SharedView {
     made_at: Instant,
-    members: Arc<Members>,
-    services: Vec<Arc<Service>>,
+    published: u64,
     stale: bool,
     body: Bytes,
 }
 
 impl SharedView {
     fn of(http: &HttpState) -> Self {
-        let (members, services) = (http.reader.members(), http.reader.services());
-        let view = whole_view(http, &members, &services);
-        Self { made_at: Instant::now(), members, services, stale: view.stale, body: versioned_text(&view).into() }
+        let published = http.reader.published();
+        let members = shown_members(http);
+        let mut instances = Vec::new();
+        let fingerprint = fingerprint(http, &members, |instance| instances.push(instance));
+        let view = ViewJson { stale: http.why_outdated().is_some(), fingerprint, members, instances };
+        Self { made_at: Instant::now(), published, stale: view.stale, body: versioned_text(&view).into() }
     }
 
     fn is_current(&self, http: &HttpState) -> bool {
-        let services = http.reader.services();
         self.made_at.elapsed() < VIEW_SHARED_FOR
             && self.stale == http.why_outdated().is_some()
-            && Arc::ptr_eq(&self.members, &http.reader.members())
-            && self.services.len() == services.len()
-            && self.services.iter().zip(&services).all(|(shown, now)| Arc::ptr_eq(shown, now))
+            && self.published == http.reader.published()
     }
 }
 
@@ -299,12 +310,11 @@ pub(super) async fn view(State(api): State<V2Api>) -> Response {
 
 pub(super) async fn agreement(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
     let agreement = http.registry.agreement().await?;
-    let (members, services) = (http.reader.members(), http.reader.services());
     Ok(ok(&AgreementJson {
         members: agreement.members,
         agreeing: agreement.agreeing,
         share: agreement.share(),
-        fingerprint: whole_view(&http, &members, &services).fingerprint,
+        fingerprint: fingerprint(&http, &shown_members(&http), drop),
     }))
 }
 

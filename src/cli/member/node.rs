@@ -200,8 +200,8 @@ async fn show(
     redraw.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-            event = events.next() => match event {
-                Some(Ok(event)) => printer.handle_event(event).await?,
+            report = events.next_report() => match report {
+                Some(Ok(report)) => printer.handle_report(report).await?,
                 Some(Err(lagged)) => {
                     let reason = format!("the output was too slow: {} events missed; the changes follow", lagged.0);
                     printer.print_change(&ClusterChange::Error { reason }).await?;

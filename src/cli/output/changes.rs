@@ -4,9 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tidings_core::effect::{Event, GoneReason, Partition};
+use tidings_agent::InstanceSet;
+use tidings_core::effect::{Event, GoneReason, Partition, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, PackedInstance};
 use tidings_core::view::{Members, Service};
 
 /// A change of the cluster that is printed.
@@ -56,6 +57,14 @@ pub(crate) struct MemberInstance {
     pub(crate) instance: Arc<Instance>,
 }
 
+/// A difference between the view and what was printed. An instance stays packed until its turn comes.
+#[derive(Debug)]
+pub(crate) enum ViewDifference {
+    Change(Box<ClusterChange>),
+    Present(NodeId, PackedInstance),
+    Gone(NodeId, PackedInstance, GoneReason),
+}
+
 /// The state of the cluster as it was printed so far. The node first subscribes to events and then reads the view, so
 /// that it misses no change. This type removes the changes that the node gets from both.
 #[derive(Default, Debug)]
@@ -64,7 +73,8 @@ pub(crate) struct ReportedState {
     present: BTreeMap<NodeId, Arc<Member>>,
     /// The names of members. A name is kept while the member is present or one of its instances is reported as up.
     names: BTreeMap<NodeId, Arc<str>>,
-    instances: BTreeMap<(NodeId, Key), Arc<Instance>>,
+    /// The instances of each member that has some.
+    instances: BTreeMap<NodeId, InstanceSet>,
 }
 
 impl ReportedState {
@@ -76,7 +86,26 @@ impl ReportedState {
     }
 
     /// Takes an event into account. Returns the change to print, if there is one.
-    pub(crate) fn handle_event(&mut self, event: Event) -> Option<ClusterChange> {
+    pub(crate) fn handle_report(&mut self, report: Report) -> Option<ClusterChange> {
+        match report {
+            Report::Event(event) => self.handle_event(event),
+            Report::Up { owner, instance } | Report::Changed { owner, instance, .. } => {
+                self.instance_present(owner, instance)
+            }
+            Report::Down { owner, instance, reason } => self.instance_gone(owner, instance.id(), reason),
+        }
+    }
+
+    /// Takes a difference into account. Returns the change to print, if there is one.
+    pub(crate) fn handle_difference(&mut self, difference: ViewDifference) -> Option<ClusterChange> {
+        match difference {
+            ViewDifference::Change(change) => Some(*change),
+            ViewDifference::Present(owner, instance) => self.instance_present(owner, instance),
+            ViewDifference::Gone(owner, instance, reason) => self.instance_gone(owner, instance.id(), reason),
+        }
+    }
+
+    fn handle_event(&mut self, event: Event) -> Option<ClusterChange> {
         match event {
             Event::Ready => self.ready(),
             Event::MemberUp(member) => self.member_up(member),
@@ -104,10 +133,6 @@ impl ReportedState {
                 self.member_gone(member.peer.id)?;
                 Some(ClusterChange::MemberDown { member, reason: Some(GoneReason::Forgotten) })
             }
-            Event::ServiceUp { owner, instance } | Event::ServiceChanged { owner, instance, .. } => {
-                self.instance_present(owner, instance)
-            }
-            Event::ServiceDown { owner, instance, reason } => self.instance_gone(owner, &instance.id, reason),
             Event::Warning(warning) => Some(ClusterChange::Error { reason: warning.to_string() }),
             // A fatal event ends the process, which prints the reason.
             _ => None,
@@ -115,27 +140,38 @@ impl ReportedState {
     }
 
     /// Compares the view with what was reported so far and returns the differences: everything at the start, and later
-    /// the changes whose events were missed.
+    /// the changes whose events were missed. Each must then be [handled](Self::handle_difference), in this order.
     pub(crate) fn compare_with_view(
         &mut self,
         is_ready: bool,
         members: &Members,
         services: &[Arc<Service>],
-    ) -> Vec<ClusterChange> {
-        let mut changes = Vec::new();
-        if is_ready {
-            changes.extend(self.ready());
+    ) -> Vec<ViewDifference> {
+        let mut offers = BTreeMap::<_, InstanceSet>::new();
+        for one in services.iter().flat_map(|service| service.packed()).filter(|one| one.is_present) {
+            offers.entry(one.member.peer.id).or_default().replace(one.instance.clone());
         }
         let present: BTreeSet<_> = members.iter().filter(|m| m.state.is_present()).map(|m| m.peer.id).collect();
-        let mut offers = BTreeMap::new();
-        for offered in services.iter().flat_map(|service| service.all()).filter(|offered| offered.is_present) {
-            offers.insert((offered.member.peer.id, offered.instance.id.clone()), Arc::clone(&offered.instance));
-        }
-        let gone: Vec<_> = self.instances.keys().filter(|place| !offers.contains_key(place)).cloned().collect();
-        for (owner, id) in gone {
+        let whole = |change| ViewDifference::Change(Box::new(change));
+        let mut differences: Vec<_> = is_ready.then(|| self.ready()).flatten().map(whole).into_iter().collect();
+        for (&owner, reported) in &self.instances {
             let reason = if present.contains(&owner) { GoneReason::Withdrawn } else { GoneReason::OwnerDown };
-            changes.extend(self.instance_gone(owner, &id, reason));
+            let gone = reported.iter().filter(|one| offers.get(&owner).is_none_or(|now| now.get(one.id()).is_none()));
+            differences.extend(gone.map(|one| ViewDifference::Gone(owner, one.clone(), reason)));
         }
+        differences.extend(self.compare_members(members, &present).into_iter().map(whole));
+        for (owner, offered) in offers {
+            let reported = self.instances.get(&owner);
+            let is_reported =
+                |one: &PackedInstance| reported.and_then(|all| all.get(one.id())).is_some_and(|old| old.is_same(one));
+            let new = offered.iter().filter(|one| !is_reported(one));
+            differences.extend(new.map(|one| ViewDifference::Present(owner, one.clone())));
+        }
+        differences
+    }
+
+    fn compare_members(&mut self, members: &Members, present: &BTreeSet<NodeId>) -> Vec<ClusterChange> {
+        let mut changes = Vec::new();
         let gone: Vec<_> = self.present.values().filter(|m| !present.contains(&m.peer.id)).cloned().collect();
         for member in gone {
             self.member_gone(member.peer.id);
@@ -154,9 +190,6 @@ impl ReportedState {
             if was != member.state {
                 changes.push(ClusterChange::MemberState(Arc::clone(member)));
             }
-        }
-        for ((owner, _), instance) in offers {
-            changes.extend(self.instance_present(owner, instance));
         }
         changes
     }
@@ -180,19 +213,23 @@ impl ReportedState {
         member
     }
 
-    fn instance_present(&mut self, owner: NodeId, instance: Arc<Instance>) -> Option<ClusterChange> {
-        let before = self.instances.insert((owner, instance.id.clone()), Arc::clone(&instance));
+    fn instance_present(&mut self, owner: NodeId, instance: PackedInstance) -> Option<ClusterChange> {
+        let before = self.instances.entry(owner).or_default().replace(instance.clone());
         let is_known = before.is_some();
-        if before.is_some_and(|before| before == instance) {
+        if before.is_some_and(|before| before.is_same(&instance) || before == instance) {
             return None;
         }
-        let offer = self.offer(owner, instance);
+        let offer = self.offer(owner, instance.unpack());
         Some(if is_known { ClusterChange::ServiceChanged(offer) } else { ClusterChange::ServiceUp(offer) })
     }
 
     fn instance_gone(&mut self, owner: NodeId, id: &Key, reason: GoneReason) -> Option<ClusterChange> {
-        let instance = self.instances.remove(&(owner, id.clone()))?;
-        let offer = self.offer(owner, instance);
+        let reported = self.instances.get_mut(&owner)?;
+        let instance = reported.take(id)?;
+        if reported.is_empty() {
+            self.instances.remove(&owner);
+        }
+        let offer = self.offer(owner, instance.unpack());
         self.forget_name(owner);
         Some(ClusterChange::ServiceDown { offer, reason })
     }
@@ -203,9 +240,7 @@ impl ReportedState {
     }
 
     fn forget_name(&mut self, id: NodeId) {
-        let first = (id, Key::member());
-        let offers_something = self.instances.range(first..).next().is_some_and(|((owner, _), _)| *owner == id);
-        if !self.present.contains_key(&id) && !offers_something {
+        if !self.present.contains_key(&id) && !self.instances.contains_key(&id) {
             self.names.remove(&id);
         }
     }
@@ -244,7 +279,8 @@ mod tests {
         events.iter().for_each(|event| view.apply(event));
         view.publish();
         let reader = view.reader();
-        told.compare_with_view(true, &reader.members(), &reader.services())
+        let differences = told.compare_with_view(true, &reader.members(), &reader.services());
+        differences.into_iter().filter_map(|difference| told.handle_difference(difference)).collect()
     }
 
     #[test]
@@ -257,7 +293,7 @@ mod tests {
             "{changes:?}"
         );
         for event in events.into_iter().chain([Event::Ready]) {
-            assert!(told.handle_event(event).is_none());
+            assert!(told.handle_report(event.into()).is_none());
         }
     }
 
@@ -291,10 +327,10 @@ mod tests {
     fn an_instance_keeps_its_members_name_until_it_is_reported_as_gone() {
         let mut told = ReportedState::default();
         for event in [up(1), offer(1, 1), Event::MemberLeft(member(1, MemberState::Left))] {
-            assert!(told.handle_event(event).is_some());
+            assert!(told.handle_report(event.into()).is_some());
         }
         let gone = Event::ServiceDown { owner: NodeId(1), instance: web(1), reason: GoneReason::OwnerLeft };
-        let Some(ClusterChange::ServiceDown { offer, .. }) = told.handle_event(gone) else { panic!() };
+        let Some(ClusterChange::ServiceDown { offer, .. }) = told.handle_report(gone.into()) else { panic!() };
         assert_eq!(&*offer.member, "n1");
         assert!(told.names.is_empty(), "nothing is kept of who is gone");
     }

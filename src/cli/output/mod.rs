@@ -20,6 +20,9 @@ use super::exit::{CliFailure, Exit};
 /// The maximum number of texts that wait for a slow reader. When this many texts wait, [`Output::text`] also waits.
 const OUTPUT_WAITING_MAX: usize = 1_024;
 
+/// Texts that wait are joined into one write, until it has this size.
+const WRITTEN_TOGETHER_BYTES: usize = 16 * 1_024;
+
 /// Longest time to wait at the end until a slow reader has read everything.
 const FINISH_WAIT_MAX: Duration = Duration::from_secs(2);
 
@@ -65,7 +68,12 @@ impl Output {
             let mut stdout = std::io::stdout();
             let mut result = Ok(());
             while result.is_ok() {
-                let Some(text) = waiting.blocking_recv() else { break };
+                let Some(mut text) = waiting.blocking_recv() else { break };
+                while text.len() < WRITTEN_TOGETHER_BYTES
+                    && let Ok(next) = waiting.try_recv()
+                {
+                    text.push_str(&next);
+                }
                 result = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
             }
             // The result must be sent before `waiting` is dropped: that is how other tasks notice that the output is

@@ -6,7 +6,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tidings::registry::Registry;
 use tidings_agent::compat;
-use tidings_core::effect::Event;
+use tidings_core::effect::{Event, Report};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::Status;
 
@@ -56,11 +56,21 @@ impl<'a> Printer<'a> {
     /// Prints how the known members and services differ from what was printed so far.
     pub(crate) async fn print_differences(&mut self) -> Result<(), Closed> {
         let is_ready = self.registry.status() == Status::Ready;
-        let changes = self.reported.compare_with_view(is_ready, &self.registry.members(), &self.registry.services());
-        for change in changes {
-            self.print_change(&change).await?;
+        let members = self.registry.members();
+        let services = if self.prints_instances() { self.registry.services() } else { Vec::new() };
+        let differences = self.reported.compare_with_view(is_ready, &members, &services);
+        drop(services);
+        for difference in differences {
+            if let Some(change) = self.reported.handle_difference(difference) {
+                self.print_change(&change).await?;
+            }
         }
         Ok(())
+    }
+
+    /// Whether each change of an instance gets a line. The table is drawn from the view.
+    fn prints_instances(&self) -> bool {
+        self.mode != PrintMode::Screen
     }
 
     /// Prints the estimate of how soon a crash is detected and what an idle member sends. With a table on the screen,
@@ -81,16 +91,19 @@ impl<'a> Printer<'a> {
     }
 
     /// Prints the change that an event makes to what was printed so far.
-    pub(crate) async fn handle_event(&mut self, event: Event) -> Result<(), Closed> {
+    pub(crate) async fn handle_report(&mut self, report: Report) -> Result<(), Closed> {
         // The table is redrawn after every event, because some events change it although they have no line of their
         // own.
         self.idle = REDRAWS_IDLE;
-        if let Event::MemberUp(member) | Event::MemberChanged(member) = &event
+        if !self.prints_instances() && !matches!(report, Report::Event(_)) {
+            return Ok(());
+        }
+        if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = &report
             && let Some(change) = self.reported.tag_change(member)
         {
             self.print_change(&change).await?;
         }
-        match self.reported.handle_event(event) {
+        match self.reported.handle_report(report) {
             Some(change) => self.print_change(&change).await,
             None => Ok(()),
         }
@@ -153,7 +166,7 @@ impl<'a> Printer<'a> {
         let (width, height) = terminal_size::terminal_size().map_or((80, 24), |(w, h)| (w.0, h.0));
         // The last line is for the cursor. Text on it would scroll the terminal.
         let height = usize::from(height).saturating_sub(1);
-        let shown = ShownView::of(self.registry, &self.me.cluster);
+        let shown = ShownView::of_first(self.registry, &self.me.cluster, height);
         let mut text = table::render(&shown, self.notice.as_deref(), usize::from(width), height);
         if anstream::AutoStream::choice(&std::io::stdout()) == anstream::ColorChoice::Never {
             text = anstream::adapter::strip_str(&text).to_string();

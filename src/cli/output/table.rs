@@ -27,7 +27,7 @@ const COLUMN_CHARS_MIN: usize = 6;
 
 /// Formats the view with colours, in at most `height` lines of at most `width` characters.
 pub(crate) fn render(shown: &ShownView, notice: Option<&str>, width: usize, height: usize) -> String {
-    let instances: usize = shown.services.iter().map(|service| service.instances.len()).sum();
+    let instances = shown.left_out + shown.services.iter().map(|service| service.instances.len()).sum::<usize>();
     let mut lines = vec![styled(BOLD, &cut(&headline(shown, instances), width)), String::new()];
     lines.extend(table(&["MEMBER", "STATE", "HEARD", "ADDRESS", "ZONE", "ID"], &member_rows(shown), width));
     lines.push(String::new());
@@ -43,7 +43,7 @@ pub(crate) fn render(shown: &ShownView, notice: Option<&str>, width: usize, heig
         lines.push(styled(YELLOW, &cut(&printable(notice), width)));
     }
     if lines.len() > height {
-        let hidden = lines.len() - height.saturating_sub(1);
+        let hidden = lines.len() + shown.left_out - height.saturating_sub(1);
         lines.truncate(height.saturating_sub(1));
         lines.push(styled(DIM, &cut(&format!("... {hidden} more lines; a taller terminal shows them"), width)));
     }
@@ -304,6 +304,7 @@ mod tests {
             addr: "127.0.0.1:7901".to_owned(),
             status: "ready",
             insecure: false,
+            left_out: 0,
             members: vec![member(1, MemberState::Reachable), member(2, MemberState::Down)],
             services: vec![ShownService {
                 kept: None,

@@ -7,7 +7,7 @@ use serde::Serialize;
 use tidings::registry::Registry;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;
-use tidings_core::view::{KeepReason, Status};
+use tidings_core::view::{KeepReason, Service, Status};
 
 /// The view of one member at one moment.
 #[derive(Debug, Serialize)]
@@ -22,6 +22,9 @@ pub(crate) struct ShownView {
     pub(crate) insecure: bool,
     pub(crate) members: Vec<ShownMember>,
     pub(crate) services: Vec<ShownService>,
+    /// The number of further instances, which are not in `services`.
+    #[serde(skip)]
+    pub(crate) left_out: usize,
 }
 
 #[derive(Debug, Serialize)]
@@ -59,6 +62,11 @@ pub(crate) struct ShownInstance {
 
 impl ShownView {
     pub(crate) fn of(registry: &Registry, cluster: &Arc<str>) -> Self {
+        Self::of_first(registry, cluster, usize::MAX)
+    }
+
+    /// The view with only its first instances. The others are not decoded.
+    pub(crate) fn of_first(registry: &Registry, cluster: &Arc<str>, instances_max: usize) -> Self {
         let peer = registry.peer();
         let members = registry.members();
         let members = members.iter().map(|member| ShownMember {
@@ -70,21 +78,15 @@ impl ShownView {
             age: if member.peer.id == peer.id { None } else { registry.age(&member.last_heard) },
             software: Arc::clone(&member.software),
         });
-        let services = registry.services().into_iter().map(|service| ShownService {
-            service: Arc::clone(service.name()),
-            kept: service.kept().map(KeepReason::as_str),
-            instances: service
-                .all()
-                .iter()
-                .map(|offered| ShownInstance {
-                    member: Arc::clone(&offered.member.name),
-                    member_id: offered.member.peer.id.to_string(),
-                    member_state: offered.member.state,
-                    healthy: offered.is_healthy(),
-                    record: Arc::clone(&offered.instance),
-                })
-                .collect(),
-        });
+        let mut services = Vec::new();
+        let mut room = instances_max;
+        let mut left_out = 0;
+        for service in registry.services() {
+            let shown = service.len().min(room);
+            room -= shown;
+            left_out += service.len() - shown;
+            services.extend((shown > 0).then(|| ShownService::of_first(&service, shown)));
+        }
         Self {
             cluster: Arc::clone(cluster),
             member: Arc::clone(registry.name()),
@@ -97,7 +99,25 @@ impl ShownView {
             },
             insecure: registry.is_insecure(),
             members: members.collect(),
-            services: services.collect(),
+            services,
+            left_out,
+        }
+    }
+}
+
+impl ShownService {
+    fn of_first(service: &Service, count: usize) -> Self {
+        let instances = service.packed().take(count).map(|one| ShownInstance {
+            member: Arc::clone(&one.member.name),
+            member_id: one.member.peer.id.to_string(),
+            member_state: one.member.state,
+            healthy: one.is_healthy(),
+            record: one.instance.unpack(),
+        });
+        Self {
+            service: Arc::clone(service.name()),
+            kept: service.kept().map(KeepReason::as_str),
+            instances: instances.collect(),
         }
     }
 }

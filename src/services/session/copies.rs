@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::ended::{EndedRegistrations, RegistrationId};
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::{copies, has_cluster_wide_id, has_lost_its_lease, is_renewed, replaced};
+use crate::catalog::listing::{copies, has_cluster_wide_id, has_lost_its_lease, is_renewed, may_have_copies, replaced};
 use crate::catalog::metadata::{GUARDED, OPERATOR_CHANGES, TAKEN_OVER};
 use crate::checks::Check;
 use crate::fallback::Fallback;
@@ -150,7 +150,7 @@ impl LocalServicesInner {
 
     /// The copies of an instance at all members. The one that counts is the first.
     pub(super) fn copies(&self, instance: &Instance) -> Vec<ServiceInstance> {
-        let service = self.reader().service(&instance.service);
+        let service = has_cluster_wide_id(instance).then(|| self.reader().service(&instance.service)).flatten();
         service.iter().flat_map(|service| copies(service, instance)).cloned().collect()
     }
 
@@ -203,16 +203,18 @@ async fn follow(shared: Weak<LocalServicesInner>, changes: Arc<Changes>) {
     let wakes = changes.subscribe([Topic::Any].into());
     let mut cursor = ChangeCursor::default();
     while let Some(shared) = shared.upgrade() {
-        let services = changes.since(&mut cursor).snapshots(&shared.reader(), std::iter::empty());
-        let all = services.iter().flat_map(|service| replaced(service));
-        let own = all.filter(|copy| copy.member.peer.id == shared.registry.id());
-        let own: Vec<_> = own.map(|copy| Arc::clone(&copy.instance)).collect();
-        if !own.is_empty() {
-            let withdrawal = Arc::clone(&shared).withdraw_replaced(own);
-            tokio::spawn(shared.registry.panics().clone().contained("withdraws replaced instances", withdrawal));
-        }
+        let changed = changes.since(&mut cursor).peek(&shared.reader());
         let local = LocalServices { shared };
-        services.iter().for_each(|service| local.withdraw_returned(service));
+        let mut own = Vec::new();
+        for service in changed.into_iter().filter(|service| may_have_copies(service)) {
+            let replaced_here = replaced(&service).filter(|copy| copy.member.peer.id == local.registry().id());
+            own.extend(replaced_here.map(|copy| Arc::clone(&copy.instance)));
+            local.withdraw_returned(&service);
+        }
+        if !own.is_empty() {
+            let withdrawal = Arc::clone(&local.shared).withdraw_replaced(own);
+            tokio::spawn(local.registry().panics().clone().contained("withdraws replaced instances", withdrawal));
+        }
         drop(local);
         if wakes.changed().await.is_err() {
             return;
