@@ -106,7 +106,7 @@ impl DnsHandler {
         }
         let room = if from.is_tcp { u16::MAX } else { question.udp_response_max(payload) };
         let reply = self.reply(&question, from.now, room);
-        figures.count_code(reply.code, !reply.answers.is_empty());
+        figures.count_code(reply.code, reply.answer_count() > 0);
         if wire::write(&question, &reply, room, payload, out) {
             figures.truncated.increment();
         }

@@ -13,7 +13,7 @@ use super::name::QueriedName;
 use super::random::RandomNumbers;
 use super::record_data::{address_data, is_of_type, member_text};
 use super::service_records::AnswerInstances;
-use super::wire::{DnsQuery, DnsResponse};
+use super::wire::{AddressRecords, DnsQuery, DnsResponse};
 use super::zone::{DnsDomain, DnsZone};
 use tidings_core::view::{Service, Status};
 
@@ -37,6 +37,8 @@ const NEGATIVE_TTL: u32 = 0;
 pub(super) enum LookupResult {
     /// The records of the answer section, and those of the additional section.
     Records(Vec<Record>, Vec<Record>),
+    /// An answer section of addresses, with at least one.
+    Addresses(AddressRecords),
     /// The name exists, but has no records of the queried type.
     NoData,
     /// The name is known, but currently has no instance or member to return.
@@ -96,6 +98,7 @@ impl QueryContext<'_> {
                 reply.additional = additional;
                 return reply;
             }
+            LookupResult::Addresses(addresses) => return DnsResponse { addresses, ..reply },
             LookupResult::Undetermined => return DnsResponse::new(ResponseCode::ServFail),
             LookupResult::OtherDomain => return DnsResponse::new(ResponseCode::Refused),
             LookupResult::NoSuchName => reply.code = ResponseCode::NXDomain,
@@ -242,11 +245,9 @@ impl QueryContext<'_> {
         };
         match found {
             LookupResult::Records(records, _) if records.is_empty() => LookupResult::Empty,
-            LookupResult::Records(records, additional) => {
-                if is_stale {
-                    self.zone.counts.0.stale.increment();
-                }
-                LookupResult::Records(records, additional)
+            LookupResult::Records(..) | LookupResult::Addresses(_) if is_stale => {
+                self.zone.counts.0.stale.increment();
+                found
             }
             other => other,
         }

@@ -13,6 +13,7 @@ mod random;
 mod rate_limit;
 mod record_data;
 mod seen_names;
+mod selection;
 mod server;
 mod service_records;
 #[cfg(test)]

@@ -26,10 +26,10 @@ impl RandomNumbers {
         (((self.next() >> 32) * count as u64) >> 32) as usize
     }
 
-    /// Puts the entries into a random order.
-    pub(super) fn shuffle<T>(&mut self, all: &mut [T]) {
-        for at in (1..all.len()).rev() {
-            let other = self.below(at + 1);
+    /// Draws `count` of the entries, and puts them first, in a random order.
+    pub(super) fn shuffle_first<T>(&mut self, all: &mut [T], count: usize) {
+        for at in 0..count.min(all.len()) {
+            let other = at + self.below(all.len() - at);
             all.swap(at, other);
         }
     }
@@ -45,7 +45,7 @@ mod tests {
         let mut counts = std::collections::BTreeMap::new();
         for _ in 0..6_000 {
             let mut order = [0, 1, 2];
-            random.shuffle(&mut order);
+            random.shuffle_first(&mut order, 3);
             *counts.entry(order).or_insert(0) += 1;
         }
         assert_eq!(counts.len(), 6);

@@ -5,18 +5,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use hickory_proto::rr::rdata::{CNAME, SRV};
-use hickory_proto::rr::{Name, RData, Record};
+use hickory_proto::rr::{Name, RData, Record, RecordType};
 
 use super::lookup::{ANSWERS_MAX, LookupResult, QueryContext};
 use super::random::RandomNumbers;
-use super::record_data::{address_data, instance_text, is_of_type};
+use super::record_data::{address_data, instance_text};
+use super::selection::{InstanceHost, InstanceSelection, Ranked, SelectionRequest};
+use super::wire::AddressRecords;
 use super::zone::{MembersByName, is_plain_label, prepend_label};
-use super::zone_ranks::ZoneRanks;
-use crate::catalog::consul_original::ConsulOriginal;
-use crate::catalog::listing::listed;
-use tidings_core::membership::MemberState;
-use tidings_core::records::{Host, InstanceStatus};
-use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ServiceInstance};
 
 /// The priority of SRV records. If zones are ranked by distance, instances in the nearest zone have this priority, and
@@ -29,112 +25,73 @@ const HAPROXY_WEIGHT_DIVISOR: u32 = 256;
 /// The instances that a response is about.
 pub(super) struct AnswerInstances<'a> {
     query: &'a QueryContext<'a>,
-    /// Each instance with its weight, which is 0 for a draining one.
-    all: Vec<(&'a ServiceInstance, u32)>,
-    /// Whether these are the last known good instances, because no healthy one is left.
-    is_stale: bool,
-    /// The ranks of zones by distance; `None` if distance does not matter.
-    near: Option<Arc<ZoneRanks>>,
+    selection: Arc<InstanceSelection>,
 }
 
 impl<'a> AnswerInstances<'a> {
     /// The instances for a response: those that get calls, and the draining ones.
     pub(super) fn select(
         query: &'a QueryContext<'a>,
-        services: &'a [Arc<Service>],
+        services: &[Arc<Service>],
         tag: Option<&str>,
         namespace: Option<&str>,
     ) -> Self {
-        let (of_group, ungrouped) = (LookupScope::of(namespace, tag), LookupScope::of(namespace, None));
-        // In a query, the name of a group stands in the place of a tag. Instances in a group are not found by their own
-        // tags, so that groups stay separate.
-        let is_asked_for = |offered: &&ServiceInstance| {
-            let instance = &offered.instance;
-            let has_tag =
-                |tag: &str| ConsulOriginal::of(instance).tags(instance).iter().any(|own| own.eq_ignore_ascii_case(tag));
-            of_group.takes_in_any_case(instance) || (ungrouped.takes_in_any_case(instance) && tag.is_some_and(has_tag))
+        let zone = query.zone;
+        let request = SelectionRequest {
+            services,
+            tag,
+            namespace,
+            only_passing: zone.plan.only_passing,
+            near: zone.zone_ranks(),
         };
-        let is_passing = |offered: &&ServiceInstance| {
-            !query.zone.plan.only_passing || offered.instance.status == InstanceStatus::Passing
-        };
-        let (mut all, mut draining) = (Vec::new(), Vec::new());
-        let mut is_stale = false;
-        for listed in services.iter().flat_map(listed).filter(|listed| is_asked_for(&listed.one)) {
-            if listed.gets_calls && is_passing(&listed.one) {
-                is_stale |= listed.is_last_resort();
-                all.push((listed.one, listed.instance.weight));
-            } else if is_draining(listed.one) {
-                draining.push((listed.one, 0));
-            }
-        }
-        all.append(&mut draining);
-        Self { query, all, is_stale, near: query.zone.zone_ranks() }
+        Self { query, selection: zone.selections.select(request) }
     }
 
     /// Whether these are the last known good instances, because no healthy one is left.
-    pub(super) const fn are_stale(&self) -> bool {
-        self.is_stale
+    pub(super) fn are_stale(&self) -> bool {
+        self.selection.is_stale
     }
 
     /// TXT records about the instances. An instance is left out if every text about it is too long.
     pub(super) fn text_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
-        let instances = self.shuffled(self.all.clone(), |(offered, _)| self.rank(offered), random);
-        let texts = instances.iter().filter_map(|(offered, _)| Some(self.query.record(ttl, instance_text(offered)?)));
+        let instances = self.drawn(&self.selection.all, random).into_iter();
+        let texts = instances.filter_map(|(_, one)| Some(self.query.record(ttl, instance_text(&one.offered)?)));
         LookupResult::Records(texts.collect(), Vec::new())
     }
 
     /// A and AAAA records, or a CNAME record. Instances with weight 0 are left out, because these records have no
     /// weights.
     pub(super) fn address_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
-        let (mut ips, mut names) = (Vec::new(), Vec::new());
-        for (offered, _) in self.all.iter().filter(|(_, weight)| *weight > 0) {
-            match instance_host(offered) {
-                InstanceHost::Ip(ip) => ips.push((ip, self.rank(offered))),
-                InstanceHost::Name(name) => names.push((name, self.rank(offered))),
-            }
-        }
-        if ips.is_empty() && !names.is_empty() {
+        let hosts = self.selection.hosts();
+        if hosts.v4.is_empty() && hosts.v6.is_empty() {
             // A name with a CNAME record can have no other record (RFC 1034 section 3.6.2), so one host name is chosen.
-            let names = self.shuffled(names, |(_, rank)| *rank, random);
-            let alias = names.first().and_then(|(name, _)| Name::from_ascii(name).ok());
+            let alias = self.drawn(&hosts.names, random).first().and_then(|(_, name)| Name::from_ascii(name).ok());
             let record = alias.map(|mut alias| {
                 alias.set_fqdn(true);
                 self.query.record(ttl, RData::CNAME(CNAME(alias)))
             });
             return LookupResult::Records(record.into_iter().collect(), Vec::new());
         }
-        let is_there = !ips.is_empty();
-        ips.retain(|(ip, _)| is_of_type(*ip, self.query.question.kind()));
-        if ips.is_empty() && is_there {
+        let ips = if self.query.question.kind() == RecordType::A { &hosts.v4 } else { &hosts.v6 };
+        if ips.is_empty() {
             // All addresses are of the other IP version, so the name exists, but has no records of the queried type.
             return LookupResult::NoData;
         }
-        // An address with instances in several zones gets the rank of the nearest of them.
-        ips.sort_unstable();
-        ips.dedup_by_key(|(ip, _)| *ip);
-        let ips = self.shuffled(ips, |(_, rank)| *rank, random);
-        let records = ips.into_iter().map(|(ip, _)| self.query.record(ttl, address_data(ip)));
-        LookupResult::Records(records.collect(), Vec::new())
+        let ips = self.drawn(ips, random).into_iter().map(|(_, ip)| *ip).collect();
+        LookupResult::Addresses(AddressRecords { ttl, ips })
     }
 
     /// SRV records, and in the additional section the addresses of their hosts.
     pub(super) fn srv_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
-        let most = self.all.iter().map(|(_, weight)| *weight).max().unwrap_or(0);
         let people = self.query.zone.members();
-        let with_port = self.all.iter().filter(|(offered, _)| offered.instance.address.port != 0);
-        let placed = with_port
-            .map(|&(offered, weight)| (instance_host(offered), offered.instance.address.port, weight, offered));
-        let mut places: Vec<_> = placed.collect();
-        // Instances with the same address and port are one program that was registered twice. The highest weight
-        // counts.
-        places.sort_unstable_by(|a, b| (a.0, a.1, b.2).cmp(&(b.0, b.1, a.2)));
-        places.dedup_by_key(|(place, port, ..)| (*place, *port));
-        let places = self.shuffled(places, |(.., offered)| self.rank(offered), random);
+        let places = self.drawn(self.selection.places(), random);
         let (mut answers, mut additional) = (Vec::with_capacity(places.len()), Vec::with_capacity(places.len()));
         let mut told = BTreeSet::new();
-        for (place, port, weight, offered) in places {
+        for &(rank, at) in places {
+            let (_, one) = &self.selection.all[at];
+            let place = one.host();
             let target = match place {
-                InstanceHost::Ip(ip) => self.target(ip, offered, &people),
+                InstanceHost::Ip(ip) => self.target(ip, &one.offered, &people),
                 InstanceHost::Name(name) => Name::from_ascii(name).ok(),
             };
             let Some(mut target) = target else { continue };
@@ -145,9 +102,10 @@ impl<'a> AnswerInstances<'a> {
                 additional.push(Record::from_rdata(target.clone(), ttl, address_data(ip)));
             }
             // Clients that follow priorities use farther zones only if no nearer instance answers (RFC 2782).
-            let priority = PRIORITY.saturating_add(self.rank(offered));
-            answers
-                .push(self.query.record(ttl, RData::SRV(SRV::new(priority, srv_weight(weight, most), port, target))));
+            let priority = PRIORITY.saturating_add(rank);
+            let weight = srv_weight(one.weight, self.selection.highest_weight);
+            let data = SRV::new(priority, weight, one.offered.instance.address.port, target);
+            answers.push(self.query.record(ttl, RData::SRV(data)));
         }
         LookupResult::Records(answers, additional)
     }
@@ -167,48 +125,23 @@ impl<'a> AnswerInstances<'a> {
         prepend_label(&hex, &self.query.domain.addr)
     }
 
-    /// Shuffles entries and cuts them to the number that the response can have. If zones are ranked by distance,
-    /// entries with the lowest rank come first.
-    fn shuffled<T>(&self, mut all: Vec<T>, rank: impl Fn(&T) -> u16, random: &mut RandomNumbers) -> Vec<T> {
-        random.shuffle(&mut all);
-        if self.query.zone.plan.orders_by_distance {
-            all.sort_by_key(rank);
-        }
+    /// As many entries as the response can have: the lowest ranks first, and in random order within a rank.
+    fn drawn<'e, T>(&self, all: &'e [Ranked<T>], random: &mut RandomNumbers) -> Vec<&'e Ranked<T>> {
         if all.len() > ANSWERS_MAX && self.query.most == ANSWERS_MAX {
             self.query.zone.counts.0.capped.increment();
         }
-        all.truncate(self.query.most);
-        all
+        let mut drawn = Vec::new();
+        let mut rest = all;
+        while let Some((nearest, _)) = rest.first().filter(|_| drawn.len() < self.query.most) {
+            let (of_rank, farther) = rest.split_at(rest.partition_point(|(rank, _)| rank == nearest));
+            let start = drawn.len();
+            drawn.extend(of_rank);
+            random.shuffle_first(&mut drawn[start..], self.query.most - start);
+            rest = farther;
+        }
+        drawn.truncate(self.query.most);
+        drawn
     }
-
-    /// The rank of an instance's zone by distance: 0 is nearest. Always 0 if distance does not matter.
-    fn rank(&self, offered: &ServiceInstance) -> u16 {
-        let zone = offered.instance.zone.as_ref().unwrap_or(&offered.member.zone);
-        self.near.as_ref().map_or(0, |near| near.rank(zone))
-    }
-}
-
-/// Where clients reach an instance: at an IP address, or at a host name that they must resolve.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum InstanceHost<'a> {
-    Ip(IpAddr),
-    Name(&'a str),
-}
-
-fn instance_host(offered: &ServiceInstance) -> InstanceHost<'_> {
-    match &offered.instance.address.host {
-        // An unspecified address means that the instance listens on all addresses of its member's host.
-        Host::Ip(ip) if ip.is_unspecified() => InstanceHost::Ip(offered.member.peer.addr.ip().to_canonical()),
-        Host::Ip(ip) => InstanceHost::Ip(ip.to_canonical()),
-        Host::Name(name) => InstanceHost::Name(name),
-    }
-}
-
-/// Whether an instance is draining: it should get no new calls, but still finishes those in progress.
-fn is_draining(offered: &ServiceInstance) -> bool {
-    offered.is_present
-        && offered.instance.status == InstanceStatus::Draining
-        && offered.member.state == MemberState::Reachable
 }
 
 /// The weight for an SRV record; `most` is the highest weight of all instances. HAProxy divides by 256 and rounds up.

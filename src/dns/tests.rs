@@ -416,6 +416,24 @@ fn an_answer_may_be_kept_for_as_long_as_the_rules_say() {
 }
 
 #[test]
+fn answers_about_a_large_service_follow_every_change() {
+    let web = |number: usize| at("web", &format!("10.1.0.{number}:80"));
+    let mut lab = Lab::offering((1..=10).map(|number| (1 + number as u64 % 2, web(number))));
+    let counts = |lab: &mut Lab| {
+        let asked = [("web", RecordType::A), ("web", RecordType::SRV), ("new.web", RecordType::A)];
+        asked.map(|(name, kind)| lab.told(&format!("{name}.service.tidings"), kind).len())
+    };
+    assert_eq!([counts(&mut lab), counts(&mut lab)], [[10, 10, 0]; 2]);
+    lab.offer([(1, web(11).with_tag("new"))]);
+    assert_eq!(counts(&mut lab), [11, 11, 1]);
+    lab.offer([(1, web(11).with_status(InstanceStatus::Draining))]);
+    assert_eq!(counts(&mut lab), [10, 11, 0]);
+    lab.view.apply(&Event::MemberChanged(member(2, "n2", MemberState::Unreachable)));
+    lab.view.publish();
+    assert_eq!(counts(&mut lab), [5, 6, 0]);
+}
+
+#[test]
 fn answers_come_in_any_order() {
     let mut lab = Lab::offering((1..=3).map(|n| (1, at("web", &format!("10.0.9.{n}:80")))));
     for kind in [A, SRV] {

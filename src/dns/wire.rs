@@ -1,5 +1,7 @@
 //! Parses DNS queries and writes responses (RFC 1035, RFC 6891). Knows nothing of the queried names.
 
+use std::net::IpAddr;
+
 use hickory_proto::op::{Message, Query, ResponseCode};
 use hickory_proto::rr::{DNSClass, Name, Record, RecordType};
 use hickory_proto::serialize::binary::{BinEncodable as _, BinEncoder};
@@ -8,6 +10,12 @@ use hickory_proto::serialize::binary::{BinEncodable as _, BinEncoder};
 pub const QUESTION_BYTES_MAX: usize = 4_096;
 
 const HEADER_BYTES: usize = 12;
+
+/// A compression pointer to the name in the question, which follows the header (RFC 1035 section 4.1.4).
+const QUERIED_NAME: [u8; 2] = [0xc0, HEADER_BYTES as u8];
+
+/// Size of that pointer, the type, the class, the TTL and the length of the data.
+const RECORD_HEAD_BYTES: usize = 12;
 
 /// Size of an OPT record without options, in bytes.
 const OPT_BYTES: u16 = 11;
@@ -118,8 +126,41 @@ pub(super) struct DnsResponse {
     /// Whether records were left out already, so that the response is truncated.
     pub(super) is_truncated: bool,
     pub(super) answers: Vec<Record>,
+    /// If there are any, the response has no other records.
+    pub(super) addresses: AddressRecords,
     pub(super) authority: Vec<Record>,
     pub(super) additional: Vec<Record>,
+}
+
+/// A or AAAA records of the queried name. They are written directly, because the library searches for the name anew
+/// for each record, and most responses consist of dozens of these.
+#[derive(Default, Debug)]
+pub(super) struct AddressRecords {
+    pub(super) ttl: u32,
+    pub(super) ips: Vec<IpAddr>,
+}
+
+impl AddressRecords {
+    /// Appends records while the message stays within `room` bytes. Returns how many were written.
+    fn write(&self, room: usize, out: &mut Vec<u8>) -> usize {
+        let mut write = |kind: RecordType, data: &[u8]| {
+            let fits = out.len() + RECORD_HEAD_BYTES + data.len() <= room;
+            if fits {
+                out.extend_from_slice(&QUERIED_NAME);
+                out.extend_from_slice(&u16::from(kind).to_be_bytes());
+                out.extend_from_slice(&u16::from(DNSClass::IN).to_be_bytes());
+                out.extend_from_slice(&self.ttl.to_be_bytes());
+                out.extend_from_slice(&(data.len() as u16).to_be_bytes());
+                out.extend_from_slice(data);
+            }
+            fits
+        };
+        let written = self.ips.iter().take_while(|ip| match ip {
+            IpAddr::V4(ip) => write(RecordType::A, &ip.octets()),
+            IpAddr::V6(ip) => write(RecordType::AAAA, &ip.octets()),
+        });
+        written.count()
+    }
 }
 
 impl DnsResponse {
@@ -129,9 +170,14 @@ impl DnsResponse {
             is_authoritative: false,
             is_truncated: false,
             answers: Vec::new(),
+            addresses: AddressRecords::default(),
             authority: Vec::new(),
             additional: Vec::new(),
         }
+    }
+
+    pub(super) const fn answer_count(&self) -> usize {
+        self.answers.len() + self.addresses.ips.len()
     }
 }
 
@@ -157,6 +203,8 @@ pub(super) fn write(question: &DnsQuery, reply: &DnsResponse, room: u16, payload
         }
         encoder.trim();
     }
+    counts[1] += reply.addresses.write(usize::from(room - opt), out);
+    is_cut |= counts[1] < reply.answer_count();
     if let Some(edns) = question.edns {
         write_opt(edns, reply.code, payload, out);
         counts[3] += 1;

@@ -14,7 +14,9 @@ use super::config::DnsServerConfig;
 use super::counters::DnsCountersHandle;
 use super::rate_limit::NetworkRateLimiter;
 use super::seen_names::{NewNames, SeenNames};
+use super::selection::SelectionCache;
 use super::zone_ranks::ZoneRanks;
+use crate::catalog::summaries::ServiceSummaries;
 use crate::services::ExternalNode;
 use tidings::net::driver::LoopPulse;
 use tidings::registry::IdReader;
@@ -23,8 +25,8 @@ use tidings_core::records::Host;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Members, Service, ViewReader};
 
-/// Minimum time in nanoseconds between two updates of the tables for lookups by address. Each update reads the whole
-/// view.
+/// Minimum time in nanoseconds between two updates of the tables for lookups by address. Each update sorts the
+/// addresses of all instances.
 const ADDRESS_TABLES_EVERY: u64 = 1_000_000_000;
 
 /// A configured domain, with the names under it that responses contain.
@@ -109,56 +111,64 @@ impl MembersByName {
     }
 }
 
-/// A name that a reverse lookup returns.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-enum ReverseName {
-    Node(Arc<str>),
-    Service(Arc<str>),
-}
-
 /// Tables for reverse lookups, and for the addresses of external nodes, which are not members.
 #[derive(Default, Debug)]
 pub(super) struct AddressTables {
     /// The number of the published view from which the tables were made, and the time in nanoseconds when they were
     /// made. `None` if they were never made.
     of: Option<(u64, u64)>,
-    back: BTreeMap<IpAddr, BTreeSet<ReverseName>>,
+    nodes: BTreeMap<IpAddr, BTreeSet<Arc<str>>>,
     external: BTreeMap<Box<str>, BTreeSet<IpAddr>>,
+    services: Vec<Arc<ServiceAddresses>>,
+    /// The addresses of instances that are not those of members, each with its position in `services`. Sorted.
+    instances: Vec<(IpAddr, u32)>,
 }
 
-impl AddressTables {
-    fn new(reader: &ViewReader, now: u64) -> Self {
-        let mut survey = Self { of: Some((reader.published(), now)), ..Self::default() };
-        let members = reader.members();
-        for member in members.iter().filter(|member| member.state.is_present()) {
-            let back = survey.back.entry(member.peer.addr.ip().to_canonical()).or_default();
-            back.insert(ReverseName::Node(Arc::clone(&member.name)));
-        }
-        let of_members: BTreeSet<IpAddr> = survey.back.keys().copied().collect();
-        for service in reader.services() {
-            survey.add(&service, &of_members);
-        }
-        survey
-    }
+/// The addresses of the instances of a service.
+#[derive(Debug)]
+struct ServiceAddresses {
+    name: Arc<str>,
+    ips: Vec<IpAddr>,
+    external: Vec<(Arc<str>, Option<IpAddr>)>,
+}
 
-    fn add(&mut self, service: &Service, of_members: &BTreeSet<IpAddr>) {
+impl ServiceAddresses {
+    fn of(service: &Arc<Service>) -> Self {
+        let mut ips = BTreeSet::new();
+        let mut external = Vec::new();
         for offered in service.all() {
             let own = match &offered.instance.address.host {
                 Host::Ip(ip) if !ip.is_unspecified() => Some(ip.to_canonical()),
                 _ => None,
             };
-            if let Some(external) = ExternalNode::of(&offered.instance) {
-                let node: Box<str> = external.node.to_ascii_lowercase().into();
-                let ips = self.external.entry(node).or_default();
-                if let Some(ip) = external.address.parse().ok().map(|ip: IpAddr| ip.to_canonical()).or(own) {
-                    ips.insert(ip);
-                    self.back.entry(ip).or_default().insert(ReverseName::Node(external.node));
-                }
-            }
-            if let Some(ip) = own.filter(|ip| !of_members.contains(ip)) {
-                self.back.entry(ip).or_default().insert(ReverseName::Service(Arc::clone(service.name())));
+            ips.extend(own);
+            if let Some(node) = ExternalNode::of(&offered.instance) {
+                external.push((node.node, node.address.parse().ok().map(|ip: IpAddr| ip.to_canonical()).or(own)));
             }
         }
+        Self { name: Arc::clone(service.name()), ips: ips.into_iter().collect(), external }
+    }
+}
+
+impl AddressTables {
+    fn new(reader: &ViewReader, addresses: &ServiceSummaries<ServiceAddresses>, now: u64) -> Self {
+        let mut survey = Self { of: Some((reader.published(), now)), ..Self::default() };
+        for member in reader.members().iter().filter(|member| member.state.is_present()) {
+            survey.nodes.entry(member.peer.addr.ip().to_canonical()).or_default().insert(Arc::clone(&member.name));
+        }
+        survey.services = addresses.within(reader.scope(), ServiceAddresses::of);
+        for (at, service) in (0..).zip(&survey.services) {
+            let own = service.ips.iter().filter(|ip| !survey.nodes.contains_key(ip));
+            survey.instances.extend(own.map(|ip| (*ip, at)));
+        }
+        survey.instances.sort_unstable();
+        for (node, ip) in survey.services.iter().flat_map(|service| &service.external) {
+            survey.external.entry(node.to_ascii_lowercase().into()).or_default().extend(*ip);
+            if let Some(ip) = ip {
+                survey.nodes.entry(*ip).or_default().insert(Arc::clone(node));
+            }
+        }
+        survey
     }
 
     /// The names that a reverse lookup of an address returns.
@@ -168,11 +178,12 @@ impl AddressTables {
             let labels = is_plain.then(|| name.split('.').map(str::as_bytes))?;
             Name::from_labels(labels).ok()?.append_domain(parent).ok()
         };
-        let name = |back: &ReverseName| match back {
-            ReverseName::Node(name) => plain(name, &domain.node),
-            ReverseName::Service(name) => plain(name, &domain.service),
-        };
-        self.back.get(&ip.to_canonical()).into_iter().flatten().filter_map(name).collect()
+        let ip = ip.to_canonical();
+        let nodes = self.nodes.get(&ip).into_iter().flatten().filter_map(|name| plain(name, &domain.node));
+        let from_here = &self.instances[self.instances.partition_point(|(other, _)| *other < ip)..];
+        let here = from_here.iter().take_while(|(other, _)| *other == ip);
+        let services: BTreeSet<_> = here.map(|(_, at)| &self.services[*at as usize].name).collect();
+        nodes.chain(services.into_iter().filter_map(|name| plain(name, &domain.service))).collect()
     }
 
     /// The addresses of an external node, whose name is given in lower case. `None` if there is no such node.
@@ -194,12 +205,14 @@ pub(super) struct DnsZone {
     pub(super) began: u32,
     /// Tells whether the member that keeps the view stands still.
     pub(super) pulse: Option<LoopPulse>,
+    pub(super) selections: SelectionCache,
     /// Reads the id of this server's member.
     own: IdReader,
     near: ArcSwap<ZoneRanks>,
     heard: ArcSwap<SeenNames>,
     people: ArcSwap<MembersByName>,
     survey: ArcSwap<AddressTables>,
+    addresses: ServiceSummaries<ServiceAddresses>,
 }
 
 impl fmt::Debug for DnsZone {
@@ -233,11 +246,13 @@ impl DnsZone {
             limiter: NetworkRateLimiter::new(plan.rate),
             began,
             pulse: None,
+            selections: SelectionCache::default(),
             own,
             near: ArcSwap::default(),
             heard: ArcSwap::from_pointee(SeenNames::of(&reader)),
             people: ArcSwap::from_pointee(MembersByName::new(reader.members())),
             survey: ArcSwap::default(),
+            addresses: ServiceSummaries::new(&reader),
             plan,
             reader,
         };
@@ -318,7 +333,7 @@ impl DnsZone {
         {
             return Arc::clone(&survey);
         }
-        let survey = Arc::new(AddressTables::new(&self.reader, now));
+        let survey = Arc::new(AddressTables::new(&self.reader, &self.addresses, now));
         self.survey.store(Arc::clone(&survey));
         survey
     }
