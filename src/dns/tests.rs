@@ -471,7 +471,7 @@ fn what_has_no_room_is_left_out_last_the_answers_and_that_is_said() {
 
 #[test]
 fn no_answer_is_longer_than_its_client_takes() {
-    let instances = (0..200).map(|n| (1, at("web", &format!("10.0.{}.{n}:80", n % 3)).with_meta("k", "v".repeat(50))));
+    let instances = (0..256).map(|n| (1, at("web", &format!("10.0.{}.{n}:80", n % 3)).with_meta("k", "v".repeat(50))));
     let mut lab = Lab::offering(instances);
     lab.plan.has_txt_records = true;
     lab.plan.udp_bytes_max = 4_096;
