@@ -277,10 +277,14 @@ impl LocalServicesInner {
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
         let offers = self.completed(offers)?;
         let ids: Vec<Key> = offers.iter().map(|offer| offer.instance.id.clone()).collect();
-        if !self.register_if_new(&offers).await? {
-            self.register_in_turn(offers, &ids, existing).await?;
-        }
-        self.save().await?;
+        let registered = match self.register_if_new(&offers).await {
+            Ok(false) => self.register_in_turn(offers, &ids, existing).await,
+            result => result.map(drop),
+        };
+        // After a refusal too, because the save of another request may have written what was undone since.
+        let saved = self.save().await;
+        registered?;
+        saved?;
         Ok(ids.iter().map(|id| self.require_instance(id)).collect::<Result<_, _>>()?)
     }
 

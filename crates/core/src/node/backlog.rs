@@ -159,7 +159,7 @@ impl Node {
         Some(with)
     }
 
-    fn request_backlogs(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u8, out: &mut Outbox) {
+    fn request_backlogs(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u16, out: &mut Outbox) {
         let ask = self.ask_for(&want);
         self.backlogs.is_fetching = self.send_request(with, &ask, OpenRequest::Backlog { with, want, rounds }, out);
     }
@@ -170,7 +170,7 @@ impl Node {
         now: Time,
         with: Peer,
         asked: &[DeltaRequest],
-        rounds: u8,
+        rounds: u16,
         deltas: Vec<Delta>,
         out: &mut Outbox,
     ) {

@@ -124,7 +124,7 @@ impl Node {
         }
     }
 
-    fn request_missing_from(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u8, out: &mut Outbox) {
+    fn request_missing_from(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u16, out: &mut Outbox) {
         // Also send the owner its records that are newer than the missing ones, as this member knows them. If one of
         // them is forged, the owner publishes a newer record in its place.
         let above: Vec<_> = want.iter().copied().filter(|want| want.id == with.id && !want.whole).collect();
@@ -403,7 +403,7 @@ impl Node {
         now: Time,
         with: Peer,
         want: Vec<DeltaRequest>,
-        rounds: Option<u8>,
+        rounds: Option<u16>,
         brought: bool,
         out: &mut Outbox,
     ) {
@@ -552,7 +552,7 @@ impl Node {
 }
 
 /// Counts the requests in a row that `brought` nothing new; `None` if there were too many to go on.
-pub(super) fn next_round(rounds: u8, brought: bool) -> Option<u8> {
+pub(super) fn next_round(rounds: u16, brought: bool) -> Option<u16> {
     if brought { Some(0) } else { (rounds < ROUNDS_MAX).then(|| rounds + 1) }
 }
 

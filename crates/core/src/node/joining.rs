@@ -256,7 +256,7 @@ impl Node {
         now: Time,
         with: Peer,
         want: Vec<DeltaRequest>,
-        rounds: Option<u8>,
+        rounds: Option<u16>,
         out: &mut Outbox,
     ) {
         let Some(rounds) = rounds.filter(|_| !want.is_empty()) else {

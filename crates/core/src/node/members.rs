@@ -279,6 +279,10 @@ impl Node {
         if self.has_left {
             return Ok(());
         }
+        // In a planned restart, the others keep the instances as they last knew them.
+        for key in self.batch.take() {
+            self.gossip_own_record(now, &key);
+        }
         self.report_services_down(self.config.id, GoneReason::OwnerLeft, out);
         self.publish_self(now, true, out);
         self.flush(now, out);

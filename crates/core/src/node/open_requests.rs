@@ -14,16 +14,16 @@ pub(super) enum OpenRequest {
     /// Fetches all records, page by page. `rest` lists those that did not fit into the pages.
     Pull { with: Peer, rest: Vec<DeltaRequest> },
     /// Fetches the records that did not fit into the pages of a [`OpenRequest::Pull`].
-    PullRest { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
+    PullRest { with: Peer, want: Vec<DeltaRequest>, rounds: u16 },
     /// Compares the records of both members by their checksums, which depend on `salt`.
     Compare { with: Peer, salt: u64 },
     /// Exchanges the records that a comparison found different. `brought` says whether any of them was new to either
     /// side so far.
-    Exchange { with: Peer, want: Vec<DeltaRequest>, rounds: u8, brought: bool },
+    Exchange { with: Peer, want: Vec<DeltaRequest>, rounds: u16, brought: bool },
     /// Fetches missing records from their owner, or from a member that may have them. Runs beside other anti-entropy.
-    Repair { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
+    Repair { with: Peer, want: Vec<DeltaRequest>, rounds: u16 },
     /// Fetches bulk that a rumor has announced.
-    Backlog { with: Peer, want: Vec<DeltaRequest>, rounds: u8 },
+    Backlog { with: Peer, want: Vec<DeltaRequest>, rounds: u16 },
     /// Fetches the content of a large record.
     Content { record: Record, len: u32, hash: u64, until: Option<u64> },
 }

@@ -44,8 +44,9 @@ pub(crate) const DELTA_BYTES_MAX: usize = 1024 * 1024;
 /// them, not even a probe, so these are only some hundred records.
 pub(crate) const PAGE_BYTES_MAX: usize = 128 * 1024;
 
-/// The most requests in a row that bring nothing new, before an exchange ends.
-pub(crate) const ROUNDS_MAX: u8 = 64;
+/// The most requests in a row that bring nothing new, before an exchange ends. A complete set may begin with
+/// 64 MiB of known records.
+pub(crate) const ROUNDS_MAX: u16 = 512;
 
 /// A difference between the fingerprints of two members. Rumors that are on their way may still resolve it.
 #[derive(Debug)]

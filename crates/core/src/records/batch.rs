@@ -63,6 +63,11 @@ impl Batch {
             return Vec::new();
         }
         self.not_before = now + BATCH_EVERY;
+        self.take()
+    }
+
+    /// Like [`take_due`](Self::take_due), whether the batch is due or not.
+    pub(crate) fn take(&mut self) -> Vec<Key> {
         let mut keys = std::mem::take(&mut self.waiting);
         if keys.len() > BULK_MIN as usize { keys.split_off(BULK_MIN as usize) } else { keys }
     }

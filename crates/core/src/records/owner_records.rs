@@ -161,7 +161,7 @@ impl OwnerRecords {
             }
             false
         });
-        // A complete set contains no tombstones. So this member cannot tell others what was withdrawn in that range of
+        // A complete set lacks tombstones. So this member cannot tell others what was withdrawn in that range of
         // versions, and must send them a complete set as well.
         self.floor = self.floor.max(whole.watermark);
         dropped
@@ -242,7 +242,8 @@ impl OwnerRecords {
             .entries
             .iter()
             .filter(|held| held.version > since)
-            .filter(|held| !is_whole || !held.is_gone())
+            // A later part of a complete set must withdraw what an earlier part has brought.
+            .filter(|held| !is_whole || since > 0 || !held.is_gone())
             .map(|held| (held.version, held))
             .collect();
         // Only the records that may fit are sorted, and one more to see that the delta is cut off.

@@ -570,6 +570,17 @@ mod tests {
     }
 
     #[test]
+    fn a_withdrawal_between_two_parts_of_a_complete_set_arrives() {
+        let mut owner = table(&[live("k", 1), live("a", 2)]);
+        let mut joining = table(&[]);
+        apply(&mut joining, &owner.delta(OWNER.id, OWNER.epoch, 0, true, 1).expect("the first part"));
+        assert!(joining.content(OWNER.id, &"k".into()).is_some());
+        owner.merge(&gone("k", 3), Time::ZERO);
+        apply(&mut joining, &owner.delta(OWNER.id, OWNER.epoch, 1, true, usize::MAX).expect("the rest"));
+        assert_eq!(joining.fingerprint(), owner.fingerprint());
+    }
+
+    #[test]
     fn a_late_set_from_before_a_withdrawal_brings_nothing_back() {
         let said = table(&[live("k", 1), live("a", 2)]);
         let late = said.delta(OWNER.id, OWNER.epoch, 0, true, usize::MAX).expect("all");
