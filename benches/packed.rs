@@ -7,9 +7,10 @@ use std::error::Error;
 use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tidings::{Instance, Registry};
+use tokio::time::Instant;
 
 const CLUSTER: &str = "packed";
 const PER_OWNER: usize = 19_000;
