@@ -26,5 +26,3 @@ pub mod services;
 
 #[doc(hidden)]
 pub use api::v2::types as v2;
-#[doc(hidden)]
-pub use catalog::instance_set::InstanceSet;

@@ -4,7 +4,7 @@
 //! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
 //! - [`consul_original`] is that of Consul's API, which DNS reads too.
 //! - [`spellings`] finds services by their name in any case.
-//! - [`summaries`] and [`instance_set`] remember something of every service, and leave its instances packed.
+//! - [`summaries`] remembers something of every service, and leaves its instances packed.
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 //! - [`prefixes`] maps the keys of other registries to namespaces, and gives instances keys.
@@ -13,7 +13,6 @@ pub(crate) mod changes;
 pub(crate) mod consul_original;
 pub(crate) mod index;
 pub(crate) mod index_updater;
-pub(crate) mod instance_set;
 pub(crate) mod listing;
 pub(crate) mod metadata;
 pub(crate) mod pace;

@@ -8,11 +8,10 @@ use std::sync::Arc;
 
 use super::explain::why_not_serving;
 use super::types::PastEvent;
-use crate::catalog::instance_set::InstanceSet;
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, InstanceStatus, Key, PackedInstance};
+use tidings_core::records::{Instance, InstanceSet, InstanceStatus, Key, PackedInstance};
 use tidings_core::view::{Status, ViewReader};
 
 impl PastEvent {

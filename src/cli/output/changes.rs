@@ -4,10 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tidings_agent::InstanceSet;
 use tidings_core::effect::{Event, GoneReason, Partition, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, Key, PackedInstance};
+use tidings_core::records::{Instance, InstanceSet, Key, PackedInstance};
 use tidings_core::view::{Members, Service};
 
 /// A change of the cluster that is printed.

@@ -1,15 +1,13 @@
 //! The instances of one member, by id. They tell the writer of a view which services a change of the member affects.
 
-use std::borrow::Borrow;
-use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use super::entries::InstanceEntry;
-use crate::records::{Key, PackedInstance};
+use crate::records::{InstanceSet, Key, PackedInstance};
 
 #[derive(Default, Debug)]
 pub(super) struct OwnedInstances {
-    all: BTreeSet<ById>,
+    all: InstanceSet,
     /// The instances that are kept while their owner is down.
     absent: BTreeSet<Key>,
 }
@@ -24,7 +22,7 @@ impl OwnedInstances {
     }
 
     pub(super) fn entries(&self) -> impl Iterator<Item = InstanceEntry> {
-        self.all.iter().map(|ById(one)| InstanceEntry { instance: one.clone(), is_present: !self.is_absent(one.id()) })
+        self.all.iter().map(|one| InstanceEntry { instance: one.clone(), is_present: !self.is_absent(one.id()) })
     }
 
     /// Returns the earlier instance with the same id.
@@ -34,41 +32,11 @@ impl OwnedInstances {
         } else {
             self.absent.insert(entry.instance.id().clone());
         }
-        self.all.replace(ById(entry.instance.clone())).map(|ById(before)| before)
+        self.all.replace(entry.instance.clone())
     }
 
     pub(super) fn take(&mut self, id: &Key) -> Option<PackedInstance> {
         self.absent.remove(id);
-        self.all.take(id).map(|ById(before)| before)
+        self.all.take(id)
     }
 }
-
-/// A map from the id would take three times the memory.
-#[derive(Debug)]
-struct ById(PackedInstance);
-
-impl Borrow<Key> for ById {
-    fn borrow(&self) -> &Key {
-        self.0.id()
-    }
-}
-
-impl Ord for ById {
-    fn cmp(&self, other: &Self) -> Ordering {
-        self.0.id().cmp(other.0.id())
-    }
-}
-
-impl PartialOrd for ById {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for ById {
-    fn eq(&self, other: &Self) -> bool {
-        self.0.id() == other.0.id()
-    }
-}
-
-impl Eq for ById {}

@@ -4,7 +4,7 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
-use tidings_core::records::{Key, PackedInstance};
+use super::{Key, PackedInstance};
 
 /// Packed instances by id. Each takes one pointer to the record that the member stores anyway.
 #[derive(Default, Debug)]
@@ -29,6 +29,11 @@ impl InstanceSet {
     /// The instances, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &PackedInstance> {
         self.0.iter().map(|one| &one.0)
+    }
+
+    /// The number of instances.
+    pub fn len(&self) -> usize {
+        self.0.len()
     }
 
     /// Whether there is no instance.
