@@ -312,6 +312,20 @@ fn a_template_that_needs_too_much_memory_gives_an_error() {
 }
 
 #[test]
+fn a_signal_does_not_wait_for_a_template_that_does_not_end() {
+    let folder = Folder::new(LIST);
+    let _agent = agent(&folder.http);
+    let endless = "{% set s = cluster * 999999 %}{% for _ in range(99999) %}{{ s | upper | length }}{% endfor %}";
+    std::fs::write(folder.path("endless.j2"), endless).expect("it can be written");
+    let second = format!("{}:{}", folder.path("endless.j2").display(), folder.path("second").display());
+    let template = folder.start(&[&second]);
+    template.says("wrote");
+    template.signal("TERM");
+    template.says("endless.j2: a signal ended the command");
+    assert!(!folder.path("second").exists());
+}
+
+#[test]
 fn templates_from_windows_give_the_file_of_clean_ones() {
     let folder = Folder::new("\u{feff}one\r\n{% include 'part.j2' %}\r\n");
     let part: Vec<u8> = "\u{feff}twö\r\n".encode_utf16().flat_map(u16::to_le_bytes).collect();

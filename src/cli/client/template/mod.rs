@@ -26,8 +26,7 @@ use super::super::parse_span;
 use super::http::{AgentClient, ApiArgs};
 use crate::cli::output::jsonl;
 use file_check::FileCheck;
-use renderer::AgentView;
-use resolver::HostResolver;
+use renderer::{AgentView, TemplateRenderer};
 
 /// The maximum number of templates of one command line.
 const TEMPLATES_MAX: usize = 64;
@@ -200,9 +199,9 @@ impl Job {
         &self,
         args: &TemplateArgs,
         view: &AgentView,
-        resolver: &mut HostResolver,
+        renderer: &mut TemplateRenderer,
     ) -> Result<Option<usize>, UpdateError> {
-        let rendered = renderer::render(&self.spec.file, view, resolver).await;
+        let rendered = renderer.render(&self.spec.file, view).await;
         let rendered = rendered.map_err(|error| UpdateError::Rejected(error.to_string()))?;
         let staged = atomic_file::stage_if_changed(&self.spec.out, &rendered).map_err(UpdateError::Io)?;
         let Some(staged) = staged else { return Ok(None) };
@@ -239,13 +238,14 @@ pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFa
     let api = AgentClient::of(&args.api)?;
     let jobs = args.templates.iter().cloned();
     let jobs = jobs.map(Job::new).collect();
+    let ending = ending(signals);
     let mut desk = TemplateRunner {
         output,
         jobs,
         changes: news.subscribe(),
-        ending: ending(signals),
+        renderer: TemplateRenderer::new(ending.clone()),
+        ending,
         is_first: true,
-        resolver: HostResolver::default(),
         api: args.api.clone(),
     };
     if args.once || args.dry {
@@ -365,7 +365,7 @@ struct TemplateRunner<'a> {
     changes: watch::Receiver<u64>,
     ending: watch::Receiver<bool>,
     is_first: bool,
-    resolver: HostResolver,
+    renderer: TemplateRenderer,
 }
 
 impl TemplateRunner<'_> {
@@ -414,7 +414,7 @@ impl TemplateRunner<'_> {
     async fn show(&mut self, scene: &AgentView) -> Result<(), CliFailure> {
         for job in &self.jobs {
             let TemplateSpec { file, out, .. } = &job.spec;
-            let rendered = renderer::render(file, scene, &mut self.resolver).await;
+            let rendered = self.renderer.render(file, scene).await;
             let rendered = rendered.map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
             if self.jobs.len() > 1 {
                 // The name of the file goes to standard error, because standard output may be redirected to a file.
@@ -503,7 +503,7 @@ impl TemplateRunner<'_> {
     /// Creates each file from its template, and writes those that changed.
     async fn make(&mut self, args: &TemplateArgs, scene: &AgentView) {
         for job in &mut self.jobs {
-            let updated = job.update(args, scene, &mut self.resolver).await;
+            let updated = job.update(args, scene, &mut self.renderer).await;
             if updated.is_ok() {
                 // The log then says that the file is up to date again.
                 job.error = job.rejection.take().or(job.error.take());

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use tidings_agent::v2::{AgentJson, ViewJson};
 use tokio::io::AsyncWriteExt as _;
 use tokio::process::Command;
+use tokio::sync::watch;
 
 use super::render::{self, RenderError};
 use super::resolver::{HostResolver, ResolvedHosts};
@@ -53,13 +54,36 @@ struct RenderRequest<V> {
     resolved: Option<ResolvedHosts>,
 }
 
+/// Renders templates until the command is asked to end.
+pub(super) struct TemplateRenderer {
+    resolver: HostResolver,
+    /// Becomes true after a signal to end.
+    ending: watch::Receiver<bool>,
+}
+
+impl TemplateRenderer {
+    pub(super) fn new(ending: watch::Receiver<bool>) -> Self {
+        Self { resolver: HostResolver::default(), ending }
+    }
+
+    /// Renders the template. A signal to end does not wait for it, because a template may take a minute.
+    pub(super) async fn render(&mut self, path: &Path, view: &AgentView) -> Result<Vec<u8>, RenderError> {
+        tokio::select! {
+            rendered = render(path, view, &mut self.resolver) => rendered,
+            Ok(_) = self.ending.wait_for(|is_ending| *is_ending) => {
+                Err(RenderError::at(path, "a signal ended the command before the template was rendered"))
+            }
+        }
+    }
+}
+
 /// Checks that the template can be read and has no syntax error.
 pub(super) async fn check(path: &Path) -> Result<(), RenderError> {
     in_child(path, &RenderRequest { source: render::read_source(path)?, view: None, resolved: None }).await.map(drop)
 }
 
-/// Renders the template. Host names are resolved only for a template that asks for their addresses.
-pub(super) async fn render(path: &Path, view: &AgentView, resolver: &mut HostResolver) -> Result<Vec<u8>, RenderError> {
+/// Host names are resolved only for a template that asks for their addresses.
+async fn render(path: &Path, view: &AgentView, resolver: &mut HostResolver) -> Result<Vec<u8>, RenderError> {
     let mut request = RenderRequest { source: render::read_source(path)?, view: Some(view), resolved: None };
     match in_child(path, &request).await {
         Err(RenderError::NeedsAddresses) => {
