@@ -95,7 +95,7 @@ const COMPAT_CALLERS: &[&str] = &[
     // Old recordings, results, and names of scenarios and experiments.
     "crates/core/src/recording.rs",
     "sim/src/experiment/mod.rs",
-    "sim/src/html/mod.rs",
+    "sim/src/html/result_file.rs",
     "sim/src/library.rs",
     "sim/src/main.rs",
     "sim/src/tune_command.rs",

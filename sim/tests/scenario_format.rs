@@ -107,6 +107,13 @@ fn an_endless_chain_of_not_is_refused() {
 }
 
 #[test]
+fn a_timeline_of_too_many_steps_is_refused_before_they_are_read() {
+    let text = format!("timeline = [{}]", "{},".repeat(50_001));
+    let error = Scenario::parse(&text, "x").expect_err("it is too long").to_string();
+    assert!(error.contains("timeline must have at most 50000 entries, not 50001"), "{error}");
+}
+
+#[test]
 fn an_hour_of_pauses_in_a_large_cluster_is_within_the_limits() {
     let text = "lasts = \"1h\"\ntopology.nodes = 2000\n\
         timeline = [{ every = \"1ms\", lasts = \"400ms\", freeze = \"any 1\" }]";

@@ -1,52 +1,25 @@
 //! Results as one HTML page without scripts or other files. The charts are SVG and follow the reader's light or dark
 //! mode.
 
+mod result_file;
 mod runs;
 mod timeline;
 mod trade_off;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use crate::compat;
 use crate::glossary::{meaning, with_unit};
 use crate::sweep::{SHOWN, in_words};
-use crate::text_file::{self, RESULT_MIB_MAX};
 use crate::tune::{TuneAdvice, TuneFile, TuneRow};
+use result_file::ResultText;
 use runs::RunComparison;
 
+pub use result_file::ResultFile;
 pub use runs::RunResult;
-
-/// The contents of a file with results.
-#[derive(Debug, Deserialize)]
-#[serde(untagged, expecting = "this is no result of `run --result`, `sweep --format json` or `tune --out`")]
-pub enum ResultFile {
-    /// One run, written by `run --result`.
-    Run(RunResult),
-    /// A sweep, written by `sweep --format json`.
-    Sweep(Vec<SweepRow>),
-    /// A search for settings, written by `tune --out`.
-    Tune(TuneFile),
-}
-
-impl ResultFile {
-    /// Reads a file with results. Returns its path without the extension, and the results.
-    ///
-    /// # Errors
-    /// If the file cannot be read, or has no results.
-    pub fn read(path: &Path) -> Result<(String, Self), String> {
-        Self::from_json(path, read_json(path)?)
-    }
-
-    fn from_json(path: &Path, json: serde_json::Value) -> Result<(String, Self), String> {
-        let result = serde_json::from_value(compat::results::upgrade(json));
-        let result = result.map_err(|error| format!("{}: {error}", path.display()))?;
-        Ok((path.with_extension("").display().to_string(), result))
-    }
-}
 
 /// The part of a sweep's row that the HTML page shows.
 #[derive(Debug, Deserialize)]
@@ -90,18 +63,13 @@ pub fn advice_page(advice: &TuneAdvice) -> String {
 pub fn page_of_files(paths: &[PathBuf]) -> Result<String, String> {
     let (mut results, mut answers) = (Vec::new(), String::new());
     for path in paths {
-        let json = read_json(path)?;
-        match TuneAdvice::from_json(&json).map_err(|what| format!("{}: {what}", path.display()))? {
+        let text = ResultText::read(path)?;
+        match text.advice()? {
             Some(advice) => answers += &trade_off::section(&advice),
-            None => results.push(ResultFile::from_json(path, json)?),
+            None => results.push(text.results()?),
         }
     }
     Ok(document(&(sections(&results) + &answers)))
-}
-
-fn read_json(path: &Path) -> Result<serde_json::Value, String> {
-    let text = text_file::read_at_most(path, RESULT_MIB_MAX)?;
-    serde_json::from_str(&text).map_err(|error| format!("{}: {error}", path.display()))
 }
 
 fn sections(results: &[(String, ResultFile)]) -> String {

@@ -8,6 +8,7 @@ use serde::de::IntoDeserializer;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Deserializer};
 
+use super::limits::LIST_ENTRIES_MAX;
 use super::settings::{DERIVING, current_name, unquoted};
 use super::{Scenario, ScenarioError, checks};
 use crate::glossary;
@@ -55,6 +56,7 @@ fn scenario_of(text: &str, changes: &[(String, &str)]) -> Result<Scenario, Misre
     // The tree borrows its values from these texts.
     let literals: Vec<String> = changes.iter().map(|(_, value)| literal(value)).collect();
     let mut root = DeTable::parse(text)?.into_inner();
+    check_list_lengths(&root)?;
     move_into_tuning(&mut root)?;
     for ((path, _), literal) in changes.iter().zip(&literals) {
         change(&mut root, path, foreign_item(literal))?;
@@ -82,6 +84,19 @@ fn place_of(root: DeTable<'_>, path: &str) -> Range<usize> {
         item = inner;
     }
     item.span()
+}
+
+fn check_list_lengths(root: &DeTable<'_>) -> Result<(), Misread> {
+    for (key, item) in root {
+        let len = item.get_ref().as_array().map_or(0, |list| list.len());
+        if len > LIST_ENTRIES_MAX {
+            let name = key.get_ref();
+            let what =
+                format!("{name} must have at most {LIST_ENTRIES_MAX} entries, not {len}; `every` repeats a step");
+            return Err(Misread(key.span(), what));
+        }
+    }
+    Ok(())
 }
 
 fn move_into_tuning(root: &mut DeTable<'_>) -> Result<(), Misread> {

@@ -17,6 +17,9 @@ pub const EVERY_MIN: Span = Span::from_millis(1);
 /// Maximum delay that a link or a fault adds to a packet. It also limits the times of plain foca.
 pub const PACKET_DELAY_MAX: Span = Span::from_secs(3_600);
 
+/// Maximum number of entries of one list, such as the timeline. A step takes 2 KB of memory, even if it is empty.
+pub const LIST_ENTRIES_MAX: usize = 50_000;
+
 /// Maximum number of times that the timeline affects a host or a link. A pause every millisecond for an hour fits.
 pub const EFFECTS_MAX: usize = 5_000_000;
 
