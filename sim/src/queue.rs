@@ -1,6 +1,6 @@
 //! The event queue of the simulation, ordered by time. Events at the same time keep the order in which they were added.
 
-use std::cmp::Ordering;
+use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use tidings_core::time::Time;
@@ -10,30 +10,42 @@ use tidings_core::time::Time;
 /// [`push`]: Self::push
 #[derive(Debug)]
 pub struct Queue<E> {
-    heap: BinaryHeap<Planned<E>>,
+    /// The time and the number of each event, and its index in `events`. The events are large, so the heap does not
+    /// move them.
+    heap: BinaryHeap<Reverse<(Time, u64, usize)>>,
+    events: Vec<Option<E>>,
+    free: Vec<usize>,
     sequence: u64,
 }
 
 impl<E> Queue<E> {
     /// A queue without events.
     pub const fn new() -> Self {
-        Self { heap: BinaryHeap::new(), sequence: 0 }
+        Self { heap: BinaryHeap::new(), events: Vec::new(), free: Vec::new(), sequence: 0 }
     }
 
     /// Plans `event` for `at`, after every event that is already planned for that moment.
     pub fn push(&mut self, at: Time, event: E) {
-        self.heap.push(Planned { at, sequence: self.sequence, event });
+        let index = self.free.pop().unwrap_or_else(|| {
+            self.events.push(None);
+            self.events.len() - 1
+        });
+        self.events[index] = Some(event);
+        self.heap.push(Reverse((at, self.sequence, index)));
         self.sequence += 1;
     }
 
     /// The next event, and when it happens.
     pub fn peek(&self) -> Option<(Time, &E)> {
-        self.heap.peek().map(|planned| (planned.at, &planned.event))
+        let Reverse((at, _, index)) = *self.heap.peek()?;
+        Some((at, self.events[index].as_ref()?))
     }
 
     /// Removes the next event from the queue, and returns it with its time.
     pub fn pop(&mut self) -> Option<(Time, E)> {
-        self.heap.pop().map(|planned| (planned.at, planned.event))
+        let Reverse((at, _, index)) = self.heap.pop()?;
+        self.free.push(index);
+        Some((at, self.events[index].take()?))
     }
 
     /// Removes and returns the next event if it happens at `limit` or before.
@@ -55,34 +67,6 @@ impl<E> Default for Queue<E> {
         Self::new()
     }
 }
-
-#[derive(Debug)]
-struct Planned<E> {
-    at: Time,
-    sequence: u64,
-    event: E,
-}
-
-impl<E> Ord for Planned<E> {
-    /// Reversed, because the heap returns its greatest element first and the earliest event must come first.
-    fn cmp(&self, other: &Self) -> Ordering {
-        (other.at, other.sequence).cmp(&(self.at, self.sequence))
-    }
-}
-
-impl<E> PartialOrd for Planned<E> {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl<E> PartialEq for Planned<E> {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
-    }
-}
-
-impl<E> Eq for Planned<E> {}
 
 #[cfg(test)]
 mod tests {

@@ -158,7 +158,7 @@ fn a_wrong_file_ends_with_2_and_names_its_line() {
         ("[workload]\nchanges_per_s = nan", "5: changes_per_s must be 0 to"),
         ("[workload]\ninstances = 19000\nrecord_bytes = \"60KiB\"", "5: with instances there are 4669440000 bytes"),
         ("[workload]\ninstances = \"2\"", "5: invalid type: string \"2\", expected a whole number"),
-        ("[[timeline]]\njoin = 1000000", "5: with join there are 1000004 hosts; the limit is 5000"),
+        ("[[timeline]]\njoin = 1000000", "5: with join there are 1000004 hosts; the limit is 10000"),
         ("[[timeline]]\njoin = 2\nevery = \"1ms\"", "5: with join there are 6006 hosts"),
         ("[[timeline]]\nfreeze = \"1\"\nevery = \"1ns\"", "6: every must be 1ms to 720h, not 1ns"),
         ("[[timeline]]\ncrash = 3", "5: a bare number is ambiguous: write \"3\" for host 3, or \"any 3\""),
@@ -189,7 +189,7 @@ fn a_wrong_file_ends_with_2_and_names_its_line() {
 fn a_wrong_change_ends_with_2_and_is_named() {
     sim("", "run halves-serve --nodes 20")
         .must_be(2, "at most 20, the number of nodes, not 40 (with topology.nodes=20)");
-    sim(HEAD, "run s.toml --nodes 60000").must_be(2, "s.toml: nodes must be 1 to 5000, not 60000");
+    sim(HEAD, "run s.toml --nodes 60000").must_be(2, "s.toml: nodes must be 1 to 10000, not 60000");
     sim(HEAD, "run s.toml --set topology.link.los=1%").must_be(2, "s.toml: unknown field `los`");
 }
 

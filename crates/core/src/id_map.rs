@@ -1,82 +1,83 @@
-//! A map from member ids to values, sorted by id. It needs little memory beside the values, because a cluster has one
-//! entry for each pair of members.
+//! A map from member ids to values, sorted by id, and further orders of the same values. They need little memory,
+//! because a cluster has one entry for each pair of members.
 
 use std::ops::Index;
 
 use crate::membership::NodeId;
 
-/// A lookup begins where the id is expected, and moves by this many positions in its first step.
+/// A search begins where the hash is expected, and moves by this many positions in its first step.
 const FIRST_STEP: usize = 8;
 
-/// A map from member ids to `T`. An entry costs twelve bytes in addition to its value. The places of removed values are
-/// used again, and spare capacity is at most one eighth.
+/// Where an [`IdMap`] stores a value. It stays the same until the value is removed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Place(u16);
+
+/// A map from at most 65,536 member ids to `T`. An entry costs twelve bytes in addition to its value. The places of
+/// removed values are used again, and spare capacity is at most one eighth.
 #[derive(Debug)]
 pub(crate) struct IdMap<T> {
-    /// All ids, sorted.
-    ids: Vec<NodeId>,
-    /// For each id, in the same order, the index of its value in `values`.
-    places: Vec<u32>,
-    values: Vec<Option<T>>,
-    free: Vec<u32>,
+    by_id: PlaceOrder,
+    values: Vec<Option<(NodeId, T)>>,
+    free: Vec<Place>,
 }
 
 impl<T> IdMap<T> {
     pub(crate) const fn new() -> Self {
-        Self { ids: Vec::new(), places: Vec::new(), values: Vec::new(), free: Vec::new() }
+        Self { by_id: PlaceOrder::new(), values: Vec::new(), free: Vec::new() }
     }
 
     pub(crate) const fn len(&self) -> usize {
-        self.ids.len()
+        self.by_id.len()
     }
 
-    pub(crate) fn contains_key(&self, id: NodeId) -> bool {
-        self.find(id).is_ok()
+    pub(crate) fn place(&self, id: NodeId) -> Option<Place> {
+        self.find(id).ok().map(|index| self.by_id.at(index))
     }
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&T> {
-        let index = self.find(id).ok()?;
-        self.values[self.places[index] as usize].as_ref()
+        self.place(id).map(|place| self.at(place).1)
     }
 
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut T> {
-        let index = self.find(id).ok()?;
-        self.values[self.places[index] as usize].as_mut()
+        let Place(place) = self.place(id)?;
+        self.values[usize::from(place)].as_mut().map(|(_, value)| value)
     }
 
-    /// Inserts a value; returns the previous value of the id.
+    /// The id and the value at a place.
     ///
     /// # Panics
-    /// If there would be more than four billion values.
-    pub(crate) fn insert(&mut self, id: NodeId, value: T) -> Option<T> {
-        let index = match self.find(id) {
-            Ok(index) => return self.values[self.places[index] as usize].replace(value),
-            Err(index) => index,
+    /// If the value was removed.
+    pub(crate) fn at(&self, Place(place): Place) -> (NodeId, &T) {
+        let (id, value) = self.values[usize::from(place)].as_ref().expect("no order lists a removed value");
+        (*id, value)
+    }
+
+    /// Inserts a value, or replaces the one of the id. Returns its place.
+    ///
+    /// # Panics
+    /// If there would be more than 65,536 values.
+    pub(crate) fn insert(&mut self, id: NodeId, value: T) -> Place {
+        let place = match self.find(id) {
+            Ok(index) => self.by_id.at(index),
+            Err(index) => {
+                let place = self.free.pop().unwrap_or_else(|| self.add_place());
+                self.by_id.insert(index, id.0, place);
+                place
+            }
         };
-        let place = self.free.pop().unwrap_or_else(|| {
-            grow(&mut self.values);
-            self.values.push(None);
-            u32::try_from(self.values.len() - 1).expect("members are limited to far fewer")
-        });
-        self.values[place as usize] = Some(value);
-        grow(&mut self.ids);
-        self.ids.insert(index, id);
-        grow(&mut self.places);
-        self.places.insert(index, place);
-        None
+        self.values[usize::from(place.0)] = Some((id, value));
+        place
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<T> {
-        let index = self.find(id).ok()?;
-        self.ids.remove(index);
-        let place = self.places.remove(index);
+        let place = self.by_id.remove(self.find(id).ok()?);
         self.free.push(place);
-        self.values[place as usize].take()
+        self.values[usize::from(place.0)].take().map(|(_, value)| value)
     }
 
     /// All ids with their values, in order of ids.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (NodeId, &T)> {
-        let at = |place: &u32| self.values[*place as usize].as_ref().expect("every id has a value");
-        self.ids.iter().copied().zip(self.places.iter().map(at))
+        self.by_id.from(0).map(|place| self.at(place))
     }
 
     /// All values, in order of their ids.
@@ -84,32 +85,18 @@ impl<T> IdMap<T> {
         self.iter().map(|(_, value)| value)
     }
 
-    /// All values, in arbitrary order.
-    pub(crate) fn values_mut(&mut self) -> impl Iterator<Item = &mut T> {
-        self.values.iter_mut().flatten()
+    fn add_place(&mut self) -> Place {
+        let place = u16::try_from(self.values.len()).expect("members are limited to far fewer");
+        grow(&mut self.values);
+        self.values.push(None);
+        Place(place)
     }
 
-    /// The index of an id in `ids`, or the index at which it would be inserted.
+    /// The index of an id in `by_id`, or the index at which it would be inserted.
     fn find(&self, id: NodeId) -> Result<usize, usize> {
-        let len = self.ids.len();
-        // Ids are random numbers, so the value of an id tells roughly where it is in the sorted list. A lookup that
-        // starts there touches a few neighbours; a binary search would touch a dozen distant places in memory.
-        let guess = ((u128::from(id.0) * len as u128) >> u64::BITS) as usize;
-        let is_before = |index: usize| self.ids[index] < id;
-        let (mut low, mut high) = (guess, guess);
-        let mut step = FIRST_STEP;
-        while high < len && is_before(high) {
-            low = high + 1;
-            high = (high + step).min(len);
-            step *= 2;
-        }
-        while low > 0 && !is_before(low - 1) {
-            high = low - 1;
-            low = low.saturating_sub(step);
-            step *= 2;
-        }
-        let index = low + self.ids[low..high].partition_point(|other| *other < id);
-        if self.ids.get(index) == Some(&id) { Ok(index) } else { Err(index) }
+        let index = self.by_id.count_before(id.0, |place| self.at(place).0 < id);
+        let is_found = self.by_id.alike_from(index, id.0).next().is_some_and(|place| self.at(place).0 == id);
+        if is_found { Ok(index) } else { Err(index) }
     }
 }
 
@@ -122,6 +109,71 @@ impl<T> Index<NodeId> for IdMap<T> {
     /// If the id is not in the map.
     fn index(&self, id: NodeId) -> &T {
         self.get(id).expect("the caller knows that the map has the id")
+    }
+}
+
+/// Places of an [`IdMap`], sorted by a hash of their values. Only the highest 16 bits of each hash are stored, so an
+/// entry has four bytes. Where these bits are alike, the caller compares the values.
+#[derive(Debug)]
+pub(crate) struct PlaceOrder(Vec<(u16, Place)>);
+
+const fn prefix(hash: u64) -> u16 {
+    (hash >> 48) as u16
+}
+
+impl PlaceOrder {
+    pub(crate) const fn new() -> Self {
+        Self(Vec::new())
+    }
+
+    pub(crate) const fn len(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn at(&self, index: usize) -> Place {
+        self.0[index].1
+    }
+
+    /// The places from `index` to the end.
+    pub(crate) fn from(&self, index: usize) -> impl Iterator<Item = Place> {
+        self.0[index..].iter().map(|(_, place)| *place)
+    }
+
+    /// The places from `index` on, as long as their hashes begin like `hash`.
+    pub(crate) fn alike_from(&self, index: usize, hash: u64) -> impl Iterator<Item = Place> {
+        self.0[index..].iter().take_while(move |(other, _)| *other == prefix(hash)).map(|(_, place)| *place)
+    }
+
+    /// The number of places before `hash`. `is_before` decides about those whose hashes begin alike.
+    pub(crate) fn count_before(&self, hash: u64, is_before: impl Fn(Place) -> bool) -> usize {
+        let (len, wanted) = (self.len(), prefix(hash));
+        let is_before = |&(other, place): &(u16, Place)| other < wanted || (other == wanted && is_before(place));
+        // The value of a hash tells roughly where it is in the sorted list. A search that starts there touches a few
+        // neighbours; a binary search would touch a dozen distant places in memory.
+        let guess = (usize::from(wanted) * len) >> u16::BITS;
+        let (mut low, mut high) = (guess, guess);
+        let mut step = FIRST_STEP;
+        while high < len && is_before(&self.0[high]) {
+            low = high + 1;
+            high = (high + step).min(len);
+            step *= 2;
+        }
+        while low > 0 && !is_before(&self.0[low - 1]) {
+            high = low - 1;
+            low = low.saturating_sub(step);
+            step *= 2;
+        }
+        low + self.0[low..high].partition_point(is_before)
+    }
+
+    /// Inserts a place at the `index` that [`count_before`](Self::count_before) gave for its `hash`.
+    pub(crate) fn insert(&mut self, index: usize, hash: u64, place: Place) {
+        grow(&mut self.0);
+        self.0.insert(index, (prefix(hash), place));
+    }
+
+    pub(crate) fn remove(&mut self, index: usize) -> Place {
+        self.0.remove(index).1
     }
 }
 
@@ -157,7 +209,9 @@ mod tests {
                 if act == 0 {
                     prop_assert_eq!(map.remove(id), model.remove(&id));
                 } else {
-                    prop_assert_eq!(map.insert(id, number), model.insert(id, number));
+                    let place = map.insert(id, number);
+                    prop_assert_eq!(map.at(place), (id, &number));
+                    model.insert(id, number);
                 }
                 prop_assert_eq!(map.get(id), model.get(&id));
                 prop_assert_eq!(map.len(), model.len());
@@ -166,7 +220,7 @@ mod tests {
             for id in model.keys() {
                 prop_assert_eq!(map.get(*id), model.get(id));
                 let other = NodeId(id.0.wrapping_add(1));
-                prop_assert_eq!(map.contains_key(other), model.contains_key(&other));
+                prop_assert_eq!(map.get(other), model.get(&other));
             }
         }
     }

@@ -66,9 +66,15 @@ impl HealingWatch {
             return true;
         }
         let registered = world.ground_truth().registered_records();
-        while let Some(&host) = self.behind.last()
-            && world.node(host).is_none_or(|node| self.has_caught_up(node, &registered))
-        {
+        // Members with equal fingerprints list the same, so thousands of them cost one comparison.
+        let mut caught_up = None;
+        while let Some(&host) = self.behind.last() {
+            if let Some(node) = world.node(host).filter(|node| caught_up != Some(node.digest())) {
+                if !self.has_caught_up(node, &registered) {
+                    break;
+                }
+                caught_up = Some(node.digest());
+            }
             self.behind.pop();
         }
         self.behind.is_empty()

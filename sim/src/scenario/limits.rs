@@ -5,8 +5,8 @@ use tidings_core::records::limits::RECORD_BYTES_MAX;
 
 use crate::units::{Size, Span};
 
-/// Maximum number of hosts, those that join later included. Memory grows with the square: 2,000 take 2.3 GB.
-pub const SCENARIO_HOSTS_MAX: usize = 5_000;
+/// Maximum number of hosts, those that join later included. Memory grows with the square: 10,000 take up to 20 GB.
+pub const SCENARIO_HOSTS_MAX: usize = 10_000;
 
 /// Maximum duration of the timeline, and of each wait before and after it: 30 days.
 pub const LASTS_MAX: Span = Span::from_secs(30 * 86_400);
@@ -27,7 +27,7 @@ pub const EFFECTS_MAX: usize = 5_000_000;
 pub const WORKLOAD_ACTIONS_MAX: usize = 2_000_000;
 
 /// Maximum number of copies of instances. Each host keeps a copy of every registered instance.
-pub const INSTANCE_COPIES_MAX: usize = 50_000_000;
+pub const INSTANCE_COPIES_MAX: usize = 100_000_000;
 
 /// Maximum metadata of one instance. The rest of the largest record is left for its name, address and tag.
 pub const METADATA_BYTES_MAX: Size = Size(RECORD_BYTES_MAX - 256);

@@ -37,16 +37,17 @@ pub type HighestVersions = BTreeMap<(Owner, Key), Version>;
 pub type WithdrawnVersions = BTreeMap<(Owner, Key), Version>;
 
 /// Number of hosts up to which every host's view is checked when it changes. In larger worlds only every
-/// [`CHECKED_EVERY`]th host is checked.
+/// [`CHECKED_EVERY`]th of the first [`CHECKED_BELOW`] hosts is checked, because a check needs twice the node's memory.
 const CHECKED_ALL_MAX: usize = 256;
 const CHECKED_EVERY: usize = 16;
+const CHECKED_BELOW: usize = 2_048;
 
 /// An error message lists at most this many differences, and gives only the number of the others.
 const NAMED_MAX: usize = 5;
 
 /// Whether the view of this host is checked in detail, in a world with `host_count` hosts.
 pub(crate) const fn is_sampled(host: HostIndex, host_count: usize) -> bool {
-    host_count <= CHECKED_ALL_MAX || host.is_multiple_of(CHECKED_EVERY)
+    host_count <= CHECKED_ALL_MAX || (host.is_multiple_of(CHECKED_EVERY) && host < CHECKED_BELOW)
 }
 
 /// Invariant: no datagram is so large that it would have to be fragmented.
@@ -363,7 +364,7 @@ pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
 /// Members that the node counts as unreachable are included.
 pub fn stopped_members_listed_max(world: &World) -> usize {
     let members = running_starts(world);
-    world.running().map(|(_, node)| stopped_members_listed(node, &members).len()).max().unwrap_or(0)
+    nodes_to_compare(world).map(|(_, node)| stopped_members_listed(node, &members).len()).max().unwrap_or(0)
 }
 
 fn stopped_members_listed(node: &Process, members: &BTreeSet<(NodeId, u64)>) -> Vec<(NodeId, u64)> {

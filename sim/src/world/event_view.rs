@@ -8,12 +8,11 @@ use tidings_core::effect::{Event, GoneReason};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::records::{Instance, Key, Owner};
 
-use super::check::fail_if_any;
+use super::check::{fail_if_any, is_sampled};
 
-/// Every host with a number below this has an [`EventView`]. Of the other hosts only every 16th has one, because each
+/// Every host with a number below this has an [`EventView`]. Of the other hosts only the sampled ones have one, because each
 /// `EventView` holds every record.
 const SHADOWED_ALL_MAX: usize = 256;
-const SHADOWED_EVERY: usize = 16;
 
 /// The view that a program gets if it applies all events of one node to an empty view.
 #[derive(Clone, Default, Debug)]
@@ -29,7 +28,7 @@ pub struct EventView {
 impl EventView {
     /// Whether the simulator keeps an `EventView` for the host with this number.
     pub const fn is_kept_for(host: usize) -> bool {
-        host < SHADOWED_ALL_MAX || host.is_multiple_of(SHADOWED_EVERY)
+        host < SHADOWED_ALL_MAX || is_sampled(host, usize::MAX)
     }
 
     /// Applies an event that the node reported to its program.

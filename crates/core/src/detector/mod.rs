@@ -318,7 +318,7 @@ impl Detector {
             self.probe_now(now, id, roster);
         } else if let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) {
             // A single probe leads to a suspicion only if a host refuses it.
-            self.prober.send_ping(now, entry.peer, ProbePurpose::Suspicion);
+            self.prober.send_ping(now, *entry.peer, ProbePurpose::Suspicion);
         }
     }
 
@@ -344,7 +344,7 @@ impl Detector {
                 // The host of a silent member may have come back without the process. The others are asked once.
                 let is_news = entry.status.finding == Finding::Silent && !self.suspicions.is_refusing(id);
                 if is_news && !self.suspicions.is_open(id) {
-                    self.begin_suspicion(now, ProbeBurst::new(entry.peer, now), false, roster, rng);
+                    self.begin_suspicion(now, ProbeBurst::new(*entry.peer, now), false, roster, rng);
                 }
                 if self.suspicions.is_open(id) {
                     self.suspicions.on_port_closed(now, id);
@@ -353,7 +353,7 @@ impl Detector {
             }
             if !self.suspicions.is_open(id) {
                 let attempt = self.attempts.remove(id);
-                let burst = attempt.map_or_else(|| ProbeBurst::new(entry.peer, now), |attempt| attempt.burst);
+                let burst = attempt.map_or_else(|| ProbeBurst::new(*entry.peer, now), |attempt| attempt.burst);
                 self.prober.add_to_history(id, Observation::PortClosed);
                 self.suspect(now, burst, roster, rng);
             }
@@ -367,7 +367,7 @@ impl Detector {
     /// Begins to probe an unreachable member frequently for a while, to see when it answers again.
     pub(crate) fn begin_recovery(&mut self, now: Time, id: NodeId, roster: &Roster) {
         if let Some(entry) = roster.get(id) {
-            self.recoveries.begin(now, entry.peer);
+            self.recoveries.begin(now, *entry.peer);
         }
     }
 
@@ -382,12 +382,12 @@ impl Detector {
             self.attempts.get(id).is_some() || self.suspicions.is_open(id) || self.recoveries.contains(id);
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
-            self.attempts.begin(now, entry.peer, entry.state, is_successor, &self.prober);
+            self.attempts.begin(now, *entry.peer, entry.state, is_successor, &self.prober);
             // If the successor was never reported, the waves were probably this member's own. They make a quick check
             // fail, so it can report nothing wrong.
             let has_waves = entry.status.incarnation > 0 && !self.prober.waves.patience(now, id).is_zero();
             if is_successor && entry.state == MemberState::Reachable && !has_waves {
-                self.quick_checks.begin(now, entry.peer, &mut self.prober);
+                self.quick_checks.begin(now, *entry.peer, &mut self.prober);
             }
         }
     }
@@ -428,7 +428,7 @@ impl Detector {
         let id = attempt.burst.peer.id;
         self.recoveries.remove(id);
         let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) else { return };
-        if entry.peer != attempt.burst.peer || entry.state == MemberState::Unreachable {
+        if *entry.peer != attempt.burst.peer || entry.state == MemberState::Unreachable {
             return;
         }
         self.counters.probes_failed += 1;
@@ -441,7 +441,7 @@ impl Detector {
             // This member is cut off, so the missing answer says nothing about the probed member.
             return;
         }
-        let was_heard = || entry.evidence.last().is_some_and(|heard| now.since(heard) < SILENCE_WHILE_POOR);
+        let was_heard = || entry.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_WHILE_POOR);
         if self.health().is_poor() && was_heard() {
             self.counters.suspicions_withheld += 1;
             return;
@@ -503,7 +503,7 @@ impl Detector {
         if let Some(entry) = roster.get(id).filter(|_| !self.has_suspicion(id)) {
             self.suspicions.backoffs.note_final_check(id, now + self.prober.settings.evict_after);
             self.attempts.remove(id);
-            self.begin_suspicion(now, ProbeBurst::new(entry.peer, now), true, roster, rng);
+            self.begin_suspicion(now, ProbeBurst::new(*entry.peer, now), true, roster, rng);
         }
     }
 
@@ -562,7 +562,7 @@ impl Detector {
             Probe::Heartbeat { is_last } => self.heartbeats.on_heartbeat(now, from.id, is_last, &mut self.prober),
             Probe::Pong { number, .. } => self.on_pong(now, from.id, number, roster),
             Probe::Ask { suspicion_number: suspicion, suspect, probes, wait_ms, is_quick } => {
-                let is_known = roster.get(suspect.id).is_some_and(|entry| entry.peer == suspect);
+                let is_known = roster.get(suspect.id).is_some_and(|entry| *entry.peer == suspect);
                 let timeout = Duration::from_millis(wait_ms.into()).min(TIMEOUT_MAX);
                 let request =
                     IndirectProbeRequest { requester: from, suspicion, suspect, is_known, probes, timeout, is_quick };
@@ -631,7 +631,7 @@ impl Detector {
         // The probe told the unreachable member that it is reported as unreachable. The member refutes that if it may.
         // If it may not, recovery probing decides when it is reachable again.
         if let Some(entry) = roster.get(id).filter(|entry| entry.state == MemberState::Unreachable) {
-            self.recoveries.begin(now, entry.peer);
+            self.recoveries.begin(now, *entry.peer);
         }
     }
 

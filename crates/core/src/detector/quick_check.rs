@@ -117,8 +117,8 @@ impl QuickChecks {
     pub(super) fn step(&mut self, now: Time, roster: &Roster, prober: &mut Prober) -> Option<QuickCheckStep> {
         let check = self.open.take_if(|check| check.next_at <= now)?;
         let peer = check.peer;
-        roster.get(peer.id).filter(|entry| entry.peer == peer)?;
-        let is_heard = |peer: &Peer| roster.get(peer.id).and_then(|entry| entry.evidence.last()) >= Some(check.began);
+        roster.get(peer.id).filter(|entry| *entry.peer == peer)?;
+        let is_heard = |peer: &Peer| roster.get(peer.id).and_then(|entry| entry.last_heard()) >= Some(check.began);
         let is_silent = !is_heard(&peer);
         let is_silent_alone = is_silent && check.control_group.iter().all(is_heard);
         if check.helpers.is_empty() {
@@ -154,7 +154,7 @@ impl QuickChecks {
         let others = roster.successors().filter(|(id, state)| {
             *state == MemberState::Reachable && *id != suspect.id && !check.helpers.contains_key(id)
         });
-        check.control_group = others.take(CONTROL_GROUP).filter_map(|(id, _)| Some(roster.get(id)?.peer)).collect();
+        check.control_group = others.take(CONTROL_GROUP).filter_map(|(id, _)| Some(*roster.get(id)?.peer)).collect();
         for &member in &check.control_group {
             prober.send_ping(now, member, ProbePurpose::Suspicion);
         }

@@ -87,7 +87,7 @@ fn random_member(roster: &Roster, rng: &mut Xoshiro256PlusPlus) -> Option<Peer> 
         0 => roster.nth_unreachable(rng.random_range(0..roster.present_len().max(1)))?,
         reachable => roster.nth_reachable(rng.random_range(0..reachable))?,
     };
-    roster.get(id).map(|entry| entry.peer)
+    roster.get(id).map(|entry| *entry.peer)
 }
 
 #[cfg(test)]

@@ -322,7 +322,7 @@ impl Suspicions {
         for id in due {
             let suspicion = &self.open[&id];
             let peer = suspicion.burst.peer;
-            if roster.get(id).is_none_or(|entry| !entry.state.is_present() || entry.peer != peer) {
+            if roster.get(id).is_none_or(|entry| !entry.state.is_present() || *entry.peer != peer) {
                 self.open.remove(&id);
                 continue;
             }
@@ -378,7 +378,7 @@ impl Suspicions {
             own_zone: &self.zone,
             asked: &BTreeMap::new(),
         };
-        search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| entry.peer).collect()
+        search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| *entry.peer).collect()
     }
 
     /// Asks up to `count` further helpers about a suspect.
@@ -402,7 +402,7 @@ impl Suspicions {
     fn ask_helper(&mut self, now: Time, id: NodeId, other: NodeId, roster: &Roster, prober: &mut Prober) {
         let Some(suspicion) = self.open.get_mut(&id) else { return };
         let asked = suspicion.helpers.entry(other).or_default();
-        let Some(to) = roster.get(other).map(|entry| entry.peer) else { return };
+        let Some(to) = roster.get(other).map(|entry| *entry.peer) else { return };
         asked.sent_count = asked.sent_count.saturating_add(1);
         asked.last_sent = now;
         let own = suspicion.burst.probes.len() as u32;

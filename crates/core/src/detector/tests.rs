@@ -150,7 +150,7 @@ fn a_silent_member_is_suspected_and_then_confirmed_by_helpers() {
 fn in_poor_health_only_a_long_silence_starts_a_suspicion() {
     let mut bench = DetectorBench::new(20);
     let dead = bench.roster.successors().next().expect("there are others").0;
-    bench.roster.get(dead).expect("it is present").evidence.note(after(1));
+    bench.roster.get(dead).expect("it is present").note_heard(after(1));
     let mut accused = None;
     for millis in (100..20_000).step_by(100) {
         bench.detector.prober.health.worsen(8);

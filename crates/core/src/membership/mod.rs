@@ -3,23 +3,23 @@
 
 pub mod history;
 pub mod join;
+mod last_heard;
 pub(crate) mod precedence;
+mod ring;
 pub mod roster;
 mod roster_entry;
 pub mod status_update;
 mod tombstones;
 
 use std::fmt;
-use std::hash::{Hash, Hasher};
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::records::MemberTags;
-use crate::time::Time;
+pub use last_heard::LastHeard;
 
 /// The lasting id of a member: a random number, saved in the data directory if there is one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
@@ -168,32 +168,6 @@ impl MemberState {
 impl fmt::Display for MemberState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.as_str())
-    }
-}
-
-/// When a member was last heard from directly. The node updates it at every datagram; readers load it without asking
-/// the node. Clones share one value.
-#[derive(Clone, Default, Debug)]
-pub struct LastHeard(Arc<AtomicU64>);
-
-impl Hash for LastHeard {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.last().hash(state);
-    }
-}
-
-impl LastHeard {
-    /// Records that the member was heard from at `now`.
-    pub fn note(&self, now: Time) {
-        self.0.store(now.as_nanos(), Ordering::Relaxed);
-    }
-
-    /// When the member was last heard from; `None` if never.
-    pub fn last(&self) -> Option<Time> {
-        match self.0.load(Ordering::Relaxed) {
-            0 => None,
-            nanos => Some(Time::from_nanos(nanos)),
-        }
     }
 }
 

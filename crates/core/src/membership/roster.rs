@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::id_map::{IdMap, grow};
+use crate::id_map::{IdMap, Place, PlaceOrder};
+use crate::membership::last_heard::HeardSlots;
+use crate::membership::ring::{RING_SEED, Ring, position};
 pub(crate) use crate::membership::roster_entry::RosterEntry;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::tombstones::MemberTombstones;
@@ -24,29 +26,22 @@ pub const MEMBERS_MAX: usize = 20_000;
 /// How many children each member has in the tree along which gossip is sent.
 const TREE_FANOUT: usize = 4;
 
-/// Hash seed that separates positions on the ring from other uses of the same hash.
-const RING_SEED: u64 = 0x7469_6469_6e67_7331;
-
 /// The list of all members except this one.
 #[derive(Debug)]
 pub(crate) struct Roster {
     position: u64,
     entries: IdMap<RosterEntry>,
-    /// The present members, in order of their positions on the ring.
-    present: Vec<(u64, NodeId)>,
-    /// The reachable and the suspected members, in order of their positions on the ring. Only these members pass gossip
-    /// on.
-    reachable_ring: Vec<(u64, NodeId)>,
-    /// Index in `present` of the first member behind this one on the ring.
-    present_after: usize,
-    /// Index in `reachable_ring` of the first member behind this one on the ring.
-    reachable_after: usize,
+    /// The present members.
+    present: Ring,
+    /// The reachable and the suspected members. Only these members pass gossip on.
+    reachable_ring: Ring,
     /// The members that are down or have left.
     absent: BTreeSet<NodeId>,
     /// Counts the changes that `revision()` describes.
     revision: u64,
-    /// For each member the hash of its address, and its id; sorted.
-    by_addr: Vec<(u64, NodeId)>,
+    /// All members, sorted by the hash of the address and then by id.
+    by_addr: PlaceOrder,
+    heard_slots: HeardSlots,
     /// Fingerprint over the present members and the incarnations of those that are unreachable.
     fingerprint: u64,
     /// Fingerprint over the reachable and the suspected members.
@@ -54,11 +49,6 @@ pub(crate) struct Roster {
     tombstones: MemberTombstones,
     /// Number of tombstones that were deleted before they expired, because there were too many.
     pub(crate) tombstones_limited: u64,
-}
-
-/// The position of a member on the ring. Never 0, which means "no position" in datagrams.
-fn position(id: NodeId) -> u64 {
-    xxh3_64_with_seed(&id.0.to_le_bytes(), RING_SEED).max(1)
 }
 
 /// The hash by which members are looked up by address. Different addresses may share one.
@@ -88,13 +78,12 @@ impl Roster {
         Self {
             position: position(me),
             entries: IdMap::new(),
-            present: Vec::new(),
-            reachable_ring: Vec::new(),
-            present_after: 0,
-            reachable_after: 0,
+            present: Ring::new(position(me)),
+            reachable_ring: Ring::new(position(me)),
             absent: BTreeSet::new(),
             revision: 0,
-            by_addr: Vec::new(),
+            by_addr: PlaceOrder::new(),
+            heard_slots: HeardSlots::default(),
             fingerprint: 0,
             reachable: 0,
             tombstones: MemberTombstones::default(),
@@ -111,7 +100,8 @@ impl Roster {
     pub(crate) fn set_own_id(&mut self, me: NodeId) {
         self.position = position(me);
         self.revision += 1;
-        self.update_successors();
+        self.present.set_own_position(self.position, &self.entries);
+        self.reachable_ring.set_own_position(self.position, &self.entries);
     }
 
     pub(crate) fn get(&self, id: NodeId) -> Option<&RosterEntry> {
@@ -178,9 +168,17 @@ impl Roster {
     /// The members that claim an address, whatever their state.
     pub(crate) fn at(&self, addr: SocketAddr) -> impl Iterator<Item = NodeId> {
         let hash = addr_hash(addr);
-        let start = self.by_addr.partition_point(|&(other, _)| other < hash);
-        let claims = self.by_addr[start..].iter().take_while(move |&&(other, _)| other == hash).map(|&(_, id)| id);
-        claims.filter(move |id| self.entries.get(*id).is_some_and(|entry| entry.peer.addr == addr))
+        let alike = self.by_addr.alike_from(self.addr_index(hash, NodeId(0)), hash).map(|place| self.entries.at(place));
+        let claims = alike.take_while(move |(_, entry)| addr_hash(entry.peer.addr) == hash);
+        claims.filter(move |(_, entry)| entry.peer.addr == addr).map(|(id, _)| id)
+    }
+
+    /// The index in `by_addr` of the member `id` whose address has this hash, or the index that it would get.
+    fn addr_index(&self, hash: u64, id: NodeId) -> usize {
+        self.by_addr.count_before(hash, |place| {
+            let (other, entry) = self.entries.at(place);
+            (addr_hash(entry.peer.addr), other) < (hash, id)
+        })
     }
 
     /// Whether a present member listens at an address.
@@ -190,18 +188,16 @@ impl Roster {
 
     /// Adds a generation of a member in the given state, and replaces what was known of the member. What the program
     /// was told about the member, and the time of its last message, are kept.
-    pub(crate) fn insert(&mut self, peer: Peer, state: MemberState, now: Time) {
-        let entry = match self.remove(peer.id) {
+    pub(crate) fn insert(&mut self, peer: impl Into<Arc<Peer>>, state: MemberState, now: Time) {
+        let peer = peer.into();
+        let (id, hash) = (peer.id, addr_hash(peer.addr));
+        let entry = match self.remove(id) {
             Some(before) => before.into_generation(peer, state, now),
-            None => RosterEntry::new(peer, state, now),
+            None => RosterEntry::new(peer, state, now, &mut self.heard_slots),
         };
-        let claim = (addr_hash(peer.addr), peer.id);
-        if let Err(index) = self.by_addr.binary_search(&claim) {
-            grow(&mut self.by_addr);
-            self.by_addr.insert(index, claim);
-        }
-        self.entries.insert(peer.id, entry);
-        self.add_to_indices(peer.id);
+        let place = self.entries.insert(id, entry);
+        self.by_addr.insert(self.addr_index(hash, id), hash, place);
+        self.add_to_indices(place);
     }
 
     /// Whether a generation of a member replaces the known one.
@@ -212,14 +208,13 @@ impl Roster {
     /// Applies a status update about a member's present generation, if it is newer. Returns whether it was.
     pub(crate) fn apply_update(&mut self, verdict: &StatusUpdate, now: Time) -> bool {
         let id = verdict.subject;
-        let Some(entry) = self.entries.get(id).filter(|entry| entry.peer.generation == verdict.generation) else {
-            return false;
-        };
+        let Some(place) = self.entries.place(id) else { return false };
+        let (_, entry) = self.entries.at(place);
         let mut standing = entry.status;
-        if !standing.apply(verdict, now) {
+        if entry.peer.generation != verdict.generation || !standing.apply(verdict, now) {
             return false;
         }
-        self.remove_from_indices(id);
+        self.remove_from_indices(place);
         let entry = self.entries.get_mut(id).expect("just looked at");
         entry.status = standing;
         if entry.state.is_present() {
@@ -228,7 +223,7 @@ impl Roster {
                 (entry.state, entry.since) = (state, now);
             }
         }
-        self.add_to_indices(id);
+        self.add_to_indices(place);
         true
     }
 
@@ -249,49 +244,37 @@ impl Roster {
     }
 
     /// Adds a member to the indices for its state.
-    fn add_to_indices(&mut self, id: NodeId) {
+    fn add_to_indices(&mut self, place: Place) {
         self.revision += 1;
-        let entry = &self.entries[id];
+        let (id, entry) = self.entries.at(place);
         if !entry.state.is_present() {
             self.absent.insert(id);
             return;
         }
-        let at = (position(id), id);
-        let rings =
-            [Some(&mut self.present), (entry.state != MemberState::Unreachable).then_some(&mut self.reachable_ring)];
-        for ring in rings.into_iter().flatten() {
-            let index = ring.partition_point(|other| *other < at);
-            grow(ring);
-            ring.insert(index, at);
-        }
+        self.present.insert(place, &self.entries);
         let share = fingerprint_of(&entry.peer, entry.status.unreachable_incarnation());
         self.fingerprint = self.fingerprint.wrapping_add(share);
         if entry.state != MemberState::Unreachable {
+            self.reachable_ring.insert(place, &self.entries);
             self.reachable = self.reachable.wrapping_add(fingerprint_of(&entry.peer, 0));
         }
-        self.update_successors();
     }
 
     /// Removes a member from the indices for its state. Must be called before the state changes.
-    fn remove_from_indices(&mut self, id: NodeId) {
+    fn remove_from_indices(&mut self, place: Place) {
         self.revision += 1;
-        let entry = &self.entries[id];
+        let (id, entry) = self.entries.at(place);
         if !entry.state.is_present() {
             self.absent.remove(&id);
             return;
         }
-        let at = (position(id), id);
-        for ring in [&mut self.present, &mut self.reachable_ring] {
-            if let Ok(index) = ring.binary_search(&at) {
-                ring.remove(index);
-            }
-        }
+        self.present.remove(place, &self.entries);
         let share = fingerprint_of(&entry.peer, entry.status.unreachable_incarnation());
         self.fingerprint = self.fingerprint.wrapping_sub(share);
         if entry.state != MemberState::Unreachable {
+            self.reachable_ring.remove(place, &self.entries);
             self.reachable = self.reachable.wrapping_sub(fingerprint_of(&entry.peer, 0));
         }
-        self.update_successors();
     }
 
     /// Notes that the program is told about a member and its own record. Returns the member in the form in which the
@@ -313,15 +296,11 @@ impl Roster {
 
     /// Removes a member from the list.
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<RosterEntry> {
-        if !self.entries.contains_key(id) {
-            return None;
-        }
-        self.remove_from_indices(id);
-        let entry = self.entries.remove(id).expect("just looked for");
-        if let Ok(index) = self.by_addr.binary_search(&(addr_hash(entry.peer.addr), id)) {
-            self.by_addr.remove(index);
-        }
-        Some(entry)
+        let place = self.entries.place(id)?;
+        self.remove_from_indices(place);
+        let (_, entry) = self.entries.at(place);
+        self.by_addr.remove(self.addr_index(addr_hash(entry.peer.addr), id));
+        self.entries.remove(id)
     }
 
     /// Adds a tombstone: this generation of a member and all earlier ones cannot return for [`MEMBER_TOMBSTONE_KEPT`].
@@ -352,44 +331,43 @@ impl Roster {
 
     /// The present members behind this one on the ring, in order, each with its state.
     pub(crate) fn successors(&self) -> impl Iterator<Item = (NodeId, MemberState)> {
-        let (before, after) = self.present.split_at(self.present_after);
-        after.iter().chain(before).map(|&(_, id)| (id, self.entries[id].state))
+        self.present.successors().map(|place| self.entries.at(place)).map(|(id, entry)| (id, entry.state))
     }
 
     /// The next reachable or suspected member behind this one on the ring.
     pub(crate) fn successor(&self) -> Option<NodeId> {
-        self.reachable_ring.get(self.reachable_after).or_else(|| self.reachable_ring.first()).map(|&(_, id)| id)
+        self.reachable_ring.successors().next().map(|place| self.id_at(place))
     }
 
     /// The unreachable member with this index, in order of the ring. Larger indices start again at the first.
     pub(crate) fn nth_unreachable(&self, index: usize) -> Option<NodeId> {
-        let lost = self.present.len() - self.reachable_ring.len();
-        if lost == 0 {
-            return None;
+        let wanted = index.checked_rem(self.present.len() - self.reachable_ring.len())?;
+        // Before any member, the number of unreachable ones is the number of present ones less the number of reachable
+        // ones. The wanted member is the last one with no more than `wanted` before it.
+        let id_of = |at: usize| self.id_at(self.present.at(at));
+        let (mut low, mut high) = (0, self.present.len());
+        while high - low > 1 {
+            let middle = usize::midpoint(low, high);
+            if middle - self.reachable_ring.index_of(id_of(middle), &self.entries) <= wanted {
+                low = middle;
+            } else {
+                high = middle;
+            }
         }
-        // Up to any position, the number of unreachable members is the number of present ones less the number of
-        // reachable ones.
-        let is_before = |place: &(u64, NodeId)| {
-            let [present, reachable] =
-                [&self.present, &self.reachable_ring].map(|on| on.partition_point(|other| other <= place));
-            present - reachable <= index % lost
-        };
-        self.present.get(self.present.partition_point(is_before)).map(|&(_, id)| id)
+        Some(id_of(low))
     }
 
     /// The member with this index among the reachable and the suspected ones. To draw one at random, choose an index
     /// below [`reachable_len`](Self::reachable_len).
     pub(crate) fn nth_reachable(&self, index: usize) -> Option<NodeId> {
-        self.reachable_ring.get(index).map(|&(_, id)| id)
+        (index < self.reachable_ring.len()).then(|| self.id_at(self.reachable_ring.at(index)))
     }
 
     /// The reachable and the suspected members in a part of the ring.
     pub(crate) fn reachable_in(&self, part: RangeInclusive<u64>) -> impl Iterator<Item = &RosterEntry> {
-        let first = self.reachable_ring.partition_point(|(at, _)| at < part.start());
-        self.reachable_ring[first..]
-            .iter()
-            .take_while(move |(at, _)| at <= part.end())
-            .map(|&(_, id)| &self.entries[id])
+        let first = self.reachable_ring.count_below(*part.start(), &self.entries);
+        let members = self.reachable_ring.from(first).map(|place| self.entries.at(place));
+        members.take_while(move |(id, _)| position(*id) <= *part.end()).map(|(_, entry)| entry)
     }
 
     /// Chooses the members that pass gossip on for this one, in the part of the ring from this member to `until`.
@@ -398,31 +376,27 @@ impl Roster {
     /// parts.
     pub(crate) fn gossip_children(&self, until: u64) -> Vec<(NodeId, u64)> {
         let len = self.reachable_ring.len();
-        let start = self.reachable_after;
-        let end = self.reachable_ring.partition_point(|&(at, _)| at < until);
+        let start = self.reachable_ring.after_own();
+        let end = self.reachable_ring.count_below(until, &self.entries);
         let count = match () {
             () if until == self.position => len,
             () if until > self.position => end - start,
             () => len - start + end,
         };
         let parts = TREE_FANOUT.min(count);
-        let nth = |offset: usize| self.reachable_ring[(start + offset) % len];
+        let nth = |offset: usize| self.id_at(self.reachable_ring.at((start + offset) % len));
         (0..parts)
             .map(|part| {
                 let first = part * count / parts;
                 let next = (part + 1) * count / parts;
-                let end = if next < count { nth(next).0 } else { until };
-                (nth(first).1, end)
+                let end = if next < count { position(nth(next)) } else { until };
+                (nth(first), end)
             })
             .collect()
     }
 
-    /// Finds the first members behind this one on the ring. This is done whenever the ring changes, because every probe
-    /// round needs these members.
-    fn update_successors(&mut self) {
-        let is_before = |&(at, _): &(u64, NodeId)| at <= self.position;
-        self.present_after = self.present.partition_point(is_before);
-        self.reachable_after = self.reachable_ring.partition_point(is_before);
+    fn id_at(&self, place: Place) -> NodeId {
+        self.entries.at(place).0
     }
 }
 
@@ -486,6 +460,23 @@ mod tests {
             prop_assert_eq!(drawn.len(), unreachable.len());
             prop_assert_eq!(roster.nth_unreachable(drawn.len()), drawn.first().copied());
             prop_assert_eq!(BTreeSet::from_iter(drawn), unreachable);
+        }
+    }
+
+    /// With this many members, the stored parts of many hashes are alike.
+    #[test]
+    fn the_ring_and_the_addresses_stay_in_order_among_thousands_of_members() {
+        let mut roster = roster(0, 1..=3_000);
+        for id in (3..=3_000).step_by(3) {
+            roster.remove(NodeId(id));
+        }
+        roster.set_own_id(NodeId(4_000));
+        roster.insert(peer(4_001), MemberState::Reachable, Time::ZERO);
+        let mut ids: Vec<_> = (1..=3_000).filter(|id| id % 3 != 0).chain([4_001]).map(NodeId).collect();
+        ids.sort_by_key(|id| position(*id).wrapping_sub(roster.position()));
+        assert!(roster.successors().map(|(id, _)| id).eq(ids));
+        for id in 1..=3_000 {
+            assert!(roster.at(peer(id).addr).eq((id % 3 != 0).then_some(NodeId(id))), "{id}");
         }
     }
 

@@ -3,19 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::membership::last_heard::{HeardBlock, HeardSlots};
 use crate::membership::status_update::{Finding, MemberStatus};
-use crate::membership::{LastHeard, Member, MemberState, Peer};
+use crate::membership::{Member, MemberState, Peer};
 use crate::records::{MemberRecord, RestartPhase};
 use crate::time::Time;
 
-/// What is known of a member.
+/// What is known of a member. The type is kept small, because a cluster has one value of it for each pair of members.
 #[derive(Debug)]
 pub(crate) struct RosterEntry {
-    pub(crate) peer: Peer,
+    pub(crate) peer: Arc<Peer>,
     pub(crate) state: MemberState,
     /// Since when the member is in this state.
     pub(crate) since: Time,
-    pub(crate) evidence: LastHeard,
+    /// Where the time of the member's last message is. As a `LastHeard`, these two would take seven bytes more.
+    heard_block: HeardBlock,
+    heard_slot: u8,
     /// The latest status update about the present generation.
     pub(crate) status: MemberStatus,
     /// What the program was last told about the member; `None` until the member's own record is known.
@@ -33,18 +36,20 @@ pub(crate) struct ReportedMember {
     record: Arc<MemberRecord>,
     /// The identity of the member when the program was told about it, if the member has begun a new generation since
     /// then.
-    earlier_peer: Option<Box<Peer>>,
+    earlier_peer: Option<Arc<Peer>>,
 }
 
 impl RosterEntry {
     /// The entry of a member that was not known before.
-    pub(super) fn new(peer: Peer, state: MemberState, now: Time) -> Self {
+    pub(super) fn new(peer: Arc<Peer>, state: MemberState, now: Time, slots: &mut HeardSlots) -> Self {
+        let (heard_block, heard_slot) = slots.take();
         Self {
+            status: MemberStatus::never_unreachable(peer.id, now),
             peer,
             state,
             since: now,
-            evidence: LastHeard::default(),
-            status: MemberStatus::never_unreachable(peer.id, now),
+            heard_block,
+            heard_slot,
             reported: None,
             reported_state: state,
             is_report_outdated: false,
@@ -53,7 +58,7 @@ impl RosterEntry {
 
     /// The entry of the same member in another generation. What the program was told about the member, and the time of
     /// its last message, are kept.
-    pub(super) fn into_generation(self, peer: Peer, state: MemberState, now: Time) -> Self {
+    pub(super) fn into_generation(self, peer: Arc<Peer>, state: MemberState, now: Time) -> Self {
         let is_same_start = self.peer.is_same_start(&peer);
         let status = match () {
             () if self.peer == peer => self.status,
@@ -63,11 +68,21 @@ impl RosterEntry {
         let is_report_outdated = self.reported.is_some() && (self.is_report_outdated || !is_same_start);
         let mut reported = self.reported;
         if let Some(reported) = reported.as_mut().filter(|_| self.peer != peer) {
-            reported.earlier_peer.get_or_insert_with(|| Box::new(self.peer));
+            reported.earlier_peer.get_or_insert_with(|| Arc::clone(&self.peer));
         }
         let is_unreachable = state.is_present() && status.finding.is_failure();
         let state = if is_unreachable { MemberState::Unreachable } else { state };
         Self { peer, state, since: now, status, reported, is_report_outdated, ..self }
+    }
+
+    /// Records that a message of the member arrived at `now`.
+    pub(crate) fn note_heard(&self, now: Time) {
+        self.heard_block.note(self.heard_slot, now);
+    }
+
+    /// When the member was last heard from directly; `None` if never.
+    pub(crate) fn last_heard(&self) -> Option<Time> {
+        self.heard_block.last(self.heard_slot)
     }
 
     /// Whether the member is taken to run. One that is unreachable only because it loses packets still answers.
@@ -106,11 +121,11 @@ impl RosterEntry {
     pub(crate) fn reported_member(&self) -> Option<Arc<Member>> {
         let ReportedMember { record, earlier_peer } = self.reported.as_ref()?;
         Some(Arc::new(Member {
-            peer: earlier_peer.as_deref().copied().unwrap_or(self.peer),
+            peer: **earlier_peer.as_ref().unwrap_or(&self.peer),
             name: Arc::clone(&record.name),
             zone: Arc::clone(&record.zone),
             state: self.reported_state,
-            last_heard: self.evidence.clone(),
+            last_heard: self.heard_block.shared(self.heard_slot),
             software: Arc::clone(&record.software),
             wire: record.wire,
             tags: record.tags.clone(),

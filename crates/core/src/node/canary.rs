@@ -170,7 +170,7 @@ impl Node {
             let random = random.and_then(|nth| self.roster.nth_reachable(nth));
             let mut routes = RumorRoutes::new(&self.roster, random);
             for (to, until) in routes.receivers(canary.origin, canary.until, is_new) {
-                let Some(to) = self.roster.get(to).map(|entry| entry.peer) else { continue };
+                let Some(to) = self.roster.get(to).map(|entry| *entry.peer) else { continue };
                 let fingerprints = self.fingerprints(false);
                 let mut filling = self.begin_datagram_to(&to);
                 filling.fingerprints(fingerprints).expect("fingerprints always fit");

@@ -87,8 +87,8 @@ impl Node {
         if known.state == MemberState::Left {
             return Err(InputError::NotAccepted("a member that left"));
         }
-        known.evidence.note(now);
-        let sender = known.peer;
+        known.note_heard(now);
+        let sender = *known.peer;
         self.detector.note_message(now);
         self.check_namesake(now, &sender, out);
         let mut result = Ok(());
@@ -357,7 +357,7 @@ impl Node {
         let drawn = (0..looked_at).filter_map(|nth| self.roster.nth_reachable((first + nth * all / looked_at) % all));
         let entries = drawn.filter_map(|id| self.roster.get(id));
         let settled = entries.filter(|entry| now.since(entry.since) >= SETTLED_AFTER);
-        settled.take(count).map(|entry| entry.peer).collect()
+        settled.take(count).map(|entry| *entry.peer).collect()
     }
 
     /// Begins a datagram to an address of which the wire version is unknown.

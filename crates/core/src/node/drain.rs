@@ -244,7 +244,7 @@ impl Node {
     /// Sends a member the next records that it has not confirmed. If the member is unreachable, it is no longer waited
     /// for.
     fn send_next_records(&mut self, now: Time, id: NodeId, notice: &mut DirectNotice, out: &mut Outbox) {
-        let to = self.roster.get(id).filter(|_| self.is_awaited(id)).map(|entry| entry.peer);
+        let to = self.roster.get(id).filter(|_| self.is_awaited(id)).map(|entry| *entry.peer);
         let Some(to) = to else { return self.drop_unreachable(id, notice) };
         let Some(one) = notice.waiting.get_mut(&id) else { return };
         let keys = notice.datagrams.get(one.next).map_or(&[][..], Vec::as_slice);
@@ -268,7 +268,7 @@ impl Node {
         // A member that has left, or is forgotten, sends no more requests to the instances here. So the result need not
         // name it.
         if let Some(silent) = self.roster.get(id).filter(|entry| entry.state != MemberState::Left) {
-            notice.unreachable.insert(id, self.unconfirmed(silent.peer, UnconfirmedReason::Unreachable));
+            notice.unreachable.insert(id, self.unconfirmed(*silent.peer, UnconfirmedReason::Unreachable));
         }
     }
 
@@ -287,7 +287,7 @@ impl Node {
         }
         for notice in notices.extract_if(.., |notice| notice.is_over || notice.waiting.is_empty()) {
             let silent = notice.waiting.keys().filter_map(|id| self.roster.get(*id));
-            let silent = silent.map(|entry| self.unconfirmed(entry.peer, UnconfirmedReason::Silent));
+            let silent = silent.map(|entry| self.unconfirmed(*entry.peer, UnconfirmedReason::Silent));
             let mut unconfirmed: Vec<_> = notice.unreachable.into_values().chain(silent).collect();
             unconfirmed.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
             let result = Arc::new(DeliveryResult { confirmed: notice.confirmed, unconfirmed });

@@ -43,7 +43,7 @@ impl Node {
             0 => self.roster.present().next()?.peer.id,
             reachable => self.roster.nth_reachable(self.rng.random_range(0..reachable))?,
         };
-        self.roster.get(id).map(|entry| entry.peer)
+        self.roster.get(id).map(|entry| *entry.peer)
     }
 
     pub(super) fn compare_with(&mut self, now: Time, with: Peer, salt: u64, out: &mut Outbox) {
@@ -88,7 +88,7 @@ impl Node {
     }
 
     pub(super) fn present(&self, id: NodeId) -> Option<Peer> {
-        self.roster.get(id).filter(|entry| entry.state.is_present()).map(|entry| entry.peer)
+        self.roster.get(id).filter(|entry| entry.state.is_present()).map(|entry| *entry.peer)
     }
 
     /// Requests records that have been missing for longer than [`GAP_MAX`]. Another member has them, or knows that they
@@ -272,7 +272,7 @@ impl Node {
     fn add_requester(&mut self, now: Time, from: SocketAddr, asker: Peer, out: &mut Outbox) {
         self.add_reported(now, asker, from == asker.addr, out);
         if let Some(entry) = self.roster.get(asker.id).filter(|entry| entry.peer.is_same_start(&asker)) {
-            entry.evidence.note(now);
+            entry.note_heard(now);
         }
     }
 
@@ -542,7 +542,7 @@ impl Node {
             if entry.state == MemberState::Unreachable && now.since(entry.since) >= after {
                 // This member has not reached the unlisted one for long, and the other member no longer lists it. So it
                 // died or left while this member was cut off.
-                self.mark_down(now, entry.peer, out);
+                self.mark_down(now, *entry.peer, out);
                 continue;
             }
             self.detector.probe_now(now, id, &self.roster);

@@ -84,7 +84,7 @@ impl Node {
             Err(refusal) => return Err(InputError::NotForgotten(refusal)),
         };
         // The incarnation of a failure is odd.
-        let (peer, incarnation) = (entry.peer, entry.status.incarnation | 1);
+        let (peer, incarnation) = (*entry.peer, entry.status.incarnation | 1);
         self.history.add(now, id, Observation::ForgetRequested);
         self.forgetting.requested.insert(id);
         self.publish_update(now, &peer, (incarnation, Finding::Forgotten, 0), out);
@@ -95,7 +95,7 @@ impl Node {
     /// The entry of a member that is present, or down without proof, and from which no message has arrived lately.
     fn silent_entry(&self, now: Time, id: NodeId) -> Result<&RosterEntry, ForgetRefusal> {
         let entry = self.roster.get(id).ok_or(ForgetRefusal::Unknown { id })?;
-        match entry.evidence.last().map(|at| now.since(at)) {
+        match entry.last_heard().map(|at| now.since(at)) {
             _ if !entry.state.is_present() && !entry.is_down_without_proof() => {
                 Err(ForgetRefusal::Gone { state: entry.state })
             }

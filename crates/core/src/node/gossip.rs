@@ -318,7 +318,7 @@ impl Node {
             }
         }
         for ((to, until), updates) in parcels {
-            let Some(to) = self.roster.get(to).map(|entry| entry.peer) else { continue };
+            let Some(to) = self.roster.get(to).map(|entry| *entry.peer) else { continue };
             for some in updates.chunks(STATUS_UPDATES_MAX) {
                 self.detector.count_failure_datagram(self.clock.now());
                 self.counters.status_updates_sent += some.len() as u64;
@@ -345,7 +345,7 @@ impl Node {
             }
         }
         for ((to, until), records) in parcels {
-            if let Some(to) = self.roster.get(to).map(|entry| entry.peer) {
+            if let Some(to) = self.roster.get(to).map(|entry| *entry.peer) {
                 self.send_records(&to, until, &records, out);
             }
         }

@@ -95,7 +95,7 @@ impl Node {
             return Err(InputError::HasLeft);
         }
         let known = ids.iter().filter_map(|id| self.roster.get(*id)).take(MEASURED_MEMBERS_MAX);
-        let series: Vec<_> = known.map(|entry| ProbeSeries { peer: entry.peer, rtts: Vec::new() }).collect();
+        let series: Vec<_> = known.map(|entry| ProbeSeries { peer: *entry.peer, rtts: Vec::new() }).collect();
         let until = now + lasts.min(MEASURE_FOR_MAX);
         self.measurement = (!series.is_empty()).then(|| Measurement {
             series,
@@ -113,7 +113,7 @@ impl Node {
         let Some(measurement) = &mut self.measurement else { return };
         let Some(turn) = measurement.take_turn(now) else { return };
         let series = &mut measurement.series[turn];
-        let current = self.roster.get(series.peer.id).map(|entry| entry.peer);
+        let current = self.roster.get(series.peer.id).map(|entry| *entry.peer);
         let Some(to) = current.filter(|to| to.is_same_start(&series.peer) && self.roster.is_reachable(to.id)) else {
             return;
         };

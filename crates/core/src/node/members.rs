@@ -40,7 +40,7 @@ impl Node {
             self.contacts.ask(peer.addr, now, &mut self.rng);
         }
         let Some(entry) = self.roster.get(peer.id).filter(|entry| entry.peer.is_same_start(&peer)) else { return };
-        entry.evidence.note(now);
+        entry.note_heard(now);
         self.check_namesake(now, &peer, out);
         if !self.is_present(&peer) {
             return;
@@ -152,7 +152,7 @@ impl Node {
             self.roster.add_tombstone(peer.id, peer.generation, now);
             return;
         }
-        let known = self.roster.get(peer.id).map(|entry| (entry.peer, entry.state));
+        let known = self.roster.get(peer.id).map(|entry| (*entry.peer, entry.state));
         match known {
             Some((before, MemberState::Left)) if before.epoch() >= peer.epoch() => return,
             Some(_) if !self.roster.is_replaced_by(&peer) => return,
@@ -163,14 +163,14 @@ impl Node {
         if self.table.epoch(peer.id).is_some_and(|epoch| epoch < owner.epoch) {
             self.drop_records(peer.id, GoneReason::OwnerRestarted, out);
         }
-        self.roster.insert(peer, MemberState::Reachable, now);
+        self.roster.insert(self.table.interner().intern_peer(peer), MemberState::Reachable, now);
         self.table.begin(owner);
         self.table.set_counted(peer.id, true);
         self.report_member(now, peer.id, out);
         self.store_orphans(now, owner, out);
-        if self.roster.get(peer.id).is_some_and(|entry| entry.evidence.last().is_none()) {
+        if self.roster.get(peer.id).is_some_and(|entry| entry.last_heard().is_none()) {
             // No message from the member has arrived yet, but its silence must be counted from some time.
-            self.roster.get(peer.id).expect("just looked at").evidence.note(now);
+            self.roster.get(peer.id).expect("just looked at").note_heard(now);
         }
     }
 
@@ -182,7 +182,7 @@ impl Node {
         }
         self.counters.members_down += 1;
         self.detector.forget(peer.id);
-        self.roster.insert(peer, MemberState::Down, now);
+        self.roster.insert(self.table.interner().intern_peer(peer), MemberState::Down, now);
         self.table.set_counted(peer.id, false);
         if self.roster.get(peer.id).is_some_and(RosterEntry::has_ended) {
             self.contacts.remember_ended(peer.addr);

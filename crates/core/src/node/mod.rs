@@ -333,13 +333,9 @@ impl Node {
         out: &mut Outbox,
         pool: &mut Interner,
     ) -> Result<(), InputError> {
-        // A wake-up brings no new records, so it does not need the pool.
-        if matches!(input, Input::Wake) {
-            return self.handle(now, input, out);
-        }
-        self.table.swap_interner(pool);
+        self.table.borrow_interner(std::mem::take(pool));
         let result = self.handle(now, input, out);
-        self.table.swap_interner(pool);
+        *pool = self.table.return_interner();
         result
     }
 
@@ -388,7 +384,7 @@ impl Node {
     /// process of such a member ends, its host closes the connection at once; see [`Input::Doubt`].
     pub fn neighbours(&self) -> impl Iterator<Item = Peer> {
         let reachable = self.roster.successors().filter(|(_, state)| *state == MemberState::Reachable);
-        reachable.take(NEIGHBOURS).filter_map(|(id, _)| self.roster.get(id)).map(|entry| entry.peer)
+        reachable.take(NEIGHBOURS).filter_map(|(id, _)| self.roster.get(id)).map(|entry| *entry.peer)
     }
 
     /// All counters since the start of the node.
@@ -419,7 +415,7 @@ impl Node {
     /// The members that are not unreachable, this node included, in order of their ids.
     pub fn live_members(&self) -> Vec<Peer> {
         let reachable = self.roster.present().filter(|entry| entry.state != MemberState::Unreachable);
-        let mut members: Vec<_> = reachable.map(|entry| entry.peer).chain([self.peer()]).collect();
+        let mut members: Vec<_> = reachable.map(|entry| *entry.peer).chain([self.peer()]).collect();
         members.sort_by_key(|peer| peer.id);
         members
     }
@@ -437,7 +433,7 @@ impl Node {
 
     /// The present members, the unreachable ones and this node included, in order of their ids.
     pub fn present_members(&self) -> Vec<Peer> {
-        let mut members: Vec<_> = self.roster.present().map(|entry| entry.peer).chain([self.peer()]).collect();
+        let mut members: Vec<_> = self.roster.present().map(|entry| *entry.peer).chain([self.peer()]).collect();
         members.sort_by_key(|peer| peer.id);
         members
     }

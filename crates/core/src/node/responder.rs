@@ -62,7 +62,7 @@ impl Responder<'_> {
     /// A later start of the id of `asker`, if this member knows one. Members do not accept the earlier start, so
     /// `asker` must learn of the later one.
     fn later_start(&self, asker: &Peer) -> Option<Peer> {
-        let known = self.roster.get(asker.id).map(|entry| entry.peer).filter(|peer| peer.epoch() > asker.epoch());
+        let known = self.roster.get(asker.id).map(|entry| *entry.peer).filter(|peer| peer.epoch() > asker.epoch());
         // A member that has left cannot return in the same epoch, not even in a later generation.
         let gone = self
             .roster
@@ -80,8 +80,8 @@ impl Responder<'_> {
             ListedState::Known { incarnation, finding, by, confirmations }
         };
         let others = self.roster.iter().map(|(_, entry)| match entry.state {
-            MemberState::Left => (entry.peer, ListedState::Left),
-            _ => (entry.peer, listed(&entry.status)),
+            MemberState::Left => (*entry.peer, ListedState::Left),
+            _ => (*entry.peer, listed(&entry.status)),
         });
         let me = (self.me, listed(&self.own_status));
         others.chain([me]).map(|(peer, state)| ListedMember { peer, state }).collect()

@@ -165,7 +165,7 @@ impl Node {
 
     /// Sends a probe message. If the receiver counts as unreachable here, the message says so.
     fn send_probe(&mut self, to: &Peer, mut probe: Probe, out: &mut Outbox) {
-        let held = self.roster.get(to.id).filter(|entry| entry.peer == *to && entry.status.finding.is_failure());
+        let held = self.roster.get(to.id).filter(|entry| *entry.peer == *to && entry.status.finding.is_failure());
         let held = held.map(|entry| SuspicionNotice::new(to, entry.status.incarnation, entry.status.finding));
         if let Probe::Ping { suspicion: accusation, .. } | Probe::Pong { suspicion: accusation, .. } = &mut probe {
             *accusation = held;
@@ -199,7 +199,7 @@ impl Node {
     }
 
     fn publish_failure(&mut self, now: Time, peer: &Peer, finding: Finding, witnesses: u8, out: &mut Outbox) {
-        let Some(entry) = self.roster.get(peer.id).filter(|entry| entry.peer == *peer) else { return };
+        let Some(entry) = self.roster.get(peer.id).filter(|entry| *entry.peer == *peer) else { return };
         let standing = entry.status;
         let is_forgotten = finding == Finding::Down && self.forgetting.is_requested(peer.id);
         let finding = if is_forgotten { Finding::Forgotten } else { finding };
@@ -226,7 +226,7 @@ impl Node {
     }
 
     fn publish_recovery(&mut self, now: Time, peer: &Peer, (sent, answered): (u32, u32), out: &mut Outbox) {
-        let Some(entry) = self.roster.get(peer.id).filter(|entry| entry.peer == *peer) else { return };
+        let Some(entry) = self.roster.get(peer.id).filter(|entry| *entry.peer == *peer) else { return };
         let standing = entry.status;
         // Only a lossy member is cleared here. A silent one may answer this member while most others do not reach it.
         // It refutes the report itself once it reaches them.
@@ -324,7 +324,7 @@ impl Node {
     /// This member then probes the subject itself.
     fn apply_if_credible(&mut self, now: Time, verdict: &StatusUpdate, is_fresh: bool, out: &mut Outbox) -> bool {
         let Some(entry) = self.roster.get(verdict.subject) else { return false };
-        let (peer, state, evidence) = (entry.peer, entry.state, entry.evidence.last());
+        let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_heard());
         let is_open = state.is_present() || (state == MemberState::Down && verdict.finding == Finding::Forgotten);
         if peer.generation != verdict.generation || !is_open || !entry.status.is_replaced_by(verdict) {
             return false;
@@ -405,7 +405,7 @@ impl Node {
         match verdict.finding {
             Finding::Forgotten if was_down_without_proof => self.on_down_member_forgotten(id, out),
             Finding::Down | Finding::Forgotten => {
-                let Some(peer) = self.roster.get(id).map(|entry| entry.peer) else { return };
+                let Some(peer) = self.roster.get(id).map(|entry| *entry.peer) else { return };
                 self.mark_down(now, peer, out);
             }
             Finding::Silent | Finding::Refused | Finding::Lossy => {
@@ -446,7 +446,7 @@ impl Node {
             };
             let standing = entry.status;
             // If messages from a member arrive now and then, it is in trouble, but not gone.
-            let silent_since = entry.evidence.last().map_or(standing.since, |heard| heard.max(standing.since));
+            let silent_since = entry.last_heard().map_or(standing.since, |heard| heard.max(standing.since));
             let wait = if standing.has_ended { wait.mul_f64(ENDED_CHECKED_AT) } else { wait };
             standing.finding.is_failure() && now.since(silent_since) >= wait && self.may_declare_down(now, *id)
         };

@@ -39,7 +39,7 @@ fn predecessors(roster: &Roster, own_name: &str) -> Vec<Peer> {
     if roster.len() == roster.reachable_len() {
         return Vec::new();
     }
-    let claims = || roster.iter().filter_map(|(_, entry)| Some((name_of(entry)?, claim_of(entry)?, entry.peer)));
+    let claims = || roster.iter().filter_map(|(_, entry)| Some((name_of(entry)?, claim_of(entry)?, *entry.peer)));
     let lost: Vec<_> = claims().filter(|(_, claim, _)| *claim != NameClaim::Live).collect();
     let mut strongest: BTreeMap<_, _> = lost.iter().map(|(name, claim, _)| (*name, *claim)).collect();
     for (name, claim) in claims().map(|(name, claim, _)| (name, claim)).chain([(own_name, NameClaim::Live)]) {

@@ -89,7 +89,7 @@ impl Node {
         };
         let unheard = survey.asked.iter().filter(|(id, asked)| !asked.has_answered && !is_due(**id)).count();
         let open =
-            self.roster.present().map(|entry| entry.peer).filter(|peer| !self.agrees(peer.id) && is_due(peer.id));
+            self.roster.present().map(|entry| *entry.peer).filter(|peer| !self.agrees(peer.id) && is_due(peer.id));
         let mut open: Vec<_> = open.map(|peer| (survey.answers.contains_key(&peer.id), peer)).collect();
         open.sort_by_key(|(has_said, peer)| (*has_said, peer.id));
         open.truncate(SURVEYED_AT_ONCE.saturating_sub(unheard));

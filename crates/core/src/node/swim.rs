@@ -37,7 +37,7 @@ impl Node {
 
     fn run_swim_actions(&mut self, now: Time, actions: SwimActions, out: &mut Outbox) {
         for (id, message) in actions.messages {
-            let Some(to) = self.roster.get(id).map(|entry| entry.peer) else { continue };
+            let Some(to) = self.roster.get(id).map(|entry| *entry.peer) else { continue };
             // The member may have started again with an older program since the group was formed.
             if self.common_wire_version(&to) >= WIRE_WITH_SWIM {
                 let mut filling = self.begin_datagram_to(&to);

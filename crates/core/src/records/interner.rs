@@ -1,41 +1,51 @@
-//! An interner through which the nodes of one process share equal records.
+//! An interner through which the nodes of one process share what they agree on.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::owner_records::OwnerRecords;
 use super::stored::{StoredBody, StoredRecord};
+use crate::membership::{NodeId, Peer};
 use crate::wire::Record;
 
-/// The interner drops unused records when it contains more than twice as many as the last cleanup left, plus this
-/// number.
+/// The interner drops unused values of a kind when it contains more than twice as many as the last cleanup left, plus
+/// this number.
 const CLEANUP_AFTER: usize = 1_024;
 
-/// An interner for records: nodes of one process share equal records through it.
+/// Nodes of one process share equal records, equal sets of an owner's records and equal identities through an interner.
 ///
-/// Without it, each of a thousand nodes in a simulator would store its own copy of every record. [`Interner::default`]
+/// Without it, each of a thousand nodes in a simulator would store its own copy of all these. [`Interner::default`]
 /// shares nothing, which is right for a process with a single node. The outputs of a node do not depend on the
 /// interner.
 #[derive(Debug, Default)]
-pub struct Interner(Option<Box<InternedRecords>>);
+pub struct Interner(Option<Box<InternedKinds>>);
 
 #[derive(Debug, Default)]
-struct InternedRecords {
-    /// The records, by the value that they add to the fingerprint. Different records have different values, except by
-    /// chance.
-    records: BTreeMap<u64, Arc<StoredRecord>>,
-    /// The number of records that the last cleanup left.
+struct InternedKinds {
+    /// By the value that a record adds to the fingerprint.
+    records: Interned<StoredRecord>,
+    /// By the sum of these values and the id of the owner.
+    owners: Interned<OwnerRecords>,
+    peers: Interned<Peer>,
+}
+
+/// Values by a hash. Different values have different hashes, except by chance.
+#[derive(Debug)]
+struct Interned<T> {
+    values: BTreeMap<u64, Arc<T>>,
+    /// The number of values that the last cleanup left.
     cleaned_len: usize,
 }
 
 impl Interner {
-    /// An interner that shares records. Lend it to each node: see [`crate::node::Node::handle_sharing`].
+    /// An interner that shares. Lend it to each node: see [`crate::node::Node::handle_sharing`].
     pub fn sharing() -> Self {
         Self(Some(Box::default()))
     }
 
     /// The number of records in the interner, including unused ones that are not dropped yet.
     pub fn len(&self) -> usize {
-        self.0.as_ref().map_or(0, |shelf| shelf.records.len())
+        self.0.as_ref().map_or(0, |kinds| kinds.records.values.len())
     }
 
     /// Whether the interner contains no record.
@@ -50,22 +60,48 @@ impl Interner {
     /// Returns a live record in the form in which it is stored. If another node of this process already stores an equal
     /// record, both nodes share it.
     pub(crate) fn intern(&mut self, record: &Record, bytes: &[u8], share: u64) -> Arc<StoredRecord> {
-        let Some(shelf) = &mut self.0 else { return Arc::new(StoredRecord::packed(record, bytes, share)) };
-        if let Some(held) = shelf.records.get(&share) {
-            let is_equal = matches!(&held.body, StoredBody::Live { bytes: known, .. } if **known == *bytes);
-            let is_same =
-                (held.version, held.superseded) == (record.version, record.superseded) && held.key == record.key;
-            if is_equal && is_same && held.proof == record.proof {
-                return Arc::clone(held);
-            }
+        let Some(kinds) = &mut self.0 else { return Arc::new(StoredRecord::packed(record, bytes, share)) };
+        let is_equal = |held: &StoredRecord| {
+            matches!(&held.body, StoredBody::Live { bytes: known, .. } if **known == *bytes)
+                && (held.version, held.superseded) == (record.version, record.superseded)
+                && held.key == record.key
+                && held.proof == record.proof
+        };
+        kinds.records.find_or_add(share, is_equal, || Arc::new(StoredRecord::decoded(record, bytes, share)))
+    }
+
+    pub(crate) fn intern_peer(&mut self, peer: Peer) -> Arc<Peer> {
+        let Some(kinds) = &mut self.0 else { return Arc::new(peer) };
+        kinds.peers.find_or_add(peer.id.0 ^ peer.nonce, |held| *held == peer, || Arc::new(peer))
+    }
+
+    /// Replaces the records of the owner `id` by an equal set that other nodes hold, if there is one.
+    pub(super) fn intern_owner(&mut self, id: NodeId, owned: &mut Arc<OwnerRecords>) {
+        if let Some(kinds) = self.0.as_mut().filter(|_| owned.is_worth_sharing()) {
+            let hash = id.0 ^ owned.totals().sum ^ u64::from(owned.is_counted);
+            *owned = kinds.owners.find_or_add(hash, |held| held.is_same_as(owned), || Arc::clone(owned));
         }
-        if shelf.records.len() > 2 * shelf.cleaned_len + CLEANUP_AFTER {
-            shelf.records.retain(|_, held| Arc::strong_count(held) > 1);
-            shelf.cleaned_len = shelf.records.len();
+    }
+}
+
+impl<T> Interned<T> {
+    fn find_or_add(&mut self, hash: u64, is_equal: impl Fn(&T) -> bool, new: impl FnOnce() -> Arc<T>) -> Arc<T> {
+        if let Some(held) = self.values.get(&hash).filter(|held| is_equal(held)) {
+            return Arc::clone(held);
         }
-        let held = Arc::new(StoredRecord::decoded(record, bytes, share));
-        shelf.records.insert(share, Arc::clone(&held));
+        if self.values.len() > 2 * self.cleaned_len + CLEANUP_AFTER {
+            self.values.retain(|_, held| Arc::strong_count(held) > 1);
+            self.cleaned_len = self.values.len();
+        }
+        let held = new();
+        self.values.insert(hash, Arc::clone(&held));
         held
+    }
+}
+
+impl<T> Default for Interned<T> {
+    fn default() -> Self {
+        Self { values: BTreeMap::new(), cleaned_len: 0 }
     }
 }
 
@@ -74,7 +110,6 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::membership::NodeId;
     use crate::records::{Owner, Version};
     use crate::wire::{Proof, RecordBody};
 

@@ -10,7 +10,7 @@ use crate::time::Time;
 const VERSIONS_ABOVE_GAP_MAX: usize = 1_024;
 
 /// The versions of an owner's records that this node knows.
-#[derive(Default, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub(super) struct KnownVersions {
     watermark: Version,
     /// The known versions above a missing one; `None` if no version is missing.
@@ -18,7 +18,7 @@ pub(super) struct KnownVersions {
 }
 
 /// Versions are missing between the watermark and the highest known version.
-#[derive(Debug)]
+#[derive(Clone, PartialEq, Debug)]
 struct Gap {
     /// The known versions above the watermark; never empty.
     above: BTreeSet<Version>,
@@ -49,6 +49,10 @@ impl KnownVersions {
     /// Marks `version` as known, and moves the watermark up to the next missing version.
     pub(super) fn note(&mut self, version: Version, now: Time) {
         if version <= self.watermark {
+            return;
+        }
+        if self.gap.is_none() && version - 1 == self.watermark {
+            self.watermark = version;
             return;
         }
         let gap = self.gap.get_or_insert_with(|| Box::new(Gap { above: BTreeSet::new(), since: now }));

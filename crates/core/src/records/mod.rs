@@ -13,6 +13,7 @@ mod known_versions;
 pub mod limits;
 mod member_tags;
 mod owner_records;
+mod owners;
 pub mod rumors;
 pub(crate) mod stored;
 pub mod table;

@@ -16,8 +16,11 @@ use crate::records::{Key, Owner, Version};
 use crate::time::Time;
 use crate::wire::{Delta, OwnerDigest, Record, RecordBody};
 
-/// The records of one owner. The type is kept small, because a cluster has one value of it for each pair of members.
-#[derive(Debug)]
+/// The most records in a set that nodes share. A node copies a shared set before it changes it.
+const SHARED_RECORDS_MAX: usize = 8;
+
+/// The records of one owner.
+#[derive(Clone, Debug)]
 pub(super) struct OwnerRecords {
     epoch: Epoch,
     versions: KnownVersions,
@@ -64,6 +67,26 @@ impl OwnerRecords {
     /// The number of records, tombstones included.
     pub(super) fn len(&self) -> usize {
         self.entries.len()
+    }
+
+    pub(super) fn has_tombstones(&self) -> bool {
+        self.entries.len() != self.live as usize
+    }
+
+    /// Whether other nodes may hold an equal set. Tombstones and gaps have the times of this node.
+    pub(super) fn is_worth_sharing(&self) -> bool {
+        self.len() <= SHARED_RECORDS_MAX && !self.has_tombstones() && self.missing_since().is_none()
+    }
+
+    /// Whether the sets are equal, and share all their records.
+    pub(super) fn is_same_as(&self, other: &Self) -> bool {
+        let Self { epoch, versions, floor, entries, sum: _, live: _, is_counted } = self;
+        (*epoch, versions, *floor, *is_counted) == (other.epoch, &other.versions, other.floor, other.is_counted)
+            && entries.iter().map(Arc::as_ptr).eq(other.entries.iter().map(Arc::as_ptr))
+    }
+
+    pub(super) const fn watermark(&self) -> Version {
+        self.versions.watermark()
     }
 
     pub(super) const fn totals(&self) -> LiveTotals {
@@ -178,9 +201,6 @@ impl OwnerRecords {
 
     /// Deletes tombstones that are older than `kept`. Returns the time of the oldest one that is left.
     pub(super) fn forget_tombstones(&mut self, now: Time, kept: Duration) -> Option<Time> {
-        if self.entries.len() == self.live as usize {
-            return None;
-        }
         let mut oldest: Option<Time> = None;
         let floor = &mut self.floor;
         self.entries.retain(|held| match held.body {

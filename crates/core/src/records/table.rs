@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 pub(crate) use super::owner_records::record_bytes;
 use super::owner_records::{LiveTotals, OwnerRecords};
-use crate::id_map::IdMap;
+use super::owners::Owners;
 use crate::membership::{Epoch, NodeId};
 use crate::records::interner::Interner;
 use crate::records::stored::{StoredBody, StoredRecord};
@@ -54,7 +54,7 @@ pub(crate) enum MergeResult {
 /// The records of all owners, as this node knows them.
 #[derive(Debug)]
 pub(crate) struct RecordTable {
-    owners: IdMap<OwnerRecords>,
+    owners: Owners,
     buckets: Box<[u64; BUCKETS]>,
     /// The totals over all live records. Owners that are down or have left do not count.
     counted: LiveTotals,
@@ -87,7 +87,7 @@ fn fingerprint_of(owner: Owner, key: &Key, version: Version, content: &[u8]) -> 
 impl RecordTable {
     pub(crate) fn new() -> Self {
         Self {
-            owners: IdMap::new(),
+            owners: Owners::new(),
             buckets: Box::new([0; BUCKETS]),
             counted: LiveTotals::default(),
             records: 0,
@@ -97,10 +97,19 @@ impl RecordTable {
         }
     }
 
-    /// Swaps the interner of this table with `pool`. The table then shares records through the lent one, until the
-    /// caller swaps them back.
-    pub(crate) const fn swap_interner(&mut self, pool: &mut Interner) {
-        std::mem::swap(&mut self.interner, pool);
+    /// Shares through `interner`, until [`return_interner`](Self::return_interner).
+    pub(crate) fn borrow_interner(&mut self, interner: Interner) {
+        self.interner = interner;
+        self.owners.follow_changes();
+    }
+
+    pub(crate) fn return_interner(&mut self) -> Interner {
+        self.owners.share_changed(&mut self.interner);
+        std::mem::take(&mut self.interner)
+    }
+
+    pub(crate) const fn interner(&mut self) -> &mut Interner {
+        &mut self.interner
     }
 
     /// The sum of the fingerprints of all live records, whatever their order. Owners that are down or have left do not
@@ -227,7 +236,7 @@ impl RecordTable {
     /// Merges a record. Its owner must have been announced with [`begin`](Self::begin). A record without its content
     /// ([`RecordBody::Large`]) gives [`MergeResult::Malformed`]: fetch the content first.
     pub(crate) fn merge(&mut self, record: &Record, now: Time) -> MergeResult {
-        let Some(owned) = self.owners.get_mut(record.owner.id) else { return MergeResult::OldEpoch };
+        let Some(owned) = self.owners.get(record.owner.id) else { return MergeResult::OldEpoch };
         if owned.epoch() != record.owner.epoch {
             return MergeResult::OldEpoch;
         }
@@ -235,8 +244,10 @@ impl RecordTable {
         // An unknown key may have been withdrawn, and its tombstone deleted. So versions up to the floor count as
         // known.
         if record.version <= known.map_or(owned.floor(), |held| held.version) {
-            owned.note_superseded(record, now);
-            self.mark_gap(record.owner.id);
+            if record.version > owned.watermark() {
+                self.owners.get_mut(record.owner.id).expect("just looked at").note_superseded(record, now);
+                self.mark_gap(record.owner.id);
+            }
             return MergeResult::Known;
         }
         let is_added = known.is_none();
@@ -256,6 +267,7 @@ impl RecordTable {
                 self.interner.intern(record, bytes, share)
             }
         };
+        let owned = self.owners.get_mut(record.owner.id).expect("just looked at");
         owned.note_superseded(record, now);
         if held.is_gone() {
             self.oldest_tombstone.get_or_insert(now);
@@ -396,7 +408,9 @@ impl RecordTable {
             return;
         }
         let mut oldest: Option<Time> = None;
-        for owned in self.owners.values_mut() {
+        let ids: Vec<_> = self.owners.iter().filter(|(_, owned)| owned.has_tombstones()).map(|(id, _)| id).collect();
+        for id in ids {
+            let owned = self.owners.get_mut(id).expect("just listed");
             let before = owned.len();
             oldest = owned.forget_tombstones(now, kept).into_iter().chain(oldest).min();
             self.records -= before - owned.len();

@@ -125,7 +125,7 @@ impl Swim {
         }
         // This member may be unable to finish a confirmation, so others must learn of the doubt at once. If every doubt
         // were spread like this, packet loss would keep the whole group busy.
-        if self.doubts.take_is_unanswered(|id| roster.get(id)?.evidence.last()) {
+        if self.doubts.take_is_unanswered(|id| roster.get(id)?.last_heard()) {
             self.foca.gossip(&mut self.runtime).expect(FOCA_SUCCEEDS);
         }
         self.finish(may_have_doubts, roster, own)
