@@ -1,5 +1,5 @@
 //! Plays a cold start, a change, a kill, a silent host and a split that heals in one large cluster, and prints what each
-//! step costs the members and this program. Each member has one instance. Linux only.
+//! step costs the members and this program. One member in ten has an instance. Linux only.
 //!
 //! `cargo run --release -p tidings-sim --example large -- [MEMBERS]`; the default is 10,000. The exit code is 1 if a
 //! step does not end, or if a healthy member is reported.
@@ -12,7 +12,7 @@ use tidings_core::records::{Instance, Key};
 use tidings_sim::world::{HostIndex, World, WorldConfig, check};
 
 /// The time between the starts of two members.
-const START_EVERY: Duration = Duration::from_millis(1);
+const START_EVERY: Duration = Duration::from_micros(500);
 
 /// The simulated time within which each step must end.
 const STEP_LIMIT: Duration = Duration::from_secs(120);
@@ -20,6 +20,7 @@ const STEP_LIMIT: Duration = Duration::from_secs(120);
 /// The pause after a step, in which its rumors are repeated and forgotten.
 const REST: Duration = Duration::from_secs(15);
 
+const OWNER_ONE_IN: usize = 10;
 const IDLE_FOR: Duration = Duration::from_secs(60);
 const SPLIT_FOR: Duration = Duration::from_secs(10);
 
@@ -81,7 +82,9 @@ fn cold_start(world: &mut World, members: usize) -> StepResult {
     for host in 0..members {
         world.run_for(START_EVERY);
         world.add_node(if host == 0 { &[] } else { &[0] });
-        world.register(host, instance(host, "first")?)?;
+        if host % OWNER_ONE_IN == 1 {
+            world.register(host, instance(host, "first")?)?;
+        }
     }
     settle(world)
 }

@@ -13,7 +13,7 @@ use super::probe_burst::ProbePurpose;
 use super::prober::Prober;
 use super::{DetectorAction, ProbeCount};
 use crate::membership::history::Observation;
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::time::Time;
 use crate::wire::Probe;
@@ -118,7 +118,7 @@ impl QuickChecks {
         let check = self.open.take_if(|check| check.next_at <= now)?;
         let peer = check.peer;
         roster.get(peer.id).filter(|entry| *entry.peer == peer)?;
-        let is_heard = |peer: &Peer| roster.get(peer.id).and_then(|entry| entry.last_heard()) >= Some(check.began);
+        let is_heard = |peer: &Peer| roster.get(peer.id).and_then(RosterEntry::last_heard) >= Some(check.began);
         let is_silent = !is_heard(&peer);
         let is_silent_alone = is_silent && check.control_group.iter().all(is_heard);
         if check.helpers.is_empty() {

@@ -56,6 +56,12 @@ impl Ring {
         self.from(self.after_own).chain(self.from(0).take(self.after_own))
     }
 
+    /// The members that `part` lacks. `part` must have no others than this ring.
+    pub(super) fn without<'r>(&'r self, part: &'r Self) -> impl Iterator<Item = Place> + 'r {
+        let mut of_part = part.from(0).peekable();
+        self.from(0).filter(move |place| of_part.next_if_eq(place).is_none()).take(self.len() - part.len())
+    }
+
     /// The number of members whose position is below `at`.
     pub(super) fn count_below(&self, at: u64, entries: &IdMap<RosterEntry>) -> usize {
         self.order.count_before(at, |place| position(entries.at(place).0) < at)

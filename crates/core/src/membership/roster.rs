@@ -123,6 +123,11 @@ impl Roster {
         self.entries.values().filter(|entry| entry.state.is_present())
     }
 
+    /// The unreachable members, in order of the ring. The entries of the others are not read.
+    pub(crate) fn unreachable(&self) -> impl Iterator<Item = &RosterEntry> {
+        self.present.without(&self.reachable_ring).map(|place| self.entries.at(place).1)
+    }
+
     /// Number of present members.
     pub(crate) const fn present_len(&self) -> usize {
         self.present.len()
@@ -458,6 +463,7 @@ mod tests {
             let unreachable: BTreeSet<_> = by_ring.map(|(id, _)| id).collect();
             let drawn: Vec<_> = (0..unreachable.len()).filter_map(|index| roster.nth_unreachable(index)).collect();
             prop_assert_eq!(drawn.len(), unreachable.len());
+            prop_assert!(roster.unreachable().map(|entry| entry.peer.id).eq(drawn.iter().copied()));
             prop_assert_eq!(roster.nth_unreachable(drawn.len()), drawn.first().copied());
             prop_assert_eq!(BTreeSet::from_iter(drawn), unreachable);
         }

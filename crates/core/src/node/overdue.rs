@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::membership::NodeId;
 use crate::membership::roster::{Roster, RosterEntry};
-use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
 
 /// How long the final checks may take after `evict_after`.
@@ -38,18 +38,14 @@ impl OverdueMembers {
     /// Finds the members that are overdue now.
     pub(super) fn update(&mut self, now: Time, roster: &Roster, evict_after: Duration) {
         self.overdue_at_age = evict_after + OVERDUE_AFTER;
-        if roster.present_len() == roster.reachable_len() {
-            return self.members.clear();
-        }
         let is_undisturbed = now.since(self.disturbed_at) >= self.overdue_at_age;
         let is_overdue = |entry: &&RosterEntry| {
             // A member from which messages arrive now and then is not declared down in any case.
             let silent_since = entry.last_heard().map_or(entry.status.since, |heard| heard.max(entry.status.since));
-            entry.state == MemberState::Unreachable
-                && now.since(silent_since) >= self.overdue_at_age
-                && (is_undisturbed || self.contains(entry))
+            now.since(silent_since) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
         };
-        self.members = roster.present().filter(is_overdue).map(|entry| (entry.peer.id, entry.status.since)).collect();
+        self.members =
+            roster.unreachable().filter(is_overdue).map(|entry| (entry.peer.id, entry.status.since)).collect();
     }
 
     /// For how long a member has been unreachable. The time is the same for all that are overdue.

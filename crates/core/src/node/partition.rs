@@ -133,7 +133,7 @@ impl Node {
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
 fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
-    if roster.present_len() - roster.reachable_len() < PARTITION_MEMBERS_MIN {
+    if !may_be_partition(roster, own_zone) {
         return BTreeSet::new();
     }
     let mut zones = BTreeMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
@@ -161,6 +161,16 @@ fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &Over
         found.extend(together);
     }
     found
+}
+
+/// Whether the unreachable members may be a whole zone, or are a large share of all. This spares a large cluster with a
+/// few dead members the walk over all others.
+fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
+    let lost = roster.present_len() - roster.reachable_len();
+    let is_of_other_zone =
+        |entry: &RosterEntry| entry.reported_record().is_some_and(|record| !["", own_zone].contains(&&*record.zone));
+    lost >= PARTITION_MEMBERS_MIN
+        && (lost * PARTITION_SHARE > roster.reachable_len() || roster.unreachable().any(is_of_other_zone))
 }
 
 /// The members on each side of the partition, as this member sees them.
