@@ -83,6 +83,9 @@ const FIRST_RANK_ZONES_EVERY: Duration = Duration::from_secs(1);
 /// After an event, the server collects further ones for this time, and then remembers their names together.
 const NEW_NAMES_DELAY: Duration = Duration::from_millis(50);
 
+/// The same after events were lost, because the server then reads all names of the view.
+const ALL_NAMES_DELAY: Duration = Duration::from_secs(1);
+
 /// Why the DNS server could not be started. Nothing is left running.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -372,7 +375,7 @@ async fn remember_names(zone: Arc<DnsZone>, mut events: EventStream, mut closing
             }
         }
         zone.remember(&news);
-        sleep(NEW_NAMES_DELAY).await;
+        sleep(if news.everything { ALL_NAMES_DELAY } else { NEW_NAMES_DELAY }).await;
     }
 }
 

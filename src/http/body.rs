@@ -199,6 +199,9 @@ fn whole_number(number: f64) -> Option<u64> {
 }
 
 fn matches_key(key: &str, name: &str) -> bool {
+    if key.len() < name.len() {
+        return false;
+    }
     let mut left = name.bytes().map(|byte| byte.to_ascii_lowercase());
     key.bytes().filter(|byte| *byte != b'_' && *byte != b'-').all(|byte| left.next() == Some(byte.to_ascii_lowercase()))
         && left.next().is_none()

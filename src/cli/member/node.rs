@@ -21,7 +21,6 @@ use super::reload::{NodeSettings, ReloadTarget};
 use super::reload_triggers::ReloadTriggers;
 use super::restart::{self, EndSignals, Ending};
 use crate::cli::exit::{CliFailure, Exit};
-use crate::cli::output::changes::ClusterChange;
 use crate::cli::output::jsonl::{self, OwnMember};
 use crate::cli::output::printer::{PrintMode, Printer, REDRAW_EVERY};
 use crate::cli::output::{Closed, Output, print_to_stderr};
@@ -201,12 +200,7 @@ async fn show(
     loop {
         tokio::select! {
             report = events.next_report() => match report {
-                Some(Ok(report)) => printer.handle_report(report).await?,
-                Some(Err(lagged)) => {
-                    let reason = format!("the output was too slow: {} events missed; the changes follow", lagged.0);
-                    printer.print_change(&ClusterChange::Error { reason }).await?;
-                    printer.print_differences().await?;
-                }
+                Some(first) => printer.print_events(first, &mut events).await?,
                 None => return Ok(stopped(registry)?),
             },
             line = next_line(&mut lines) => {

@@ -64,6 +64,8 @@ pub(crate) enum ViewDifference {
     Gone(NodeId, PackedInstance, GoneReason),
 }
 
+type OwnedInstances = Vec<(NodeId, PackedInstance)>;
+
 /// The state of the cluster as it was printed so far. The node first subscribes to events and then reads the view, so
 /// that it misses no change. This type removes the changes that the node gets from both.
 #[derive(Default, Debug)]
@@ -146,27 +148,43 @@ impl ReportedState {
         members: &Members,
         services: &[Arc<Service>],
     ) -> Vec<ViewDifference> {
-        let mut offers = BTreeMap::<_, InstanceSet>::new();
-        for one in services.iter().flat_map(|service| service.packed()).filter(|one| one.is_present) {
-            offers.entry(one.member.peer.id).or_default().replace(one.instance.clone());
-        }
+        let (outdated, new) = self.compare_instances(services);
         let present: BTreeSet<_> = members.iter().filter(|m| m.state.is_present()).map(|m| m.peer.id).collect();
         let whole = |change| ViewDifference::Change(Box::new(change));
         let mut differences: Vec<_> = is_ready.then(|| self.ready()).flatten().map(whole).into_iter().collect();
-        for (&owner, reported) in &self.instances {
-            let reason = if present.contains(&owner) { GoneReason::Withdrawn } else { GoneReason::OwnerDown };
-            let gone = reported.iter().filter(|one| offers.get(&owner).is_none_or(|now| now.get(one.id()).is_none()));
-            differences.extend(gone.map(|one| ViewDifference::Gone(owner, one.clone(), reason)));
+        for (owner, old) in outdated {
+            if new.binary_search_by_key(&(owner, old.id()), |(owner, one)| (*owner, one.id())).is_err() {
+                let reason = if present.contains(&owner) { GoneReason::Withdrawn } else { GoneReason::OwnerDown };
+                differences.push(ViewDifference::Gone(owner, old, reason));
+            }
         }
         differences.extend(self.compare_members(members, &present).into_iter().map(whole));
-        for (owner, offered) in offers {
-            let reported = self.instances.get(&owner);
-            let is_reported =
-                |one: &PackedInstance| reported.and_then(|all| all.get(one.id())).is_some_and(|old| old.is_same(one));
-            let new = offered.iter().filter(|one| !is_reported(one));
-            differences.extend(new.map(|one| ViewDifference::Present(owner, one.clone())));
-        }
+        differences.extend(new.into_iter().map(|(owner, one)| ViewDifference::Present(owner, one)));
         differences
+    }
+
+    /// The records that were reported and are not in the view, and those of the view that were not reported. Both are
+    /// sorted by owner and id. A record that both have is not even read, because a large view has millions.
+    fn compare_instances(&self, services: &[Arc<Service>]) -> (OwnedInstances, OwnedInstances) {
+        let listed = services.iter().flat_map(|service| service.packed()).filter(|one| one.is_present);
+        let mut listed: Vec<_> =
+            listed.map(|one| (one.instance.identity(), one.member.peer.id, &one.instance)).collect();
+        listed.sort_unstable_by_key(|(identity, owner, _)| (*identity, *owner));
+        let mut is_reported = vec![false; listed.len()];
+        let mut outdated = Vec::new();
+        for (&owner, reported) in &self.instances {
+            for one in reported.iter() {
+                match listed.binary_search_by_key(&(one.identity(), owner), |(identity, owner, _)| (*identity, *owner))
+                {
+                    Ok(index) => is_reported[index] = true,
+                    Err(_) => outdated.push((owner, one.clone())),
+                }
+            }
+        }
+        let new = listed.into_iter().zip(is_reported).filter(|(_, is_reported)| !is_reported);
+        let mut new: OwnedInstances = new.map(|((_, owner, one), _)| (owner, one.clone())).collect();
+        new.sort_unstable_by(|(a_owner, a), (b_owner, b)| (a_owner, a.id()).cmp(&(b_owner, b.id())));
+        (outdated, new)
     }
 
     fn compare_members(&mut self, members: &Members, present: &BTreeSet<NodeId>) -> Vec<ClusterChange> {

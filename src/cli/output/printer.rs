@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use tidings::registry::Registry;
+use tidings::registry::{EventStream, Lagged, Registry};
 use tidings_agent::compat;
 use tidings_core::effect::{Event, Report};
 use tidings_core::settings::estimate::Estimate;
@@ -23,6 +23,9 @@ pub(crate) const REDRAW_EVERY: Duration = Duration::from_millis(250);
 
 /// The table shows ages, so it is also redrawn if nothing changed for this many intervals of [`REDRAW_EVERY`].
 const REDRAWS_IDLE: u32 = 4;
+
+/// The most events that are taken in a row, so that commands and signals get their turn during a flood.
+const EVENTS_IN_A_ROW_MAX: usize = 8_192;
 
 /// The output: a table on a terminal, or a line of text or JSON for each change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -90,8 +93,32 @@ impl<'a> Printer<'a> {
         }
     }
 
+    /// Prints the changes of the event `first`, and of those that wait behind it.
+    pub(crate) async fn print_events(
+        &mut self,
+        first: Result<Report, Lagged>,
+        events: &mut EventStream,
+    ) -> Result<(), Closed> {
+        let mut missed = 0;
+        let waiting = std::iter::from_fn(|| events.try_next_report());
+        for event in std::iter::once(first).chain(waiting).take(EVENTS_IN_A_ROW_MAX) {
+            match event {
+                Err(Lagged(lost)) => missed += lost,
+                // The view tells of the instances below. Printing these first would take so long that more are lost.
+                Ok(report) if missed > 0 && !matches!(report, Report::Event(_)) => missed += 1,
+                Ok(report) => self.handle_report(report).await?,
+            }
+        }
+        if missed > 0 {
+            let reason = format!("the output was too slow: {missed} events missed; the changes follow");
+            self.print_change(&ClusterChange::Error { reason }).await?;
+            self.print_differences().await?;
+        }
+        Ok(())
+    }
+
     /// Prints the change that an event makes to what was printed so far.
-    pub(crate) async fn handle_report(&mut self, report: Report) -> Result<(), Closed> {
+    async fn handle_report(&mut self, report: Report) -> Result<(), Closed> {
         // The table is redrawn after every event, because some events change it although they have no line of their
         // own.
         self.idle = REDRAWS_IDLE;

@@ -198,6 +198,11 @@ impl PackedInstance {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
+    /// A number that is equal for two instances exactly if they are [the same](Self::is_same), while both exist.
+    pub fn identity(&self) -> usize {
+        Arc::as_ptr(&self.0).addr()
+    }
+
     pub(crate) fn has_only_lost_its_lease(&self) -> bool {
         self.0.health().is_some_and(|health| health.has_only_lost_its_lease)
     }
