@@ -9,8 +9,8 @@ use axum::response::Response;
 
 use super::V2Api;
 use super::json::ok;
-use super::past_events::PastEventWriter;
-use super::types::{HistoryJson, PastEvent};
+use super::past_events::{KeptEvent, PastEventWriter};
+use super::types::HistoryJson;
 use crate::api::state::HttpState;
 use crate::catalog::pace::Pace;
 use crate::http::error_response::ErrorResponse;
@@ -38,7 +38,7 @@ pub(super) struct KeptEvents(Arc<Mutex<EventQueues>>);
 #[derive(Default)]
 struct EventQueues {
     /// The minor events, and the major ones.
-    queues: [VecDeque<PastEvent>; 2],
+    queues: [VecDeque<KeptEvent>; 2],
     count: u64,
     /// No event since this time is missing, in milliseconds since the Unix epoch.
     complete_since_ms: u64,
@@ -90,15 +90,15 @@ impl KeptEvents {
         }
     }
 
-    fn add(&self, mut event: PastEvent) {
+    fn add(&self, mut event: KeptEvent) {
         let kept = &mut *self.lock();
         kept.count += 1;
-        (event.number, event.at_ms) = (kept.count, unix_ms());
+        (event.event.number, event.event.at_ms) = (kept.count, unix_ms());
         let queue = &mut kept.queues[usize::from(event.is_major())];
         if queue.len() == PAST_EVENTS_MAX
             && let Some(dropped) = queue.pop_front()
         {
-            kept.complete_since_ms = kept.complete_since_ms.max(dropped.at_ms);
+            kept.complete_since_ms = kept.complete_since_ms.max(dropped.event.at_ms);
         }
         queue.push_back(event);
     }
@@ -123,10 +123,10 @@ pub(super) async fn history(State(api): State<V2Api>, query: QueryString) -> Res
         .parse()
         .map_err(|_| ErrorResponse::bad_request(format!("after must be a whole number, not {after:?}")))?;
     let kept = api.kept_events.lock();
-    let is_wanted = |event: &&PastEvent| {
-        event.number > after && query.text("service").is_none_or(|name| event.service.as_deref() == Some(name))
+    let is_wanted = |one: &&KeptEvent| {
+        one.event.number > after && query.text("service").is_none_or(|name| one.service() == Some(name))
     };
-    let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).cloned().collect();
+    let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).map(KeptEvent::to_json).collect();
     events.sort_by_key(|event| event.number);
     Ok(ok(&HistoryJson { now_ms: unix_ms(), complete_since_ms: kept.complete_since_ms, events }))
 }
@@ -138,8 +138,8 @@ mod tests {
     #[test]
     fn a_flood_about_members_does_not_push_out_the_loss_of_a_service() {
         let kept = KeptEvents::default();
-        kept.add(PastEvent::new("service_lost", ""));
-        (0..=PAST_EVENTS_MAX).for_each(|_| kept.add(PastEvent::new("member_joined", "")));
+        kept.add(KeptEvent::new("service_lost", ""));
+        (0..=PAST_EVENTS_MAX).for_each(|_| kept.add(KeptEvent::new("member_joined", "")));
         assert_eq!(kept.lock().queues.each_ref().map(VecDeque::len), [PAST_EVENTS_MAX, 1]);
     }
 }

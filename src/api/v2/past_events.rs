@@ -14,21 +14,53 @@ use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, InstanceStatus, Key, PackedInstance};
 use tidings_core::view::{Status, ViewReader};
 
-impl PastEvent {
+/// An event of the history. Most are pushed out before a client asks for them, so their instances stay packed.
+pub(super) struct KeptEvent {
+    /// Its text lacks the subject if there is an `instance`.
+    pub(super) event: PastEvent,
+    instance: Option<NamedInstance>,
+}
+
+#[derive(Clone)]
+struct NamedInstance {
+    owner: NodeId,
+    owner_name: Arc<str>,
+    packed: PackedInstance,
+}
+
+impl KeptEvent {
     pub(super) fn new(event: &'static str, text: impl Into<String>) -> Self {
-        Self { event: event.into(), text: text.into(), ..Self::default() }
+        Self { event: PastEvent { event: event.into(), text: text.into(), ..PastEvent::default() }, instance: None }
     }
 
     /// Whether the event is about a whole service or the network.
     pub(super) fn is_major(&self) -> bool {
-        !self.event.starts_with("member_") && !self.event.starts_with("instance_")
+        !self.event.event.starts_with("member_") && !self.event.event.starts_with("instance_")
     }
 
-    fn about(self, owner: NodeId, instance: Option<&Instance>) -> Self {
-        let names = |one: &Instance| [Some(Arc::clone(&one.service)), one.namespace.clone(), one.group.clone()];
-        let [service, namespace, group] = instance.map(names).unwrap_or_default();
-        let (instance, member_id) = (instance.map(|instance| instance.id.clone()), Some(owner.to_string()));
-        Self { service, namespace, group, instance, member_id, ..self }
+    pub(super) fn service(&self) -> Option<&str> {
+        self.instance.as_ref().map(|instance| instance.packed.service())
+    }
+
+    pub(super) fn to_json(&self) -> PastEvent {
+        let Some(NamedInstance { owner, owner_name, packed }) = &self.instance else { return self.event.clone() };
+        let Instance { service, namespace, group, id, version, address, .. } = &*packed.unpack();
+        let scope = [("namespace", namespace), ("group", group)];
+        let scope = scope.into_iter().filter_map(|(what, name)| Some(format!(" {what}={}", name.as_ref()?)));
+        let mut subject = format!("{service}{}", scope.collect::<String>());
+        if !self.is_major() {
+            let version = version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
+            subject = format!("{subject}{version} on {owner_name} ({address})");
+        }
+        PastEvent {
+            text: format!("{subject} {}", self.event.text),
+            service: Some(Arc::clone(service)),
+            namespace: namespace.clone(),
+            group: group.clone(),
+            instance: Some(id.clone()),
+            member_id: Some(owner.to_string()),
+            ..self.event.clone()
+        }
     }
 }
 
@@ -45,7 +77,7 @@ pub(super) struct PastEventWriter {
     serving: BTreeMap<ScopedName, usize>,
     /// What arrives during the join has not just happened.
     is_joining: bool,
-    written: Vec<PastEvent>,
+    written: Vec<KeptEvent>,
 }
 
 #[derive(Default)]
@@ -76,7 +108,7 @@ impl PastEventWriter {
     }
 
     /// Returns what is worth keeping of an event. `reason` says why its member is unreachable.
-    pub(super) fn apply(&mut self, report: &Report, reason: Option<String>) -> Vec<PastEvent> {
+    pub(super) fn apply(&mut self, report: &Report, reason: Option<String>) -> Vec<KeptEvent> {
         match report {
             Report::Event(event) => self.apply_event(event, reason),
             Report::Up { owner, instance } | Report::Changed { owner, instance, .. } => {
@@ -138,7 +170,9 @@ impl PastEventWriter {
     }
 
     fn write_member(&mut self, event: &'static str, member: &Member, what: &str) {
-        self.written.push(PastEvent::new(event, format!("{} {what}", member.name)).about(member.peer.id, None));
+        let mut kept = KeptEvent::new(event, format!("{} {what}", member.name));
+        kept.event.member_id = Some(member.peer.id.to_string());
+        self.written.push(kept);
     }
 
     fn set_instance(&mut self, owner: NodeId, instance: &PackedInstance) {
@@ -168,7 +202,7 @@ impl PastEventWriter {
             (Some(_), Some(why)) => ("instance_out", format!("gets no calls, because {why}")),
         };
         let change = isize::from(why_out.is_none()) - isize::from(before == Some(None));
-        self.write_instance(PastEvent::new(event, what), owner, instance, change);
+        self.write_instance(KeptEvent::new(event, what), owner, instance, change);
     }
 
     fn remove_instance(&mut self, owner: NodeId, id: &Key, reason: GoneReason) {
@@ -186,12 +220,12 @@ impl PastEventWriter {
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),
         };
-        self.write_instance(PastEvent::new(event, what), owner, &instance, -isize::from(why_out.is_none()));
+        self.write_instance(KeptEvent::new(event, what), owner, &instance, -isize::from(why_out.is_none()));
     }
 
     /// Writes an event of an instance, and one of its service if that gains its first or loses its last instance.
     /// `change` is by how much the number of instances that get calls has grown.
-    fn write_instance(&mut self, event: PastEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
+    fn write_instance(&mut self, event: KeptEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
         let name = scoped_name(instance).map(|part| part.map(Box::from));
         let before = self.serving.remove(&name).unwrap_or(0);
         let now = before.saturating_add_signed(change);
@@ -199,20 +233,15 @@ impl PastEventWriter {
         if self.is_joining {
             return;
         }
-        let instance = &*instance.unpack();
-        let (service, member) = (&instance.service, &self.members[&owner].name);
-        let version = instance.version.as_ref().map(|version| format!(" {version}")).unwrap_or_default();
-        let scope = [("namespace", &instance.namespace), ("group", &instance.group)];
-        let scope = scope.into_iter().filter_map(|(what, name)| Some(format!(" {what}={}", name.as_ref()?)));
-        let service = format!("{service}{}", scope.collect::<String>());
-        let text = format!("{service}{version} on {member} ({}) {}", instance.address, event.text);
         let of_service = match (before, now) {
-            (1, 0) => Some(PastEvent::new("service_lost", format!("{service} has lost its last healthy instance"))),
-            (0, 1) => Some(PastEvent::new("service_available", format!("{service} has a healthy instance"))),
+            (1, 0) => Some(KeptEvent::new("service_lost", "has lost its last healthy instance")),
+            (0, 1) => Some(KeptEvent::new("service_available", "has a healthy instance")),
             _ => None,
         };
-        let events = [PastEvent { text, ..event }].into_iter().chain(of_service);
-        self.written.extend(events.map(|event| event.about(owner, Some(instance))));
+        let owner_name = Arc::clone(&self.members[&owner].name);
+        let named = NamedInstance { owner, owner_name, packed: instance.clone() };
+        let events = [event].into_iter().chain(of_service);
+        self.written.extend(events.map(|event| KeptEvent { instance: Some(named.clone()), ..event }));
     }
 }
 
@@ -220,15 +249,15 @@ fn is_draining(instance: &PackedInstance) -> bool {
     instance.status_word() == InstanceStatus::Draining.as_str()
 }
 
-fn of_network(event: &Event) -> Option<PastEvent> {
+fn of_network(event: &Event) -> Option<KeptEvent> {
     Some(match event {
         Event::PartitionSuspected(sides) => {
-            PastEvent::new("partition_suspected", format!("a network partition is suspected: {sides}"))
+            KeptEvent::new("partition_suspected", format!("a network partition is suspected: {sides}"))
         }
-        Event::PartitionOver => PastEvent::new("partition_over", "the suspected partition is over"),
-        Event::CutOff(true) => PastEvent::new("isolated", "no other member answers this agent"),
-        Event::CutOff(false) => PastEvent::new("rejoined", "other members answer this agent again"),
-        Event::Warning(warning) => PastEvent::new("member_warning", warning.to_string()),
+        Event::PartitionOver => KeptEvent::new("partition_over", "the suspected partition is over"),
+        Event::CutOff(true) => KeptEvent::new("isolated", "no other member answers this agent"),
+        Event::CutOff(false) => KeptEvent::new("rejoined", "other members answer this agent again"),
+        Event::Warning(warning) => KeptEvent::new("member_warning", warning.to_string()),
         _ => return None,
     })
 }
