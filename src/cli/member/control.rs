@@ -27,7 +27,7 @@ use crate::cli::settings::spec::{self, SpecError, Update};
 const LINE_BYTES_MAX: usize = 128 * 1024;
 
 /// The maximum number of lines that are read ahead while a command is executed. Further input waits in the pipe.
-const LINES_WAITING_MAX: usize = 64;
+const LINES_WAITING_MAX: usize = 256;
 
 const COMMANDS: &[&str] = &[
     "register",
@@ -136,7 +136,7 @@ pub(crate) fn drain_result(drained: &Drained) -> Result<(), CliFailure> {
 
 /// Starts a thread that reads lines from standard input. The thread ends with the process, because a read cannot be
 /// interrupted.
-pub(crate) fn read_stdin() -> mpsc::Receiver<ControlLine> {
+pub(crate) fn read_stdin() -> ControlLines {
     let (lines, waiting) = mpsc::channel(LINES_WAITING_MAX);
     std::thread::spawn(move || {
         let mut stdin = BufReader::new(std::io::stdin());
@@ -146,7 +146,41 @@ pub(crate) fn read_stdin() -> mpsc::Receiver<ControlLine> {
             }
         }
     });
-    waiting
+    ControlLines { waiting, next: None }
+}
+
+/// The lines of the input.
+pub(crate) struct ControlLines {
+    waiting: mpsc::Receiver<ControlLine>,
+    /// A line that was taken from `waiting`, and must be executed alone.
+    next: Option<ControlLine>,
+}
+
+impl ControlLines {
+    /// The next lines that can be executed together: one command, or the registrations that wait in a row. One after
+    /// another they would reach the member so slowly on a busy machine that each travels as a rumor.
+    ///
+    /// Waits forever once the input has ended. The future can be dropped without losing a line.
+    pub(crate) async fn next_together(&mut self) -> Vec<ControlLine> {
+        let first = match self.next.take() {
+            None => self.waiting.recv().await,
+            taken => taken,
+        };
+        let Some(first) = first else { return std::future::pending().await };
+        let mut lines = vec![first];
+        while lines[0].is_registration() && lines.len() < LINES_WAITING_MAX {
+            self.next = self.waiting.try_recv().ok();
+            let Some(line) = self.next.take_if(|line| line.is_registration()) else { break };
+            lines.push(line);
+        }
+        lines
+    }
+}
+
+impl ControlLine {
+    fn is_registration(&self) -> bool {
+        self.0.as_ref().is_ok_and(|line| split_word(line).0 == "register")
+    }
 }
 
 /// Reads the next line, without its line break. `None` at the end of the input.

@@ -4,13 +4,13 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tidings::net::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::log::flush_log;
 use tidings_core::view::{Status, StopReason};
-use tokio::sync::mpsc;
 use tokio::time::MissedTickBehavior;
 
 use super::agent::{Agent, AgentServers, LEAVE_WAIT_MAX, leave_without_drain};
@@ -203,14 +203,15 @@ async fn show(
                 Some(first) => printer.print_events(first, &mut events).await?,
                 None => return Ok(stopped(registry)?),
             },
-            line = next_line(&mut lines) => {
+            lines = next_lines(&mut lines) => {
                 let control = Control::new(registry, offers, dns, me, args.drain_timeout);
-                let (answer, next) = control.execute(line).await;
-                if let Some(answer) = answer {
-                    output.line(answer).await?;
-                }
-                if let AfterCommand::Left(result) = next {
-                    return Ok(result?);
+                for (answer, next) in join_all(lines.into_iter().map(|line| control.execute(line))).await {
+                    if let Some(answer) = answer {
+                        output.line(answer).await?;
+                    }
+                    if let AfterCommand::Left(result) = next {
+                        return Ok(result?);
+                    }
                 }
             }
             client = reloading.triggers.next() => {
@@ -253,15 +254,12 @@ impl From<CliFailure> for PrintEnd {
     }
 }
 
-/// Returns the next control command. Waits forever once the input has ended.
-async fn next_line(lines: &mut Option<mpsc::Receiver<control::ControlLine>>) -> control::ControlLine {
-    if let Some(open) = lines {
-        if let Some(line) = open.recv().await {
-            return line;
-        }
-        *lines = None;
+/// Waits forever if the node takes no commands.
+async fn next_lines(lines: &mut Option<control::ControlLines>) -> Vec<control::ControlLine> {
+    match lines {
+        Some(lines) => lines.next_together().await,
+        None => std::future::pending().await,
     }
-    std::future::pending().await
 }
 
 fn stopped(registry: &Registry) -> Result<(), CliFailure> {
