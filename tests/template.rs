@@ -318,11 +318,13 @@ fn a_signal_does_not_wait_for_a_template_that_does_not_end() {
     let endless = "{% set s = cluster * 999999 %}{% for _ in range(99999) %}{{ s | upper | length }}{% endfor %}";
     std::fs::write(folder.path("endless.j2"), endless).expect("it can be written");
     let second = format!("{}:{}", folder.path("endless.j2").display(), folder.path("second").display());
-    let template = folder.start(&[&second]);
+    let template = folder.start(&[&second, "--once"]);
     template.says("wrote");
     template.signal("TERM");
     template.says("endless.j2: a signal ended the command");
+    assert_eq!(template.end().code(), Some(0));
     assert!(!folder.path("second").exists());
+    assert_eq!(folder.text("runs"), "", "the command must not see only one of two files");
 }
 
 #[test]

@@ -406,8 +406,8 @@ impl TemplateRunner<'_> {
         self.make(args, &scene).await;
         self.run_due(args).await;
         match self.jobs.iter().find_map(|job| job.rejection.clone().or_else(|| job.error.clone())) {
-            None => Ok(()),
-            Some(trouble) => Err(CliFailure::new(Exit::Failed, trouble)),
+            Some(trouble) if !self.renderer.was_interrupted() => Err(CliFailure::new(Exit::Failed, trouble)),
+            _ => Ok(()),
         }
     }
 
@@ -415,6 +415,9 @@ impl TemplateRunner<'_> {
         for job in &self.jobs {
             let TemplateSpec { file, out, .. } = &job.spec;
             let rendered = self.renderer.render(file, scene).await;
+            if self.renderer.was_interrupted() {
+                return Ok(());
+            }
             let rendered = rendered.map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
             if self.jobs.len() > 1 {
                 // The name of the file goes to standard error, because standard output may be redirected to a file.
@@ -530,6 +533,10 @@ impl TemplateRunner<'_> {
 
     /// Runs the commands that are due. If several templates have the same command, it runs only once.
     async fn run_due(&mut self, args: &TemplateArgs) {
+        if self.renderer.was_interrupted() {
+            // A proxy must not load only some of its new files. The commands stay due for the next start.
+            return;
+        }
         let now = Instant::now();
         let is_due = |job: &&Job| job.is_due && job.again.is_none_or(|again| again <= now);
         let mut due = Vec::<Vec<String>>::new();

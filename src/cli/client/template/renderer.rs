@@ -59,11 +59,17 @@ pub(super) struct TemplateRenderer {
     resolver: HostResolver,
     /// Becomes true after a signal to end.
     ending: watch::Receiver<bool>,
+    was_interrupted: bool,
 }
 
 impl TemplateRenderer {
     pub(super) fn new(ending: watch::Receiver<bool>) -> Self {
-        Self { resolver: HostResolver::default(), ending }
+        Self { resolver: HostResolver::default(), ending, was_interrupted: false }
+    }
+
+    /// Whether a signal has kept a template from being rendered.
+    pub(super) const fn was_interrupted(&self) -> bool {
+        self.was_interrupted
     }
 
     /// Renders the template. A signal to end does not wait for it, because a template may take a minute.
@@ -71,6 +77,7 @@ impl TemplateRenderer {
         tokio::select! {
             rendered = render(path, view, &mut self.resolver) => rendered,
             Ok(_) = self.ending.wait_for(|is_ending| *is_ending) => {
+                self.was_interrupted = true;
                 Err(RenderError::at(path, "a signal ended the command before the template was rendered"))
             }
         }
