@@ -227,6 +227,37 @@ fn the_control_channel_answers_every_line() {
 }
 
 #[test]
+fn commands_that_arrive_together_act_and_are_answered_in_their_order() {
+    let (node, _) = Process::node("a", &[]);
+    let register = |service, id| format!("register name={service},id={id},addr=127.0.0.1:80\n");
+    let commands = [register("first", "x"), register("second", "x"), register("third", "y"), "withdraw x\n".to_owned()];
+    node.say(&(commands.concat() + register("fourth", "x").trim_end()));
+    let is_answer = |line: &Value| ["registered", "withdrawn", "error"].iter().any(|event| line["event"] == *event);
+    let answers = [(); 5].map(|()| node.find(is_answer));
+    let answers = answers.map(|answer| format!("{} {}", answer["event"], answer["service"]).replace('"', ""));
+    assert_eq!(answers, ["registered first", "error null", "registered third", "withdrawn first", "registered fourth"]);
+}
+
+/// The leave gives more events at once than can wait for the output.
+#[test]
+fn each_change_of_a_flood_is_printed_once() {
+    const INSTANCES: usize = 4_500;
+    let (a, addr) = Process::node("a", &[]);
+    let (b, _) = Process::node("b", &["--join", &addr]);
+    let each_once = |event: &str| {
+        let printed: BTreeSet<_> = (0..INSTANCES).map(|_| b.until(event, |_| true)["instance"].to_string()).collect();
+        assert_eq!(printed.len(), INSTANCES, "{event}");
+    };
+    let commands: Vec<_> =
+        (0..INSTANCES).map(|n| format!("register name=s{},id={n},addr=127.0.0.1:80", n / 50)).collect();
+    a.say(&commands.join("\n"));
+    each_once("service_up");
+    a.say("leave");
+    each_once("service_down");
+    b.until("member_left", |_| true);
+}
+
+#[test]
 fn register_takes_every_spec_that_standard_input_takes() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let (node, http) = Process::agent("a", &["--data-dir", dir.path().to_str().expect("text")]);

@@ -160,6 +160,8 @@ impl ControlLines {
     /// The next lines that can be executed together: one command, or the registrations that wait in a row. One after
     /// another they would reach the member so slowly on a busy machine that each travels as a rumor.
     ///
+    /// They begin in their order, because the runtime has one thread. So of two with one id, the first wins.
+    ///
     /// Waits forever once the input has ended. The future can be dropped without losing a line.
     pub(crate) async fn next_together(&mut self) -> Vec<ControlLine> {
         let first = match self.next.take() {

@@ -57,8 +57,8 @@ When the command ends, its instances are removed from every view. tidings then e
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
 cannot be run. It is 8 if the drain timed out and the command did not fail, and 1 or 7 if the member failed.
 
-All options of tidings node are allowed except --output and --control, also in the environment. Other settings \
-of a configuration file apply only if --config names it.";
+All options of tidings node are allowed except --output, --control, --exit-after-isolation and --restart-timeout, \
+also in the environment. Other settings of a configuration file apply only if --config names it.";
 
 /// Run a command, and register its services while it runs.
 ///

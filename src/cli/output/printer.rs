@@ -25,7 +25,10 @@ pub(crate) const REDRAW_EVERY: Duration = Duration::from_millis(250);
 const REDRAWS_IDLE: u32 = 4;
 
 /// The most events that are taken in a row, so that commands and signals get their turn during a flood.
-const EVENTS_IN_A_ROW_MAX: usize = 8_192;
+const EVENTS_IN_A_ROW_MAX: usize = 256;
+
+/// The most events that are skipped at once: twice as many as can wait.
+const EVENTS_SKIPPED_MAX: usize = 8_192;
 
 /// The output: a table on a terminal, or a line of text or JSON for each change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -99,20 +102,34 @@ impl<'a> Printer<'a> {
         first: Result<Report, Lagged>,
         events: &mut EventStream,
     ) -> Result<(), Closed> {
-        let mut missed = 0;
-        let waiting = std::iter::from_fn(|| events.try_next_report());
-        for event in std::iter::once(first).chain(waiting).take(EVENTS_IN_A_ROW_MAX) {
+        let mut next = Some(first);
+        for taken in 1.. {
+            match next {
+                None => break,
+                Some(Ok(report)) => self.handle_report(report).await?,
+                Some(Err(Lagged(lost))) => return self.catch_up(lost, events).await,
+            }
+            next = (taken < EVENTS_IN_A_ROW_MAX).then(|| events.try_next_report()).flatten();
+        }
+        Ok(())
+    }
+
+    /// Prints the changes of `missed` events from the view. Waiting events of instances count as missed too: printing
+    /// them would take so long that more are lost, again and again.
+    async fn catch_up(&mut self, mut missed: u64, events: &mut EventStream) -> Result<(), Closed> {
+        let mut others = Vec::new();
+        for event in std::iter::from_fn(|| events.try_next_report()).take(EVENTS_SKIPPED_MAX) {
             match event {
+                Ok(report @ Report::Event(_)) => others.push(report),
+                Ok(_) => missed += 1,
                 Err(Lagged(lost)) => missed += lost,
-                // The view tells of the instances below. Printing these first would take so long that more are lost.
-                Ok(report) if missed > 0 && !matches!(report, Report::Event(_)) => missed += 1,
-                Ok(report) => self.handle_report(report).await?,
             }
         }
-        if missed > 0 {
-            let reason = format!("the output was too slow: {missed} events missed; the changes follow");
-            self.print_change(&ClusterChange::Error { reason }).await?;
-            self.print_differences().await?;
+        let reason = format!("the output was too slow: {missed} events missed; the changes follow");
+        self.print_change(&ClusterChange::Error { reason }).await?;
+        self.print_differences().await?;
+        for report in others {
+            self.handle_report(report).await?;
         }
         Ok(())
     }
