@@ -4,7 +4,8 @@
     benches/burst.py TIDINGS ETCD
 
 Each instance has a TTL check, and a service has 50. The table has the medians of three runs. The written bytes include
-the answers to the clients. The data directories are below TMPDIR, which should be on a disk.
+the answers to the clients. The template is the one for nginx.
+The data directories are below TMPDIR, which should be on a disk.
 
 Needs Linux, ip (iproute2), Go with Debian's golang-etcd-server-dev, and the right to make a network namespace, in which
 everything runs. docs/performance.md has the results.
@@ -13,6 +14,7 @@ everything runs. docs/performance.md has the results.
 import argparse
 import contextlib
 import os
+import resource
 import statistics
 import subprocess
 import sys
@@ -27,6 +29,7 @@ ADDRESS = "127.0.0.1:8500"
 PATIENCE_S = 60
 # Work that a server puts off until after its answers counts too.
 SETTLE_S = 1
+TEMPLATE = Path(__file__).resolve().parent.parent / "contrib/templates/nginx.conf.j2"
 
 
 class Figures(NamedTuple):
@@ -34,6 +37,7 @@ class Figures(NamedTuple):
     processor_s: float
     written_mb: float
     clients_processor_s: float
+    template_processor_s: float
 
 
 def command(kind: str, program: str, folder: str) -> list[str]:
@@ -65,6 +69,14 @@ def written_mb(pid: int) -> float:
     return int(counters["wchar"]) / 1e6
 
 
+def template_processor_s(program: str) -> float:
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    render = [program, "template", f"{TEMPLATE}:out", "--dry", "--api", ADDRESS]
+    subprocess.run(render, stdout=subprocess.DEVNULL, check=True, env={})
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
 def burst(kind: str, program: str, clients: str, count: int) -> Figures:
     with tempfile.TemporaryDirectory() as folder:
         quiet = subprocess.DEVNULL
@@ -75,7 +87,8 @@ def burst(kind: str, program: str, clients: str, count: int) -> Figures:
             printed = subprocess.check_output([clients, kind, ADDRESS, str(count)], env={})
             seconds, of_clients = map(float, printed.split())
             time.sleep(SETTLE_S)
-            return Figures(seconds, processor_s(server.pid) - used, written_mb(server.pid) - written, of_clients)
+            used, written = processor_s(server.pid) - used, written_mb(server.pid) - written
+            return Figures(seconds, used, written, of_clients, template_processor_s(program) if kind == "tidings" else 0)
         finally:
             server.kill()
             server.wait()
@@ -92,12 +105,14 @@ def compare(tidings: str, etcd: str, clients: str, runs: int) -> None:
     cases = [("tidings", tidings, FEW), ("tidings", tidings, MANY), ("etcd", etcd, MANY)]
     rounds = [[burst(kind, program, clients, count) for kind, program, count in cases] for _ in range(runs)]
     medians = [Figures(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
-    print("| | seconds | processor seconds | MB written | processor seconds of the clients |\n|---|---|---|---|---|")
+    print("| | seconds | processor seconds | MB written | processor seconds of the clients | of a template |")
+    print("|---" * 6 + "|")
     for (kind, _, count), figures in zip(cases, medians):
         print(f"| {kind}, {count:,} | {' | '.join(f'{figure:,.2f}' for figure in figures)} |")
     few, many, _ = medians
     print(f"\n{MANY // FEW} times the registrations cost {many.processor_s / few.processor_s:.1f} times", end=" ")
     print(f"the processor time, and {many.written_mb / few.written_mb:.1f} times the bytes.")
+    print(f"A template costs {many.template_processor_s / few.template_processor_s:.1f} times the processor time.")
 
 
 def main() -> None:

@@ -318,13 +318,18 @@ def parse_arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def main() -> None:
-    arguments = parse_arguments()
+def isolate() -> None:
+    """Runs this script again in a network namespace of its own, unless it is in one already."""
     if "CATALOGUE_ISOLATED" not in os.environ:
         unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
         os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "CATALOGUE_ISOLATED": "1"})
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))
+
+
+def main() -> None:
+    arguments = parse_arguments()
+    isolate()
     columns = []
     for program in arguments.programs:
         if arguments.what == "size":

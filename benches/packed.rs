@@ -1,7 +1,8 @@
 //! Measures what a large catalogue costs a program that embeds the library: its join, its memory while it reads ten
 //! services and while it reads all, and its first lookups. A child process runs the owners. Linux only.
 //!
-//! `cargo bench --bench packed [-- INSTANCES]`; the default is 100,000.
+//! `cargo bench --bench packed [-- INSTANCES]`; the default is 100,000. Every owner stores everything, so a million
+//! instances need 19 GB.
 
 use std::error::Error;
 use std::io::{BufRead as _, BufReader};
@@ -9,6 +10,7 @@ use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tidings::{Instance, Registry};
 use tokio::time::Instant;
 
@@ -64,8 +66,10 @@ async fn own(total: usize) -> Outcome<()> {
     for first in (0..total).step_by(PER_OWNER) {
         let seeds = owners.first().map(|seed| seed.local_addr().to_string());
         let owner = Registry::builder(CLUSTER, &format!("owner-{first}")).join(seeds).start().await?;
-        for number in first..total.min(first + PER_OWNER) {
-            owner.register(instance(number)?).await?.keep();
+        // Together they travel as a few large batches, which cost the other owners least.
+        let instances = (first..total.min(first + PER_OWNER)).map(instance).collect::<Outcome<Vec<_>>>()?;
+        for registered in join_all(instances.into_iter().map(|instance| owner.register(instance))).await {
+            registered?.keep();
         }
         owners.push(owner);
     }
