@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tidings_core::text_file::read_text_file;
 
-/// Maximum size of a scenario, of a file with measurements, and of a result of `tune`, in MiB.
+/// Maximum size of a scenario, or of a file with measurements, in MiB.
 pub const TEXT_MIB_MAX: u64 = 4;
 
 /// Maximum size of a file with results, in MiB. The result of an hour with 2,000 members has some 16 MiB.

@@ -13,6 +13,9 @@ use crate::compat;
 use crate::text_file::{self, RESULT_MIB_MAX, TEXT_MIB_MAX};
 use crate::tune::{TuneAdvice, TuneFile};
 
+/// Maximum size of a result of `tune`, in MiB. It may contain a scenario.
+const TUNE_MIB_MAX: u64 = 2 * TEXT_MIB_MAX;
+
 /// The contents of a file with results.
 #[derive(Debug, Deserialize)]
 #[serde(untagged, expecting = "this is no result of `run --result`, `sweep --format json` or `tune --out`")]
@@ -91,9 +94,9 @@ impl<'a> ResultText<'a> {
 
     /// A result of `tune` has a few hundred rows at most, and older ones are upgraded as a tree.
     fn tune_tree(&self) -> Result<Value, String> {
-        if self.text.len() as u64 > TEXT_MIB_MAX << 20 {
+        if self.text.len() as u64 > TUNE_MIB_MAX << 20 {
             let size = self.text.len();
-            return Err(self.error(format!("a result of tune must be at most {TEXT_MIB_MAX} MiB, not {size} bytes")));
+            return Err(self.error(format!("a result of tune must be at most {TUNE_MIB_MAX} MiB, not {size} bytes")));
         }
         self.parse()
     }
@@ -135,7 +138,7 @@ mod tests {
 
     #[test]
     fn a_result_of_tune_has_a_limit_of_its_own() {
-        let error = error_of(&format!(r#"{{"candidates":"{}"}}"#, "x".repeat(5 << 20)));
-        assert!(error.contains("must be at most 4 MiB"), "{error}");
+        let error = error_of(&format!(r#"{{"candidates":"{}"}}"#, "x".repeat(9 << 20)));
+        assert!(error.contains("must be at most 8 MiB"), "{error}");
     }
 }
