@@ -244,16 +244,18 @@ fn each_change_of_a_flood_is_printed_once() {
     const INSTANCES: usize = 4_500;
     let (a, addr) = Process::node("a", &[]);
     let (b, _) = Process::node("b", &["--join", &addr]);
-    let each_once = |event: &str| {
-        let printed: BTreeSet<_> = (0..INSTANCES).map(|_| b.until(event, |_| true)["instance"].to_string()).collect();
+    let each_once = |event: &str, reason: Option<&str>| {
+        let lines = (0..INSTANCES).map(|_| b.until(event, |_| true));
+        let lines = lines.inspect(|line| assert_eq!(line["reason"].as_str(), reason));
+        let printed: BTreeSet<_> = lines.map(|line| line["instance"].to_string()).collect();
         assert_eq!(printed.len(), INSTANCES, "{event}");
     };
     let commands: Vec<_> =
         (0..INSTANCES).map(|n| format!("register name=s{},id={n},addr=127.0.0.1:80", n / 50)).collect();
     a.say(&commands.join("\n"));
-    each_once("service_up");
+    each_once("service_up", None);
     a.say("leave");
-    each_once("service_down");
+    each_once("service_down", Some("member_left"));
     b.until("member_left", |_| true);
 }
 

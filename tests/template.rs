@@ -321,8 +321,8 @@ fn a_signal_does_not_wait_for_a_template_that_does_not_end() {
     let template = folder.start(&[&second, "--once"]);
     template.says("wrote");
     template.signal("TERM");
-    template.says("endless.j2: a signal ended the command");
-    assert_eq!(template.end().code(), Some(0));
+    template.says("endless.j2: a signal arrived");
+    assert_eq!(template.end().code(), Some(1), "a script must not take the file for written");
     assert!(!folder.path("second").exists());
     assert_eq!(folder.text("runs"), "", "the command must not see only one of two files");
 }

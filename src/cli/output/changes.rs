@@ -150,17 +150,29 @@ impl ReportedState {
     ) -> Vec<ViewDifference> {
         let (outdated, new) = self.compare_instances(services);
         let present: BTreeSet<_> = members.iter().filter(|m| m.state.is_present()).map(|m| m.peer.id).collect();
+        let listed: BTreeMap<_, _> = members.iter().map(|member| (member.peer.id, &**member)).collect();
         let whole = |change| ViewDifference::Change(Box::new(change));
         let mut differences: Vec<_> = is_ready.then(|| self.ready()).flatten().map(whole).into_iter().collect();
         for (owner, old) in outdated {
             if new.binary_search_by_key(&(owner, old.id()), |(owner, one)| (*owner, one.id())).is_err() {
-                let reason = if present.contains(&owner) { GoneReason::Withdrawn } else { GoneReason::OwnerDown };
+                let reason = self.why_gone(owner, listed.get(&owner).copied());
                 differences.push(ViewDifference::Gone(owner, old, reason));
             }
         }
         differences.extend(self.compare_members(members, &present).into_iter().map(whole));
         differences.extend(new.into_iter().map(|(owner, one)| ViewDifference::Present(owner, one)));
         differences
+    }
+
+    /// Why an instance of `owner` is missing in a view that lists this member as `now`.
+    fn why_gone(&self, owner: NodeId, now: Option<&Member>) -> GoneReason {
+        // Members that have left are removed from a view at once.
+        let Some(now) = now else { return GoneReason::OwnerLeft };
+        match self.present.get(&owner) {
+            _ if !now.state.is_present() => GoneReason::OwnerDown,
+            Some(reported) if !reported.peer.is_same_start(&now.peer) => GoneReason::OwnerRestarted,
+            _ => GoneReason::Withdrawn,
+        }
     }
 
     /// The records that were reported and are not in the view, and those of the view that were not reported. Both are

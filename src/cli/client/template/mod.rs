@@ -406,8 +406,8 @@ impl TemplateRunner<'_> {
         self.make(args, &scene).await;
         self.run_due(args).await;
         match self.jobs.iter().find_map(|job| job.rejection.clone().or_else(|| job.error.clone())) {
-            Some(trouble) if !self.renderer.was_interrupted() => Err(CliFailure::new(Exit::Failed, trouble)),
-            _ => Ok(()),
+            None => Ok(()),
+            Some(trouble) => Err(CliFailure::new(Exit::Failed, trouble)),
         }
     }
 
@@ -415,9 +415,6 @@ impl TemplateRunner<'_> {
         for job in &self.jobs {
             let TemplateSpec { file, out, .. } = &job.spec;
             let rendered = self.renderer.render(file, scene).await;
-            if self.renderer.was_interrupted() {
-                return Ok(());
-            }
             let rendered = rendered.map_err(|error| CliFailure::new(Exit::Failed, error.to_string()))?;
             if self.jobs.len() > 1 {
                 // The name of the file goes to standard error, because standard output may be redirected to a file.

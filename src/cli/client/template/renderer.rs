@@ -78,7 +78,7 @@ impl TemplateRenderer {
             rendered = render(path, view, &mut self.resolver) => rendered,
             Ok(_) = self.ending.wait_for(|is_ending| *is_ending) => {
                 self.was_interrupted = true;
-                Err(RenderError::at(path, "a signal ended the command before the template was rendered"))
+                Err(RenderError::at(path, "a signal arrived before the template was rendered"))
             }
         }
     }
