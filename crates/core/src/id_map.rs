@@ -8,22 +8,33 @@ use crate::membership::NodeId;
 /// A search begins where the hash is expected, and moves by this many positions in its first step.
 const FIRST_STEP: usize = 8;
 
+/// Values are stored in pages of this many. One growing vector would leave a hole in the heap at each move, and the
+/// vectors of thousands of simulated members grow together, so that none fits into the hole of another.
+const PAGE_LEN: usize = 128;
+
 /// Where an [`IdMap`] stores a value. It stays the same until the value is removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Place(u16);
 
+impl Place {
+    /// The page, and the index in it.
+    const fn in_pages(self) -> (usize, usize) {
+        (self.0 as usize / PAGE_LEN, self.0 as usize % PAGE_LEN)
+    }
+}
+
 /// A map from at most 65,536 member ids to `T`. An entry costs twelve bytes in addition to its value. The places of
-/// removed values are used again, and spare capacity is at most one eighth.
+/// removed values are used again, and less than one page is spare.
 #[derive(Debug)]
 pub(crate) struct IdMap<T> {
     by_id: PlaceOrder,
-    values: Vec<Option<(NodeId, T)>>,
+    pages: Vec<Vec<Option<(NodeId, T)>>>,
     free: Vec<Place>,
 }
 
 impl<T> IdMap<T> {
     pub(crate) const fn new() -> Self {
-        Self { by_id: PlaceOrder::new(), values: Vec::new(), free: Vec::new() }
+        Self { by_id: PlaceOrder::new(), pages: Vec::new(), free: Vec::new() }
     }
 
     pub(crate) const fn len(&self) -> usize {
@@ -39,16 +50,16 @@ impl<T> IdMap<T> {
     }
 
     pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut T> {
-        let Place(place) = self.place(id)?;
-        self.values[usize::from(place)].as_mut().map(|(_, value)| value)
+        self.slot_mut(self.place(id)?).as_mut().map(|(_, value)| value)
     }
 
     /// The id and the value at a place.
     ///
     /// # Panics
     /// If the value was removed.
-    pub(crate) fn at(&self, Place(place): Place) -> (NodeId, &T) {
-        let (id, value) = self.values[usize::from(place)].as_ref().expect("no order lists a removed value");
+    pub(crate) fn at(&self, place: Place) -> (NodeId, &T) {
+        let (page, index) = place.in_pages();
+        let (id, value) = self.pages[page][index].as_ref().expect("no order lists a removed value");
         (*id, value)
     }
 
@@ -65,14 +76,14 @@ impl<T> IdMap<T> {
                 place
             }
         };
-        self.values[usize::from(place.0)] = Some((id, value));
+        *self.slot_mut(place) = Some((id, value));
         place
     }
 
     pub(crate) fn remove(&mut self, id: NodeId) -> Option<T> {
         let place = self.by_id.remove(self.find(id).ok()?);
         self.free.push(place);
-        self.values[usize::from(place.0)].take().map(|(_, value)| value)
+        self.slot_mut(place).take().map(|(_, value)| value)
     }
 
     /// All ids with their values, in order of ids.
@@ -85,11 +96,21 @@ impl<T> IdMap<T> {
         self.iter().map(|(_, value)| value)
     }
 
+    /// Adds a place, when none is free.
     fn add_place(&mut self) -> Place {
-        let place = u16::try_from(self.values.len()).expect("members are limited to far fewer");
-        grow(&mut self.values);
-        self.values.push(None);
-        Place(place)
+        let place = Place(u16::try_from(self.len()).expect("members are limited to far fewer"));
+        let (page, index) = place.in_pages();
+        if index == 0 {
+            // The first page grows as needed, because most clusters are small.
+            self.pages.push(Vec::with_capacity(if page == 0 { 0 } else { PAGE_LEN }));
+        }
+        self.pages[page].push(None);
+        place
+    }
+
+    fn slot_mut(&mut self, place: Place) -> &mut Option<(NodeId, T)> {
+        let (page, index) = place.in_pages();
+        &mut self.pages[page][index]
     }
 
     /// The index of an id in `by_id`, or the index at which it would be inserted.
@@ -232,6 +253,6 @@ mod tests {
             map.insert(NodeId(round), round);
             map.remove(NodeId(round));
         }
-        assert_eq!((map.len(), map.values.len()), (0, 1));
+        assert_eq!((map.len(), map.pages.concat().len()), (0, 1));
     }
 }
