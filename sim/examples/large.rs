@@ -1,5 +1,5 @@
-//! Plays a cold start, a change, a kill, a silent host and a split that heals in one large cluster, and prints what each
-//! step costs the members and this program. One member in ten has an instance. Linux only.
+//! Plays a cold start, a change, a kill, a silent host and a split that heals in one large cluster, and prints what
+//! each step costs the members and this program. One member in ten has an instance. Linux only.
 //!
 //! `cargo run --release -p tidings-sim --example large -- [MEMBERS]`; the default is 10,000. The exit code is 1 if a
 //! step does not end, or if a healthy member is reported.

@@ -159,7 +159,7 @@ fn a_wrong_file_ends_with_2_and_names_its_line() {
         ("[workload]\ninstances = 19000\nrecord_bytes = \"60KiB\"", "5: with instances there are 4669440000 bytes"),
         ("[workload]\ninstances = \"2\"", "5: invalid type: string \"2\", expected a whole number"),
         ("[[timeline]]\njoin = 1000000", "5: with join there are 1000004 hosts; the limit is 10000"),
-        ("[[timeline]]\njoin = 2\nevery = \"1ms\"", "5: with join there are 6006 hosts"),
+        ("[[timeline]]\njoin = 4\nevery = \"1ms\"", "5: with join there are 12008 hosts"),
         ("[[timeline]]\nfreeze = \"1\"\nevery = \"1ns\"", "6: every must be 1ms to 720h, not 1ns"),
         ("[[timeline]]\ncrash = 3", "5: a bare number is ambiguous: write \"3\" for host 3, or \"any 3\""),
         ("[[timeline]]\ncrash = \"4\"", "5: host 4 does not exist: there are 4"),

@@ -5,7 +5,7 @@ use tidings_core::records::limits::RECORD_BYTES_MAX;
 
 use crate::units::{Size, Span};
 
-/// Maximum number of hosts, those that join later included. Memory grows with the square: 10,000 take up to 20 GB.
+/// Maximum number of hosts, those that join later included. Memory grows with the square of their number.
 pub const SCENARIO_HOSTS_MAX: usize = 10_000;
 
 /// Maximum duration of the timeline, and of each wait before and after it: 30 days.

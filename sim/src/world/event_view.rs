@@ -10,8 +10,8 @@ use tidings_core::records::{Instance, Key, Owner};
 
 use super::check::{fail_if_any, is_sampled};
 
-/// Every host with a number below this has an [`EventView`]. Of the other hosts only the sampled ones have one, because each
-/// `EventView` holds every record.
+/// Every host with a number below this has an [`EventView`]. Of the other hosts only the sampled ones have one, because
+/// each `EventView` holds every record.
 const SHADOWED_ALL_MAX: usize = 256;
 
 /// The view that a program gets if it applies all events of one node to an empty view.
