@@ -40,7 +40,7 @@ pub type WithdrawnVersions = BTreeMap<(Owner, Key), Version>;
 /// [`CHECKED_EVERY`]th of the first [`CHECKED_BELOW`] hosts is checked, because a check needs twice the node's memory.
 const CHECKED_ALL_MAX: usize = 256;
 const CHECKED_EVERY: usize = 16;
-const CHECKED_BELOW: usize = 2_048;
+const CHECKED_BELOW: usize = 5_000;
 
 /// An error message lists at most this many differences, and gives only the number of the others.
 const NAMED_MAX: usize = 5;
