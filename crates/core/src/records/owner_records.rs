@@ -1,6 +1,7 @@
 //! The records of one owner, tombstones included. Also computes the digests and deltas with which other members get the
 //! same records.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,6 +36,10 @@ pub(super) struct OwnerRecords {
     /// Whether the table's fingerprint includes this owner: only if it is neither down nor left.
     pub(super) is_counted: bool,
 }
+
+/// Where a key is among the records of an owner, or where it belongs. It holds until a record is added or removed.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct KeyPosition(Result<usize, usize>);
 
 /// What the live records of one or more owners add up to.
 #[derive(Clone, Copy, Default, Debug)]
@@ -106,12 +111,16 @@ impl OwnerRecords {
         self.versions.missing_up_to(version)
     }
 
-    fn find(&self, key: &Key) -> Result<usize, usize> {
-        self.entries.binary_search_by(|held| held.key.cmp(key))
+    pub(super) fn find(&self, key: &Key) -> KeyPosition {
+        KeyPosition(self.entries.binary_search_by(|held| held.key.cmp(key)))
+    }
+
+    pub(super) fn entry_at(&self, position: KeyPosition) -> Option<&Arc<StoredRecord>> {
+        position.0.ok().map(|index| &self.entries[index])
     }
 
     pub(super) fn entry(&self, key: &Key) -> Option<&Arc<StoredRecord>> {
-        self.find(key).ok().map(|index| &self.entries[index])
+        self.entry_at(self.find(key))
     }
 
     /// The live records, in order of their keys.
@@ -127,13 +136,13 @@ impl OwnerRecords {
         })
     }
 
-    /// Inserts a record; returns the previous version of the same key.
-    pub(super) fn put(&mut self, held: Arc<StoredRecord>) -> Option<Arc<StoredRecord>> {
+    /// Inserts a record at the position of its key; returns the previous version of that key.
+    pub(super) fn put(&mut self, position: KeyPosition, held: Arc<StoredRecord>) -> Option<Arc<StoredRecord>> {
         if let StoredBody::Live { share, .. } = &held.body {
             self.live += 1;
             self.sum = self.sum.wrapping_add(*share);
         }
-        let before = match self.find(&held.key) {
+        let before = match position.0 {
             Ok(index) => std::mem::replace(&mut self.entries[index], held),
             Err(index) => {
                 self.entries.insert(index, held);
@@ -169,12 +178,17 @@ impl OwnerRecords {
     /// Removes the records that are missing in a complete set although it covers their versions: the owner has
     /// withdrawn them. Returns the live ones among them.
     pub(super) fn remove_missing(&mut self, whole: &Delta) -> Vec<Arc<StoredRecord>> {
-        let kept: BTreeSet<_> = whole.records.iter().map(|record| &record.key).collect();
+        // Nearly every record is found by its version, which is far cheaper than by its key.
+        let keys = LazyCell::new(|| whole.records.iter().map(|record| &record.key).collect::<BTreeSet<_>>());
+        let is_listed = |held: &StoredRecord| {
+            let same_version = whole.records.binary_search_by_key(&held.version, |record| record.version);
+            same_version.is_ok_and(|index| whole.records[index].key == held.key) || keys.contains(&held.key)
+        };
         let mut dropped = Vec::new();
         let (sum, live) = (&mut self.sum, &mut self.live);
         self.entries.retain(|held| {
             let is_meant = whole.since < held.version && held.version <= whole.watermark;
-            if !is_meant || kept.contains(&held.key) {
+            if !is_meant || is_listed(held) {
                 return true;
             }
             if let StoredBody::Live { share, .. } = &held.body {

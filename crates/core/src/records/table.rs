@@ -240,7 +240,8 @@ impl RecordTable {
         if owned.epoch() != record.owner.epoch {
             return MergeResult::OldEpoch;
         }
-        let known = owned.entry(&record.key);
+        let position = owned.find(&record.key);
+        let known = owned.entry_at(position);
         // An unknown key may have been withdrawn, and its tombstone deleted. So versions up to the floor count as
         // known.
         if record.version <= known.map_or(owned.floor(), |held| held.version) {
@@ -274,7 +275,7 @@ impl RecordTable {
         }
         let after = held.instance();
         let totals = owned.totals();
-        let before = owned.put(held).and_then(|held| held.instance());
+        let before = owned.put(position, held).and_then(|held| held.instance());
         self.records += usize::from(is_added);
         self.update_totals(record.owner.id, totals);
         self.mark_gap(record.owner.id);
