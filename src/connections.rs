@@ -35,11 +35,13 @@ fn connection_limits(limit: u64) -> (u64, u64) {
 
 /// What the connection of a request says about its client. Every request has this as an extension.
 #[derive(Clone, Copy, Default, Debug)]
-#[cfg_attr(not(feature = "xds"), allow(dead_code))]
+#[cfg_attr(not(all(feature = "xds", feature = "nacos")), allow(dead_code))]
 pub(crate) struct ClientOrigin {
     pub(crate) is_loopback: bool,
     /// Whether the client has presented a valid certificate.
     pub(crate) has_certificate: bool,
+    /// The number of the connection at its server.
+    pub(crate) connection: u64,
 }
 
 /// The open connections of one server.

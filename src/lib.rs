@@ -4,7 +4,7 @@
 //!
 //! - [`services`] holds the service instances that local programs registered, with their checks.
 //! - [`checks`] runs the health checks.
-//! - [`http`] serves the HTTP APIs: `/v2`, those of Consul, Eureka and etcd, xDS, metrics, and the web page.
+//! - [`http`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page.
 //! - [`dns`] answers DNS queries from the view.
 
 mod api;

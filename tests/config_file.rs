@@ -272,3 +272,18 @@ fn a_sighup_validates_as_a_start_does_and_survives_a_file_that_blocks() {
     agent.signal("HUP");
     assert_eq!(agent.until("reloaded", |_| true)["registered"], json!(["web@a:80"]));
 }
+
+#[test]
+#[cfg(all(feature = "nacos", feature = "zookeeper"))]
+fn the_addresses_of_other_apis_are_protected_like_that_of_http() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    for (text, expected) in [
+        ("zookeeper = '127.0.0.1'", "without http"),
+        ("http = '127.0.0.1'\nzookeeper = '192.0.2.1'", "ZooKeeper on 192.0.2.1:2181 without protection"),
+        ("http = '127.0.0.1'\nnacos = '192.0.2.1'", "Nacos on 192.0.2.1:8848 without protection"),
+        ("http = '127.0.0.1'\nnacos = '127.0.0.1:65000'", "the highest is 64535"),
+    ] {
+        let (code, _, error) = output(&mut tidings(&["config", "check", "--config", &config(&dir, text)]));
+        assert!(code != Some(0) && error.contains(expected), "{text}: {error}");
+    }
+}

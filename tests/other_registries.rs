@@ -1,4 +1,4 @@
-//! The APIs of etcd and Eureka, and xDS, over real sockets. `tests/clients/registries.sh` uses them with real clients.
+//! The APIs of other registries, and xDS, over real sockets. The scripts in `tests/clients` use them with real clients.
 
 mod registries;
 mod same_answer;
@@ -63,6 +63,7 @@ async fn agent_with(configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
 async fn open(services: LocalServices, configure: impl FnOnce(&mut HttpServerConfig)) -> Agent {
     let mut config = HttpServerConfig::new(SocketAddr::from(([127, 0, 0, 1], 0)), cluster());
     (config.apis.etcd, config.apis.eureka, config.apis.xds) = (true, true, true);
+    (config.apis.zookeeper, config.apis.nacos) = (Some(config.bind), Some(config.bind));
     configure(&mut config);
     let http = HttpServer::open(services.clone(), config).unwrap();
     let channel = Channel::from_shared(http.url()).unwrap().connect_lazy();
@@ -75,14 +76,13 @@ impl Agent {
         path: &str,
         requests: impl Stream<Item = Q> + Send + 'static,
     ) -> Result<Streaming<R>, Status> {
-        let (mut client, mut request) = (tonic::client::Grpc::new(self.channel.clone()), tonic::Request::new(requests));
-        if !self.token.is_empty() {
-            request.metadata_mut().insert("token", self.token.parse().unwrap());
-        }
-        client.ready().await.unwrap();
-        Ok(soon(client.streaming(request, path.parse().unwrap(), tonic_prost::ProstCodec::default()))
-            .await?
-            .into_inner())
+        stream_at(&self.channel, self.token, path, requests).await
+    }
+
+    async fn get(&self, path: &'static str) -> String {
+        let addr = self.http.addr().to_string();
+        let get = move || support::request::request(&addr, "GET", path, "", &Value::Null).unwrap().1;
+        tokio::task::spawn_blocking(get).await.unwrap()
     }
 
     async fn etcd<R: Message + Default + 'static>(
@@ -158,6 +158,20 @@ impl Agent {
         let all = apps["applications"]["application"][0]["instance"].as_array();
         all.into_iter().flatten().map(|instance| instance[field].clone()).collect()
     }
+}
+
+async fn stream_at<Q: Message + 'static, R: Message + Default + 'static>(
+    channel: &Channel,
+    token: &str,
+    path: &str,
+    requests: impl Stream<Item = Q> + Send + 'static,
+) -> Result<Streaming<R>, Status> {
+    let (mut client, mut request) = (tonic::client::Grpc::new(channel.clone()), tonic::Request::new(requests));
+    if !token.is_empty() {
+        request.metadata_mut().insert("token", token.parse().unwrap());
+    }
+    client.ready().await.unwrap();
+    Ok(soon(client.streaming(request, path.parse().unwrap(), tonic_prost::ProstCodec::default())).await?.into_inner())
 }
 
 fn put(key: &str, value: &str, lease: i64) -> PutRequest {

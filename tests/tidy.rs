@@ -123,7 +123,7 @@ const COMPAT_CALLERS: &[&str] = &[
 ];
 
 /// The folders of the protocols in `src/api`.
-const PROTOCOLS: [&str; 6] = ["consul", "etcd", "eureka", "prometheus", "v2", "xds"];
+const PROTOCOLS: [&str; 8] = ["consul", "etcd", "eureka", "nacos", "prometheus", "v2", "xds", "zookeeper"];
 
 /// The two files of `src/http` that join the transport and the APIs, and keep their public paths.
 const JOINING_FILES: [&str; 2] = ["src/http/mod.rs", "src/http/server.rs"];

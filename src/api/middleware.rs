@@ -1,7 +1,7 @@
 //! Middleware that runs before every handler: refuses requests that are not allowed, and counts all of them.
 
 use std::borrow::Cow;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -16,24 +16,32 @@ use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::{QueryError, QueryString};
 
+/// A port with its APIs.
+#[derive(Clone)]
+pub(super) struct ServedPort {
+    pub(super) http: Arc<HttpState>,
+    pub(super) apis: &'static [Api],
+    pub(super) addr: SocketAddr,
+}
+
 /// Runs the handler if the request is allowed, and counts the response.
 pub(super) async fn authorize_and_count(
-    State(http): State<Arc<HttpState>>,
+    State(port): State<ServedPort>,
     query: Result<QueryString, QueryError>,
     request: Request,
     next: Next,
 ) -> Response {
-    let figures = &http.counters;
+    let figures = &port.http.counters;
     figures.requests.fetch_add(1, Ordering::Relaxed);
-    let api = Api::of_path(request.uri().path());
+    let api = Api::of_path(port.apis, request.uri().path());
     if let Some(api) = api.filter(|api| api.style == Style::Grpc) {
-        return serve_grpc(&http, api, request, next).await;
+        return serve_grpc(&port.http, api, request, next).await;
     }
     let has_json_errors = api.is_some_and(|api| api.style == Style::JsonErrors);
     // Requests are counted by route, not by path: clients could invent any number of paths.
     let route = request.extensions().get::<MatchedPath>().cloned();
     let is_head = request.method() == Method::HEAD;
-    let mut response = match authorize(&http, api, &request, query) {
+    let mut response = match authorize(&port, api, &request, query) {
         Ok(()) => next.run(request).await,
         Err(refusal) => refusal.into_response(),
     };
@@ -109,12 +117,12 @@ fn as_json(response: Response) -> Response {
 }
 
 fn authorize(
-    http: &HttpState,
+    port: &ServedPort,
     api: Option<&Api>,
     request: &Request,
     query: Result<QueryString, QueryError>,
 ) -> Result<(), ErrorResponse> {
-    let path = request.uri().path();
+    let (http, path) = (&port.http, request.uri().path());
     if is_probe(http, path) {
         return Ok(());
     }
@@ -125,8 +133,12 @@ fn authorize(
     let token = token(request.headers(), &query).or(basic.as_deref());
     // Foreign web pages know no token, so a request with a valid one cannot come from such a page.
     let tokens = http.config.tokens();
+    if api.is_some_and(|api| api.style == Style::Nacos) {
+        let is_open = tokens.is_none_or(|tokens| tokens.scope(None).is_some());
+        return if is_open { refuse_foreign_pages(port.addr, request) } else { Ok(()) };
+    }
     if token.is_none() || tokens.is_none() {
-        refuse_foreign_pages(http, request)?;
+        refuse_foreign_pages(port.addr, request)?;
     }
     let Some(tokens) = tokens else { return Ok(()) };
     // The web page is served without a token, because the page itself asks its user for one.
@@ -193,11 +205,11 @@ fn basic_token(headers: &HeaderMap) -> Option<String> {
 
 /// Refuses requests of foreign web pages to an agent that needs no token. A browser on this machine lets every page
 /// send simple requests to any address. A page can also let its own host name resolve to this agent (DNS rebinding).
-fn refuse_foreign_pages(http: &HttpState, request: &Request) -> Result<(), ErrorResponse> {
+fn refuse_foreign_pages(addr: SocketAddr, request: &Request) -> Result<(), ErrorResponse> {
     let headers = request.headers();
     let of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
     let host = of(header::HOST).or(request.uri().authority().map(axum::http::uri::Authority::as_str));
-    if http.addr.ip().to_canonical().is_loopback()
+    if addr.ip().to_canonical().is_loopback()
         && let Some(host) = host
         && !is_local_name(host)
     {

@@ -1,4 +1,4 @@
-//! The APIs on the HTTP port, with one folder for each protocol. No protocol imports another: they share
+//! The APIs of the agent, with one folder for each protocol. No protocol imports another: they share
 //! [`state`], [`operations`] and the page of [`metrics`].
 
 pub(crate) mod consul;
@@ -10,36 +10,51 @@ pub mod etcd;
 pub mod eureka;
 pub(crate) mod metrics;
 mod middleware;
+#[cfg(feature = "nacos")]
+#[doc(hidden)]
+pub mod nacos;
 mod operations;
 mod prometheus;
 pub(crate) mod state;
+#[cfg(any(feature = "etcd", feature = "zookeeper"))]
+mod stored_value;
 mod ui;
 pub(crate) mod v2;
+mod warning_log;
 #[cfg(feature = "xds")]
 #[doc(hidden)]
 pub mod xds;
+#[cfg(feature = "zookeeper")]
+#[doc(hidden)]
+pub mod zookeeper;
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 
+use self::middleware::ServedPort;
 use self::state::HttpState;
 use crate::http::config::OptionalApis;
 use crate::http::error_response;
+use crate::http::listener::PortProtocol;
 
-/// The routes of an API that has a Cargo feature.
+/// A part of an API that has a Cargo feature; `None` if the program was built without it.
 macro_rules! if_built {
-    ($feature:literal, $routes:expr) => {{
+    ($feature:literal, $part:expr) => {
+        if_built!($feature, $part, Routes)
+    };
+    ($feature:literal, $part:expr, $kind:ty) => {{
         #[cfg(feature = $feature)]
-        let routes: Option<Routes> = Some($routes);
+        let part: Option<$kind> = Some($part);
         #[cfg(not(feature = $feature))]
-        let routes = None;
-        routes
+        let part = None;
+        part
     }};
 }
 
-/// One row for each API.
+/// One row for each API on the HTTP port.
 const APIS: &[Api] = &[
     Api { paths: &["/v2"], style: Style::JsonErrors, switch: None, routes: Some(v2::router) },
     Api { paths: &["/v1/"], style: Style::Plain, switch: None, routes: Some(consul::router) },
@@ -66,6 +81,17 @@ const APIS: &[Api] = &[
     },
 ];
 
+/// The APIs on the two ports of Nacos. Its HTTP routes include those of gRPC, because they share their state.
+const NACOS_APIS: &[Api] = &[
+    Api { paths: &["/nacos/"], style: Style::Nacos, switch: None, routes: if_built!("nacos", nacos::router) },
+    Api {
+        paths: &["/Request/request", "/BiRequestStream/requestBiStream"],
+        style: Style::Grpc,
+        switch: None,
+        routes: None,
+    },
+];
+
 /// Makes the routes of an API, and starts its tasks.
 type Routes = fn(&Arc<HttpState>) -> Router<Arc<HttpState>>;
 
@@ -88,6 +114,8 @@ enum Style {
     JsonErrors,
     /// The token may also be the user part of a URL, and status 404 has no body.
     Eureka,
+    /// The handlers check tokens themselves, because one may be in a form.
+    Nacos,
     /// The handlers check tokens or certificates themselves, and errors are statuses of gRPC.
     Grpc,
 }
@@ -102,8 +130,8 @@ struct Switch {
 }
 
 impl Api {
-    fn of_path(path: &str) -> Option<&'static Self> {
-        let matches = APIS.iter().flat_map(|api| api.paths.iter().map(move |start| (start, api)));
+    fn of_path(apis: &'static [Self], path: &str) -> Option<&'static Self> {
+        let matches = apis.iter().flat_map(|api| api.paths.iter().map(move |start| (start, api)));
         matches.filter(|(start, _)| path.starts_with(**start)).max_by_key(|(start, _)| start.len()).map(|(_, api)| api)
     }
 
@@ -113,14 +141,30 @@ impl Api {
     }
 }
 
-/// All routes of the HTTP server. Must be called within a tokio runtime.
-pub(crate) fn router(http: Arc<HttpState>) -> Router {
-    let served = APIS.iter().filter(|api| api.closed_by(&http.apis).is_none_or(|switch| !switch.closes_reads));
+/// All routes of the HTTP port. Must be called within a tokio runtime, like the two functions below.
+pub(crate) fn router(http: &Arc<HttpState>) -> Router {
+    let port = ServedPort { http: Arc::clone(http), apis: APIS, addr: http.addr };
+    router_of(port, Router::new().fallback(consul::fallback))
+}
+
+/// All routes of the ports of Nacos.
+pub(crate) fn nacos_router(http: &Arc<HttpState>, addr: SocketAddr) -> Router {
+    router_of(ServedPort { http: Arc::clone(http), apis: NACOS_APIS, addr }, Router::new())
+}
+
+/// The protocol of ZooKeeper; `None` if the program was built without it.
+#[cfg_attr(not(feature = "zookeeper"), allow(unused_variables))]
+pub(crate) fn zookeeper_protocol(http: &Arc<HttpState>) -> Option<PortProtocol> {
+    if_built!("zookeeper", zookeeper::protocol(http), PortProtocol)
+}
+
+fn router_of(port: ServedPort, others: Router<Arc<HttpState>>) -> Router {
+    let http = Arc::clone(&port.http);
+    let served = port.apis.iter().filter(|api| api.closed_by(&http.apis).is_none_or(|switch| !switch.closes_reads));
     served
         .filter_map(|api| api.routes)
-        .fold(Router::new(), |all, routes| all.merge(routes(&http)))
-        .fallback(consul::fallback)
+        .fold(others, |all, routes| all.merge(routes(&http)))
         .method_not_allowed_fallback(error_response::method_not_allowed)
-        .layer(from_fn_with_state(Arc::clone(&http), middleware::authorize_and_count))
+        .layer(from_fn_with_state(port, middleware::authorize_and_count))
         .with_state(http)
 }

@@ -21,6 +21,8 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::listener::Transport;
 use crate::http::query::BlockingQuery;
 use crate::services::LocalServices;
+#[cfg(any(feature = "zookeeper", feature = "nacos"))]
+use crate::services::dubbo_mapping::DubboMapping;
 use crate::services::owner::Asker;
 use tidings::net::operator::TokenRule;
 use tidings::registry::Registry;
@@ -52,6 +54,8 @@ pub(crate) struct HttpState {
     pub(crate) dns: Option<DnsCountersHandle>,
     pub(crate) apis: OptionalApis,
     pub(crate) started_at: Instant,
+    #[cfg(any(feature = "zookeeper", feature = "nacos"))]
+    dubbo_mapping: std::sync::OnceLock<Arc<DubboMapping>>,
 }
 
 impl fmt::Debug for HttpState {
@@ -86,7 +90,21 @@ impl HttpState {
             dns: config.dns,
             apis: config.apis,
             started_at: Instant::now(),
+            #[cfg(any(feature = "zookeeper", feature = "nacos"))]
+            dubbo_mapping: std::sync::OnceLock::new(),
         }
+    }
+
+    /// Dubbo's mapping. The first call starts it, and must be made within a tokio runtime.
+    #[cfg(any(feature = "zookeeper", feature = "nacos"))]
+    pub(crate) fn dubbo_mapping(&self) -> Arc<DubboMapping> {
+        Arc::clone(self.dubbo_mapping.get_or_init(|| DubboMapping::start(self.services.clone(), &self.changes)))
+    }
+
+    /// What a client with this token may do; `None` if nothing.
+    #[cfg(any(feature = "zookeeper", feature = "nacos"))]
+    pub(crate) fn scope_of(&self, token: Option<&str>) -> Option<crate::http::auth::TokenScope> {
+        self.config.tokens().map_or(Some(crate::http::auth::TokenScope::Write), |tokens| tokens.scope(token))
     }
 
     /// The client of a request that changes something. If this agent requires a token for that, it has checked one.

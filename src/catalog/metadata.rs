@@ -1,8 +1,9 @@
 //! Private metadata: what an interface stores in an instance for itself, because a record has no field for it.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
-use tidings_core::records::{Instance, PackedInstance};
+use tidings_core::records::{Instance, PackedInstance, limits};
 
 /// The key with an operator's changes of a leased instance, which move along with it.
 pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
@@ -16,8 +17,17 @@ pub(crate) const GUARDED: &str = "tidings-guarded";
 /// The key with the parts of a registration through Consul's API that the record cannot hold.
 pub(super) const CONSUL_ORIGINAL: &str = "tidings-consul";
 
+/// The keys with the session and the version, the path, and the data of a ZooKeeper node.
+pub(crate) const ZOOKEEPER: &str = "tidings-zookeeper";
+pub(crate) const ZOOKEEPER_PATH: &str = "tidings-zookeeper-path";
+pub(crate) const ZOOKEEPER_DATA: &str = "tidings-zookeeper-data";
+
+/// The keys with the details of a registration through Nacos' API, and with a weight that is a fraction.
+pub(crate) const NACOS: &str = "tidings-nacos";
+pub(crate) const NACOS_WEIGHT: &str = "tidings-nacos-weight";
+
 /// The keys of private metadata. Members of f32790b write and read the first three.
-const PRIVATE_KEYS: [&str; 7] = [
+const PRIVATE_KEYS: [&str; 12] = [
     "tidings-etcd-value",
     "tidings-etcd-lease",
     "tidings-eureka",
@@ -25,14 +35,52 @@ const PRIVATE_KEYS: [&str; 7] = [
     TAKEN_OVER,
     GUARDED,
     CONSUL_ORIGINAL,
+    ZOOKEEPER,
+    ZOOKEEPER_PATH,
+    ZOOKEEPER_DATA,
+    NACOS,
+    NACOS_WEIGHT,
 ];
 
 /// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
-const ID_SPACES: [&str; 2] = ["tidings-etcd-lease", "tidings-eureka"];
+const ID_SPACES: [&str; 4] = ["tidings-etcd-lease", "tidings-eureka", ZOOKEEPER, NACOS];
 
 /// The metadata that clients see.
 pub(crate) fn public_meta(instance: &Instance) -> impl Iterator<Item = (&str, &str)> {
     instance.meta.iter().map(|(key, value)| (&**key, &**value)).filter(|(key, _)| !is_private(key))
+}
+
+/// Sets a metadata entry that a client has stated. Spring Cloud and Dubbo keep the zone, the version and the weight
+/// there.
+#[cfg_attr(not(feature = "eureka"), allow(dead_code))]
+pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
+    match key {
+        // A client may send back the keys that an agent has added.
+        _ if key.starts_with("tidings-") => return,
+        "zone" if !value.is_empty() => instance.zone = Some(value.into()),
+        "version" if !value.is_empty() => instance.version = Some(value.into()),
+        "weight" => instance.weight = value.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
+        _ => {}
+    }
+    instance.meta.insert(key.into(), value.into());
+}
+
+/// The metadata for a client that has no fields for the zone and the weight. The default weight is left out, so that
+/// the default of the client's framework applies, as for its own instances.
+pub(crate) fn meta_with_fields(instance: &Instance) -> BTreeMap<&str, String> {
+    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.to_owned())).collect();
+    all.extend(instance.zone.as_deref().map(|zone| ("zone", zone.to_owned())));
+    all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| ("weight", instance.weight.to_string())));
+    all
+}
+
+/// The id for an instance that a client names by this text: the text itself, or its hash if it cannot be an id.
+#[cfg(any(feature = "zookeeper", feature = "nacos"))]
+pub(crate) fn id_for(text: &str) -> tidings_core::records::Key {
+    if text.len() <= limits::ID_BYTES_MAX && text.trim() == text && !text.contains(char::is_control) {
+        return text.into();
+    }
+    format!("{:032x}", xxhash_rust::xxh3::xxh3_128(text.as_bytes())).as_str().into()
 }
 
 /// The record as clients see it.

@@ -8,9 +8,12 @@
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 //! - [`prefixes`] maps the keys of other registries to namespaces, and gives instances keys.
+//! - [`dubbo`] is how Dubbo describes its providers, in whatever registry.
 
 pub(crate) mod changes;
 pub(crate) mod consul_original;
+#[cfg_attr(not(all(feature = "zookeeper", feature = "nacos")), allow(dead_code, reason = "those APIs use most of it"))]
+pub(crate) mod dubbo;
 pub(crate) mod index;
 pub(crate) mod index_updater;
 pub(crate) mod listing;

@@ -54,6 +54,12 @@ impl PrefixTable {
         })
     }
 
+    /// All rules.
+    #[cfg(feature = "zookeeper")]
+    pub(crate) fn rules(&self) -> &[PrefixRule] {
+        &self.longest_first
+    }
+
     fn rule_of(&self, key: &str) -> Option<&PrefixRule> {
         self.longest_first.iter().find(|rule| key.starts_with(&rule.prefix))
     }
@@ -63,15 +69,15 @@ impl PrefixTable {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct PrefixRule {
     /// It is empty, or ends in a slash.
-    prefix: String,
-    namespace: Option<Arc<str>>,
+    pub(crate) prefix: String,
+    pub(crate) namespace: Option<Arc<str>>,
     /// `None` if only the instances that were registered under the prefix have keys.
-    format: Option<ValueFormat>,
+    pub(crate) format: Option<ValueFormat>,
 }
 
 impl PrefixRule {
     /// A client could not call an instance without a port, and cannot ask for a group.
-    fn shows(&self, instance: &Instance) -> bool {
+    pub(crate) fn shows(&self, instance: &Instance) -> bool {
         instance.namespace == self.namespace && instance.group.is_none() && instance.address.port != 0
     }
 }

@@ -5,9 +5,13 @@ use std::str::FromStr;
 
 use serde_json::{Value, json};
 
-use super::metadata::public_meta;
+use super::dubbo;
+use super::metadata::meta_with_fields;
 use tidings_core::grammar::parse_word;
 use tidings_core::records::{Endpoint, Instance};
+
+const SPRING_PAYLOAD: &str = "org.springframework.cloud.zookeeper.discovery.ZookeeperInstance";
+const DUBBO_PAYLOAD: &str = "org.apache.dubbo.registry.zookeeper.ZookeeperInstance";
 
 /// The form of a value.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,14 +25,23 @@ pub enum ValueFormat {
     Kratos,
     /// The JSON of go-micro.
     GoMicro,
+    /// The JSON of Curator's service discovery.
+    Curator,
+    /// Curator's JSON with the payload of Spring Cloud.
+    Spring,
+    /// The URL of a Dubbo provider.
+    Dubbo,
 }
 
 impl ValueFormat {
-    const NAMES: [(&str, Self); 4] = [
+    const NAMES: [(&str, Self); 7] = [
         ("address", Self::Address),
         ("endpoints", Self::Endpoints),
         ("kratos", Self::Kratos),
         ("go-micro", Self::GoMicro),
+        ("curator", Self::Curator),
+        ("spring", Self::Spring),
+        ("dubbo", Self::Dubbo),
     ];
 
     /// The value for an instance. Its address serves as its id, because ids are unique only within a member.
@@ -40,6 +53,9 @@ impl ValueFormat {
             Self::Endpoints => json!({ "Op": 0, "Addr": address, "Metadata": null }).to_string(),
             Self::Kratos => kratos(instance, &address).to_string(),
             Self::GoMicro => go_micro(instance, &address).to_string(),
+            Self::Curator => curator(instance, &address, None).to_string(),
+            Self::Spring => curator(instance, &address, Some(SPRING_PAYLOAD)).to_string(),
+            Self::Dubbo => dubbo::provider_url(instance),
         }
     }
 }
@@ -63,13 +79,13 @@ fn kratos(instance: &Instance, address: &str) -> Value {
         "id": address,
         "name": instance.service,
         "version": instance.version.as_deref().unwrap_or_default(),
-        "metadata": metadata(instance),
+        "metadata": meta_with_fields(instance),
         "endpoints": ports.into_iter().map(url).collect::<Vec<_>>(),
     })
 }
 
 fn go_micro(instance: &Instance, address: &str) -> Value {
-    let mut metadata = metadata(instance);
+    let mut metadata = meta_with_fields(instance);
     metadata.extend(instance.protocol.as_deref().map(|protocol| ("protocol", protocol.to_owned())));
     json!({
         "name": instance.service,
@@ -80,10 +96,25 @@ fn go_micro(instance: &Instance, address: &str) -> Value {
     })
 }
 
-/// The default weight is left out, so that the default of the framework applies, as for its own instances.
-fn metadata(instance: &Instance) -> BTreeMap<&str, String> {
-    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.to_owned())).collect();
-    all.extend(instance.zone.as_deref().map(|zone| ("zone", zone.to_owned())));
-    all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| ("weight", instance.weight.to_string())));
-    all
+/// Curator fails on a payload whose class the reader lacks, so only readers that are known get one.
+fn curator(instance: &Instance, address: &str, payload_class: Option<&str>) -> Value {
+    let class = if dubbo::is_application(instance) { Some(DUBBO_PAYLOAD) } else { payload_class };
+    let payload = class.map(
+        |class| json!({ "@class": class, "id": address, "name": instance.service, "metadata": meta_with_fields(instance) }),
+    );
+    let port = instance.address.port;
+    let ssl_port =
+        instance.ports.get("https").copied().or((instance.protocol.as_deref() == Some("https")).then_some(port));
+    let uri = [("scheme", true), ("://", false), ("address", true), (":", false), ("port", true)];
+    json!({
+        "name": instance.service,
+        "id": address,
+        "address": instance.address.host.to_string(),
+        "port": port,
+        "sslPort": ssl_port,
+        "payload": payload,
+        "registrationTimeUTC": instance.registered_at,
+        "serviceType": "DYNAMIC",
+        "uriSpec": { "parts": uri.map(|(value, variable)| json!({ "value": value, "variable": variable })) },
+    })
 }

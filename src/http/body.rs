@@ -182,6 +182,12 @@ impl<'a> JsonBody<'a> {
     }
 }
 
+/// A value of metadata as text. Clients also put numbers and booleans there.
+#[cfg(any(feature = "etcd", feature = "zookeeper", feature = "nacos"))]
+pub(crate) fn as_text(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
 /// Parses a request body as JSON. An empty one becomes an empty object.
 ///
 /// # Errors

@@ -10,6 +10,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 
 use super::auth::{Tokens, TokensError};
+use super::ports::nacos_grpc_addr;
 use crate::catalog::prefixes::PrefixTable;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
@@ -40,6 +41,10 @@ pub struct OptionalApis {
     pub xds: bool,
     /// A PEM file with the authority of xDS clients. `None`: xDS serves only clients on loopback.
     pub xds_client_authority: Option<PathBuf>,
+    /// The address for clients of ZooKeeper; `None`: that API is closed.
+    pub zookeeper: Option<SocketAddr>,
+    /// The address for clients of Nacos, which also use its port plus 1000; `None`: that API is closed.
+    pub nacos: Option<SocketAddr>,
     /// How long after the end of its lease an instance is withdrawn.
     pub deregister_after: Duration,
     /// The namespaces and the formats of values, by the prefix of a key.
@@ -54,6 +59,8 @@ impl Default for OptionalApis {
             eureka: false,
             xds: false,
             xds_client_authority: None,
+            zookeeper: None,
+            nacos: None,
             deregister_after: Duration::from_secs(600),
             prefixes: PrefixTable::default(),
         }
@@ -110,22 +117,32 @@ impl HttpServerConfig {
     /// Checks that an address which other machines can reach is protected by tokens and HTTPS, or explicitly insecure.
     ///
     /// # Errors
-    /// [`HttpError::NotLoopback`] if the address is not protected, and [`HttpError::NotBuilt`].
+    /// [`HttpError::NotLoopback`] or [`HttpError::ApiNotLoopback`] if an address is not protected, and
+    /// [`HttpError::NotBuilt`].
     pub fn check(&self) -> Result<(), HttpError> {
         for (feature, is_open, is_built) in [
             ("etcd", self.apis.etcd, cfg!(feature = "etcd")),
             ("eureka", self.apis.eureka, cfg!(feature = "eureka")),
             ("xds", self.apis.xds, cfg!(feature = "xds")),
+            ("zookeeper", self.apis.zookeeper.is_some(), cfg!(feature = "zookeeper")),
+            ("nacos", self.apis.nacos.is_some(), cfg!(feature = "nacos")),
         ] {
             if is_open && !is_built {
                 return Err(HttpError::NotBuilt { feature });
             }
         }
         let is_guarded = self.tokens.is_some() && self.https.is_some();
-        match self.bind.ip().to_canonical().is_loopback() || is_guarded || self.is_insecure {
-            true => Ok(()),
-            false => Err(HttpError::NotLoopback { addr: self.bind }),
+        let is_exposed =
+            |addr: &SocketAddr| !(addr.ip().to_canonical().is_loopback() || is_guarded || self.is_insecure);
+        if is_exposed(&self.bind) {
+            return Err(HttpError::NotLoopback { addr: self.bind });
         }
+        for (api, addr) in [("ZooKeeper", self.apis.zookeeper), ("Nacos", self.apis.nacos)] {
+            if let Some(addr) = addr.filter(is_exposed) {
+                return Err(HttpError::ApiNotLoopback { api, addr });
+            }
+        }
+        self.apis.nacos.map_or(Ok(()), |addr| nacos_grpc_addr(addr).map(drop))
     }
 }
 
@@ -165,6 +182,27 @@ pub enum HttpError {
     /// The threads of the server could not be started.
     #[error("cannot start the threads of the HTTP server: {0}")]
     Threads(io::Error),
+    /// Like [`NotLoopback`](Self::NotLoopback), for an API with an address of its own.
+    #[error(
+        "cannot serve {api} on {addr}: other machines can reach it; give it tokens and a certificate, or allow it to \
+             be insecure"
+    )]
+    ApiNotLoopback {
+        /// The name of the API.
+        api: &'static str,
+        /// Its address.
+        addr: SocketAddr,
+    },
+    /// Like [`Bind`](Self::Bind), for an API with an address of its own.
+    #[error("cannot serve {api} on {addr}: {error}; give it another address")]
+    ApiBind {
+        /// The name of the API.
+        api: &'static str,
+        /// Its address.
+        addr: SocketAddr,
+        /// The error of the operating system.
+        error: io::Error,
+    },
 }
 
 /// A setting of the agent, as `/v2/config` displays it.

@@ -38,7 +38,7 @@ counters! {
         streams_open: "http_streams_open" => Gauge,
         /// Event streams refused because too many were open.
         streams_refused: "http_streams_refused" => Limit("http_streams"),
-        /// gRPC calls of etcd and xDS clients.
+        /// gRPC calls of etcd, Nacos and xDS clients.
         grpc_calls: "http_grpc_calls" => Counter,
         /// gRPC calls that ended with an error.
         grpc_errors: "http_grpc_errors" => Counter,
@@ -48,6 +48,18 @@ counters! {
         grpc_limited: "http_grpc_limited" => Limit("grpc"),
         /// xDS responses that clients rejected, and unknown types.
         xds_rejections: "http_xds_rejections" => Counter,
+        /// Requests of ZooKeeper clients, pings included.
+        zookeeper_requests: "zookeeper_requests" => Counter,
+        /// Requests of ZooKeeper clients for what tidings does not do, and malformed ones.
+        zookeeper_refused: "zookeeper_refused" => Counter,
+        /// Watches of ZooKeeper clients.
+        zookeeper_watches: "zookeeper_watches" => Gauge,
+        /// Sessions, watches, frames and unread events of ZooKeeper clients that met a limit.
+        zookeeper_limited: "zookeeper_limited" => Limit("zookeeper"),
+        /// Requests of Nacos clients for what tidings does not do, and malformed ones.
+        nacos_refused: "nacos_refused" => Counter,
+        /// Lists of instances that were pushed to Nacos clients.
+        nacos_pushes: "nacos_pushes" => Counter,
         /// HTTP/2 responses that were refused because the client has not read earlier ones.
         responses_limited: "http_responses_limited" => Limit("http_responses"),
         /// HTTP connections that clients opened.

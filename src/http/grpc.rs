@@ -1,4 +1,4 @@
-//! Serves gRPC calls within limits. Knows nothing of etcd or xDS.
+//! Serves gRPC calls within limits. Knows nothing of the APIs.
 //!
 //! tonic frames the responses as plain bytes, so that its generic code is compiled once and not for each method.
 
@@ -24,7 +24,7 @@ use super::listener::Transport;
 const GRPC_STREAMS_MAX: u64 = 16_384;
 
 /// Answers a call that has one request and one response.
-#[cfg(feature = "etcd")]
+#[cfg(any(feature = "etcd", feature = "nacos"))]
 pub(crate) fn reply(message: &impl Message) -> Response {
     let (sender, receiver) = mpsc::channel(1);
     sender.try_send(Ok(message.encode_to_vec())).expect("the channel is new");
@@ -34,7 +34,7 @@ pub(crate) fn reply(message: &impl Message) -> Response {
 }
 
 /// Reads the request of a call that has only one.
-#[cfg(feature = "etcd")]
+#[cfg(any(feature = "etcd", feature = "nacos"))]
 pub(crate) async fn request<M: Message + Default>(counters: &HttpCounters, body: Body) -> Result<M, Status> {
     let bytes = super::request_json::read_in_time(body, counters).await?;
     decode(super::grpc_framing::first_message(&bytes)?)

@@ -85,7 +85,7 @@ impl MessageReader {
 }
 
 /// The first message of a body that has been read to its end.
-#[cfg(feature = "etcd")]
+#[cfg(any(feature = "etcd", feature = "nacos"))]
 pub(super) fn first_message(body: &[u8]) -> Result<&[u8], Status> {
     let (prefix, rest) = body.split_first_chunk().ok_or_else(|| Status::invalid_argument("the call has no message"))?;
     rest.get(..announced_length(*prefix, super::BODY_BYTES_MAX)?).ok_or_else(cut_off)

@@ -1,4 +1,4 @@
-//! Accepts connections within limits, with or without TLS, and serves the routes that it is handed.
+//! Accepts connections within limits, with or without TLS, and serves the protocol that it is handed.
 
 use std::convert::Infallible;
 use std::io;
@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::Bytes;
+use futures_util::future::BoxFuture;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
 use hyper::service::{Service as _, service_fn};
@@ -77,23 +78,39 @@ async fn until_closing(closing: &mut watch::Receiver<bool>) {
 }
 
 /// A connection with or without TLS. With one type for both, the code of the HTTP library is compiled only once.
-trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {}
+pub(crate) trait ClientStream: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> ClientStream for S {}
+
+/// What is spoken on a port.
+#[derive(Clone)]
+pub(crate) enum PortProtocol {
+    Http(Router),
+    /// Another protocol. The function serves one connection, and its future is dropped when the server closes.
+    #[cfg_attr(not(feature = "zookeeper"), allow(dead_code))]
+    Stream(Arc<dyn Fn(AcceptedStream) -> BoxFuture<'static, ()> + Send + Sync>),
+}
+
+/// A connection for [`PortProtocol::Stream`], after its TLS handshake.
+#[cfg_attr(not(feature = "zookeeper"), allow(dead_code))]
+pub(crate) struct AcceptedStream {
+    pub(crate) stream: Box<dyn ClientStream>,
+    pub(crate) connection: Arc<ClientConnection>,
+    pub(crate) origin: ClientOrigin,
+}
 
 /// What is needed to accept and serve connections. Each connection gets a clone.
 #[derive(Clone)]
 pub(super) struct ConnectionHandler {
     pub(super) connections: Arc<ClientConnections>,
-    pub(super) router: Router,
+    pub(super) protocol: PortProtocol,
     pub(super) certificate: Option<Arc<ServerCertificate>>,
     pub(super) transport: Transport,
     pub(super) origin: ClientOrigin,
 }
 
 impl ConnectionHandler {
-    pub(super) async fn accept(mut self, listener: TcpListener, open: watch::Sender<()>) {
-        let open = Arc::new(open);
+    pub(super) async fn accept(mut self, listener: TcpListener, open: Arc<watch::Sender<()>>) {
         loop {
             let accepted = tokio::select! {
                 biased;
@@ -115,7 +132,7 @@ impl ConnectionHandler {
     }
 
     async fn handle_connection(&self, stream: TcpStream, open: &Arc<watch::Sender<()>>) {
-        self.transport.counters.connections.fetch_add(1, Ordering::Relaxed);
+        let number = self.transport.counters.connections.fetch_add(1, Ordering::Relaxed);
         let Some(connection) = self.connections.admit().await.map(Arc::new) else {
             self.transport.counters.connections_refused.fetch_add(1, Ordering::Relaxed);
             return;
@@ -123,6 +140,7 @@ impl ConnectionHandler {
         // Responses are small and clients wait for them, so they are sent without delay.
         let _ = stream.set_nodelay(true);
         let (mut door, open) = (self.clone(), Arc::clone(open));
+        door.origin.connection = number;
         door.origin.is_loopback = stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
         tokio::spawn(async move {
             let panics = door.transport.panics.clone();
@@ -154,11 +172,22 @@ impl ConnectionHandler {
     }
 
     async fn serve(mut self, stream: Box<dyn ClientStream>, connection: Arc<ClientConnection>) {
+        match self.protocol.clone() {
+            PortProtocol::Http(router) => self.serve_http(router, stream, connection).await,
+            PortProtocol::Stream(serve) => tokio::select! {
+                biased;
+                () = until_closing(&mut self.transport.closing) => {}
+                () = serve(AcceptedStream { stream, connection, origin: self.origin }) => {}
+            },
+        }
+    }
+
+    async fn serve_http(mut self, router: Router, stream: Box<dyn ClientStream>, connection: Arc<ClientConnection>) {
         let mut builder = auto::Builder::new(TokioExecutor::new());
         builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_WAIT_MAX).max_buf_size(HEAD_BYTES_MAX);
         builder.http2().timer(TokioTimer::new()).keep_alive_interval(HTTP2_PING_AFTER);
         builder.http2().max_concurrent_streams(HTTP2_STREAMS_MAX).max_header_list_size(HEAD_BYTES_MAX as u32);
-        let (router, origin, first_request) = (TowerToHyperService::new(self.router), self.origin, Notify::new());
+        let (router, origin, first_request) = (TowerToHyperService::new(router), self.origin, Notify::new());
         let counters = Arc::clone(&self.transport.counters);
         let unsent = UnsentResponses::new(Arc::clone(&self.transport.counters));
         let service = service_fn(|mut request: Request<Incoming>| {
@@ -291,7 +320,7 @@ mod tests {
         let closing = watch::Sender::new(false);
         let door = ConnectionHandler {
             connections: ClientConnections::new(1),
-            router: Router::new().route("/", answer),
+            protocol: PortProtocol::Http(Router::new().route("/", answer)),
             certificate: None,
             transport: Transport {
                 counters: Arc::default(),

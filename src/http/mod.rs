@@ -10,7 +10,7 @@
 //! - `/eureka`, for reading;
 //! - if they are [opened](server::OptionalApis): writes to `/eureka`, and over gRPC the API of etcd and xDS.
 //!
-//! [`crate::dns`] answers DNS queries.
+//! The APIs of ZooKeeper and Nacos have addresses of their own. [`crate::dns`] answers DNS queries.
 
 pub mod auth;
 pub mod body;
@@ -19,16 +19,17 @@ pub(crate) mod config;
 pub(crate) mod content_negotiation;
 pub(crate) mod counters;
 pub(crate) mod error_response;
-#[cfg(any(feature = "etcd", feature = "xds"))]
+#[cfg(any(feature = "etcd", feature = "nacos", feature = "xds"))]
 pub(crate) mod grpc;
-#[cfg(any(feature = "etcd", feature = "xds"))]
+#[cfg(any(feature = "etcd", feature = "nacos", feature = "xds"))]
 mod grpc_framing;
 pub(crate) mod listener;
+mod ports;
 pub mod query;
 pub(crate) mod request_json;
 pub mod server;
 mod slow_clients;
-mod unfinished;
+pub(crate) mod unfinished;
 mod unsent;
 
 pub use self::config::ConfigEntry;
@@ -46,10 +47,16 @@ pub use crate::api::etcd;
 #[doc(hidden)]
 pub use crate::api::eureka;
 pub use crate::api::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};
+#[cfg(feature = "nacos")]
+#[doc(hidden)]
+pub use crate::api::nacos;
 pub use crate::api::v2::STREAMS_MAX;
 #[cfg(feature = "xds")]
 #[doc(hidden)]
 pub use crate::api::xds;
+#[cfg(feature = "zookeeper")]
+#[doc(hidden)]
+pub use crate::api::zookeeper;
 pub use crate::catalog::index::VANISHED_SERVICES_MAX;
 #[doc(hidden)]
 pub use crate::catalog::prefixes;

@@ -12,8 +12,10 @@ use super::certificate::ServerCertificate;
 use super::config::{ConfigEntry, ReloadRequest, ReloadableConfig};
 pub use super::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
 use super::counters::HttpCounters;
-use super::listener::{ConnectionHandler, listen};
+use super::listener::{ConnectionHandler, PortProtocol, listen};
 pub use super::listener::{HEAD_BYTES_MAX, HEAD_WAIT_MAX, HTTP2_STREAMS_MAX};
+use super::ports::{listen_for_nacos, listen_for_zookeeper};
+use crate::api;
 use crate::api::state::HttpState;
 pub use crate::connections::CONNECTIONS_MAX;
 use crate::connections::ClientOrigin;
@@ -30,6 +32,8 @@ const THREADS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct HttpServer {
     addr: SocketAddr,
+    zookeeper_addr: Option<SocketAddr>,
+    nacos_addr: Option<SocketAddr>,
     certificate: Option<Arc<ServerCertificate>>,
     closing: watch::Sender<bool>,
     /// The sender of this channel is dropped when the last connection is closed.
@@ -76,6 +80,9 @@ impl HttpServer {
         let failed = |error| HttpError::Bind { addr: plan.bind, error };
         let listener = listen(plan.bind).map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
+        let zookeeper = plan.apis.zookeeper.map(listen_for_zookeeper).transpose()?;
+        let nacos = plan.apis.nacos.map(listen_for_nacos).transpose()?;
+        let [zookeeper_addr, nacos_addr] = [&zookeeper, &nacos].map(|ports| ports.as_ref().map(|ports| ports.addr));
         let closing = watch::Sender::new(false);
         let (closed_by_all, closed) = watch::channel(());
         let http = Arc::new(HttpState::new(offers, plan, addr, closing.subscribe()));
@@ -84,21 +91,53 @@ impl HttpServer {
         let panics = http.registry.panics().clone();
         let counters = Arc::clone(&http.counters);
         let rules = Arc::clone(&http.config);
-        let door = ConnectionHandler {
-            connections: Arc::clone(&http.connections),
-            transport: http.transport(),
-            router: crate::api::router(http),
-            certificate: certificate.clone(),
-            origin: ClientOrigin::default(),
-        };
-        handle.spawn(panics.fatal("accepts HTTP connections", door.accept(listener, closed_by_all)));
+        let closed_by_all = Arc::new(closed_by_all);
+        let served = [
+            Some((vec![listener], PortProtocol::Http(api::router(&http)))),
+            zookeeper.and_then(|ports| Some((ports.listeners, api::zookeeper_protocol(&http)?))),
+            nacos.map(|ports| (ports.listeners, PortProtocol::Http(api::nacos_router(&http, ports.addr)))),
+        ];
+        for (listeners, protocol) in served.into_iter().flatten() {
+            let handler = ConnectionHandler {
+                connections: Arc::clone(&http.connections),
+                transport: http.transport(),
+                protocol,
+                certificate: certificate.clone(),
+                origin: ClientOrigin::default(),
+            };
+            for listener in listeners {
+                let accepting = handler.clone().accept(listener, Arc::clone(&closed_by_all));
+                handle.spawn(panics.clone().fatal("accepts HTTP connections", accepting));
+            }
+        }
         drop(inside);
-        Ok(Self { addr, certificate, closing, closed, counters, rules, desk, _threads: threads })
+        Ok(Self {
+            addr,
+            zookeeper_addr,
+            nacos_addr,
+            certificate,
+            closing,
+            closed,
+            counters,
+            rules,
+            desk,
+            _threads: threads,
+        })
     }
 
     /// The address on which the server listens.
     pub fn addr(&self) -> SocketAddr {
         self.addr
+    }
+
+    /// The address for clients of ZooKeeper; `None` if that API is closed.
+    pub fn zookeeper_addr(&self) -> Option<SocketAddr> {
+        self.zookeeper_addr
+    }
+
+    /// The address for clients of Nacos; `None` if that API is closed.
+    pub fn nacos_addr(&self) -> Option<SocketAddr> {
+        self.nacos_addr
     }
 
     /// The URL of the server, with `http` or `https`.

@@ -28,21 +28,21 @@ impl UnfinishedBodies {
 }
 
 /// One body or message that is being read.
-pub(super) struct UnfinishedBody<C: Deref<Target = HttpCounters>> {
+pub(crate) struct UnfinishedBody<C: Deref<Target = HttpCounters>> {
     counters: C,
     number: u64,
     is_kept: watch::Receiver<()>,
 }
 
 impl<C: Deref<Target = HttpCounters>> UnfinishedBody<C> {
-    pub(super) fn new(counters: C) -> Self {
+    pub(crate) fn new(counters: C) -> Self {
         let (kept, is_kept) = watch::channel(());
         let number = counters.unfinished.lock().insert(HeldBytes { bytes: Vec::new(), _kept: kept });
         Self { counters, number, is_kept }
     }
 
     /// Adds data, and drops the oldest bodies until all are within the limit. Returns the length of this body.
-    pub(super) fn append(&mut self, data: &[u8]) -> Result<usize, ErrorResponse> {
+    pub(crate) fn append(&mut self, data: &[u8]) -> Result<usize, ErrorResponse> {
         let mut table = self.counters.unfinished.lock();
         let length = table.append(self.number, data).ok_or_else(dropped_error)?;
         while table.bytes as u64 > BODIES_BYTES_MAX && table.remove_oldest().is_some() {
@@ -58,7 +58,7 @@ impl<C: Deref<Target = HttpCounters>> UnfinishedBody<C> {
         dropped_error()
     }
 
-    pub(super) fn finish(self) -> Result<Vec<u8>, ErrorResponse> {
+    pub(crate) fn finish(self) -> Result<Vec<u8>, ErrorResponse> {
         self.counters.unfinished.lock().remove(self.number).ok_or_else(dropped_error)
     }
 }

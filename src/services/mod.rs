@@ -31,6 +31,8 @@ mod check_state;
 mod check_tasks;
 mod completion;
 mod deadlines;
+#[cfg(any(feature = "zookeeper", feature = "nacos"))]
+pub(crate) mod dubbo_mapping;
 mod error;
 mod external_node;
 mod inner;
@@ -44,7 +46,10 @@ mod saved_levels;
 mod saver;
 mod schedule;
 mod service_definition;
-#[cfg_attr(not(all(feature = "etcd", feature = "eureka")), allow(dead_code, reason = "those APIs use most of it"))]
+#[cfg_attr(
+    not(all(feature = "etcd", feature = "eureka", feature = "nacos", feature = "zookeeper")),
+    allow(dead_code, reason = "those APIs use most of it")
+)]
 pub(crate) mod session;
 mod state;
 mod stats;

@@ -2,5 +2,8 @@
 
 mod etcd;
 mod eureka;
+pub(crate) mod nacos;
 mod prefixes;
 mod xds;
+mod zookeeper;
+pub(crate) mod zookeeper_client;

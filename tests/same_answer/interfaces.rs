@@ -6,20 +6,22 @@ use std::net::SocketAddr;
 use hickory_proto::op::{Message as DnsMessage, MessageType, OpCode, Query};
 use hickory_proto::rr::{Name, RData, RecordType};
 use prost::Message as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
 use tidings_agent::http::xds::messages::{ClusterLoadAssignment, DiscoveryRequest, DiscoveryResponse};
 use tidings_agent::http::xds::session::ResourceType;
 use tokio::net::UdpSocket;
 use tokio_stream::StreamExt as _;
 
+use crate::registries::nacos::NacosClient;
+use crate::registries::zookeeper_client::ZkClient;
 use crate::support::members::soon;
 use crate::support::process::{output, tidings_at};
 use crate::support::request::request;
 use crate::{ADS, Agent, next};
 
 /// The keys of the private metadata in this test begin with this, in every spelling.
-const PRIVATE: [&str; 2] = ["tidings-etcd", "tidings_etcd"];
+const PRIVATE: [&str; 4] = ["tidings-etcd", "tidings_etcd", "tidings-zookeeper", "tidings-nacos"];
 
 /// A new protocol needs a variant here.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,10 +36,13 @@ pub(super) enum Interface {
     Etcd,
     Eureka,
     Xds,
+    ZooKeeper,
+    NacosHttp,
+    NacosGrpc,
 }
 
 impl Interface {
-    pub(super) const ALL: [Self; 10] = [
+    pub(super) const ALL: [Self; 13] = [
         Self::Library,
         Self::V2Service,
         Self::V2Instances,
@@ -48,6 +53,9 @@ impl Interface {
         Self::Etcd,
         Self::Eureka,
         Self::Xds,
+        Self::ZooKeeper,
+        Self::NacosHttp,
+        Self::NacosGrpc,
     ];
 }
 
@@ -75,6 +83,16 @@ impl Interfaces {
             Interface::Etcd => self.etcd(service).await,
             Interface::Eureka => self.eureka(service),
             Interface::Xds => self.xds(service).await,
+            Interface::ZooKeeper => self.zookeeper(service).await,
+            Interface::NacosHttp => {
+                healthy_in_nacos(&self.agent.nacos_hosts(&format!("serviceName={service}")).await.into())
+            }
+            Interface::NacosGrpc => {
+                let client = NacosClient::open(&self.agent).await;
+                healthy_in_nacos(
+                    &client.call("ServiceQueryRequest", json!({ "serviceName": service })).await["serviceInfo"]["hosts"],
+                )
+            }
         }
     }
 
@@ -159,12 +177,28 @@ impl Interfaces {
         addresses.map(|address| address.unwrap().port_value.try_into().unwrap()).collect()
     }
 
+    async fn zookeeper(&self, service: &str) -> BTreeSet<u16> {
+        let (mut client, mut ports) = (ZkClient::open(&self.agent).await, BTreeSet::new());
+        for child in client.children(&format!("/services/{service}")).await.unwrap() {
+            let data = client.data(&format!("/services/{service}/{child}")).await.unwrap();
+            assert_public(&data);
+            let instance: Value = serde_json::from_str(&data).unwrap();
+            ports.extend((instance["enabled"] != false).then(|| port(&instance["port"])));
+        }
+        ports
+    }
+
     pub(super) fn get(&self, path: &str) -> Value {
         let (status, body) = request(&self.agent.http.addr().to_string(), "GET", path, "", &Value::Null).unwrap();
         assert_eq!(status, 200, "{path}: {body}");
         assert_public(&body);
         serde_json::from_str(&body).unwrap()
     }
+}
+
+fn healthy_in_nacos(hosts: &Value) -> BTreeSet<u16> {
+    assert_public(&hosts.to_string());
+    rows(hosts).filter(|host| host["healthy"] == true).map(|host| port(&host["port"])).collect()
 }
 
 #[track_caller]

@@ -1,6 +1,7 @@
 //! One table of situations. In each, every interface must give the same answer to "which instances get calls?".
 
 mod interfaces;
+mod matrix;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -1,19 +1,10 @@
 //! Warns of registrations that this agent accepts and Consul refuses, because they probably have a mistake.
 
-use std::collections::BTreeSet;
 use std::net::IpAddr;
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
-
-use tokio::time::Instant;
 
 use super::check_definition::{DEREGISTER_AFTER_MIN, consul_check_ignored};
+use crate::api::warning_log::{WARNINGS_MAX, WarningLog, shortened};
 use crate::http::body::JsonBody;
-use crate::http::config::HTTP_LOG;
-
-/// Maximum number of warnings in [`WARNING_PERIOD`]. Within that time, none is repeated.
-const WARNINGS_MAX: usize = 100;
-const WARNING_PERIOD: Duration = Duration::from_secs(3_600);
 
 /// The fields that Consul, in any version, takes in a registration at the agent.
 const SERVICE_FIELDS: &[&str] = &[
@@ -38,9 +29,8 @@ const SERVICE_FIELDS: &[&str] = &[
     "weights",
 ];
 
-/// The warnings of the present period, and when it began.
 #[derive(Default)]
-pub(super) struct RegistrationWarnings(Mutex<(Option<Instant>, BTreeSet<String>)>);
+pub(super) struct RegistrationWarnings(WarningLog);
 
 impl RegistrationWarnings {
     /// Logs what Consul would refuse in this registration of a service.
@@ -83,25 +73,7 @@ impl RegistrationWarnings {
         }
     }
 
-    /// Logs a warning, unless it was logged in this period or the period has had too many.
     pub(super) fn warn(&self, text: String) {
-        // A panic of another thread leaves no half-made change, so a poisoned lock is used as it is.
-        let (began, logged) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if began.is_none_or(|began| began.elapsed() >= WARNING_PERIOD) {
-            *began = Some(Instant::now());
-            logged.clear();
-        }
-        if logged.len() == WARNINGS_MAX || logged.contains(&text) {
-            return;
-        }
-        tracing::warn!(target: HTTP_LOG, "{text}");
-        logged.insert(text);
-        if logged.len() == WARNINGS_MAX {
-            tracing::warn!(target: HTTP_LOG, "further warnings about registrations are left out for up to an hour");
-        }
+        self.0.warn(&text, &text);
     }
-}
-
-pub(super) fn shortened(text: &str) -> String {
-    text.chars().take(64).collect()
 }

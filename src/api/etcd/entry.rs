@@ -2,7 +2,8 @@
 
 use std::borrow::Cow;
 
-use super::layout::{self, KeyParts};
+use super::layout::KeyParts;
+use crate::api::stored_value;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum size of a value, in bytes.
@@ -63,7 +64,7 @@ impl<'a> EtcdEntry<'a> {
         if self.value.len() > ETCD_VALUE_BYTES_MAX {
             return Err(format!("its value has {} bytes, the limit is {ETCD_VALUE_BYTES_MAX}", self.value.len()));
         }
-        let instance = layout::instance(parts, self.value).ok_or(
+        let instance = stored_value::instance(parts.service, parts.instance, self.value).ok_or(
             "it holds no address, and tidings stores only service instances; end the key in HOST:PORT, or write as its \
              value HOST:PORT, or JSON with \"endpoints\", \"nodes\", \"Addr\", or \"address\" and \"port\"",
         )?;
@@ -76,7 +77,7 @@ impl<'a> EtcdEntry<'a> {
 
 /// The status that the value of an instance states.
 pub(super) fn stated_status(instance: &Instance) -> InstanceStatus {
-    instance.meta.get(VALUE).map_or(InstanceStatus::Passing, |value| layout::status(value))
+    instance.meta.get(VALUE).map_or(InstanceStatus::Passing, |value| stored_value::status(value))
 }
 
 /// The service that a key names; `None` if it is no key of an instance.

@@ -69,7 +69,7 @@ pub(super) async fn put(api: &EtcdApi, request: &PutRequest) -> Result<PutRespon
     let (instance, previous) = check_put(api, request)?;
     if !would_undo_drain(api, &instance) {
         let registered = match lease_of(&instance) {
-            Some(NO_LEASE) => api.http.services.register_lasting(instance).await.map_err(Into::into),
+            Some(NO_LEASE) => api.http.services.register_lasting(instance, Vec::new()).await.map_err(Into::into),
             _ => api.sessions.register(instance).await,
         };
         registered.map_err(|error| lease::failed(api, error))?;

@@ -5,10 +5,11 @@ use serde_json::Value;
 
 use super::shape::{DURATION_S, RENEWAL_S};
 use super::xml_body;
+use crate::catalog::metadata::set_metadata;
 use crate::checks::CHECK_SPAN_MAX;
 use crate::http::BODY_BYTES_MAX;
 use crate::http::body::{self, BodyError, JsonBody};
-use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};
+use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key};
 use tidings_core::text_file::read_text;
 
 /// The metadata key with the [`EurekaDetails`] of an instance, as JSON.
@@ -118,19 +119,6 @@ pub fn parse_registration(app: &str, bytes: &[u8]) -> Result<Instance, BodyError
     }
     details.write(&mut instance);
     Ok(instance)
-}
-
-/// Sets a metadata entry. Spring Cloud keeps the zone and the weight there.
-pub(super) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
-    match key {
-        // A client may send back the keys that an agent has added.
-        _ if key.starts_with("tidings-") => return,
-        "zone" if !value.is_empty() => instance.zone = Some(value.into()),
-        "version" if !value.is_empty() => instance.version = Some(value.into()),
-        "weight" => instance.weight = value.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
-        _ => {}
-    }
-    instance.meta.insert(key.into(), value.into());
 }
 
 fn parse_details(fields: &JsonBody<'_>) -> Result<EurekaDetails, BodyError> {

@@ -8,10 +8,11 @@ use axum::extract::{Path, RawQuery, State};
 use axum::http::StatusCode;
 use tokio::time::Instant;
 
-use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration, set_metadata};
+use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration};
 use super::{EurekaApi, EurekaPath};
 use crate::api::state::HttpState;
 use crate::catalog::listing::{has_lost_its_lease, listed};
+use crate::catalog::metadata::set_metadata;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;

@@ -475,10 +475,17 @@ fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
             "socket_drops_quic_queue_full",
             "socket_drops_gossip_send_full",
             "saved_view_left_out",
+            "http_grpc_limited",
+            "zookeeper_limited",
         ],
         "a limit was reached: docs/limits.md lists them",
     );
     judge("stalls", &["driver_stalls"], "the process stood still: is its machine overloaded, or was it paused?");
+    let refused = listed(&["zookeeper_refused", "nacos_refused"]);
+    if !refused.is_empty() {
+        let found = format!("clients have asked for what tidings does not do: {}", refused.join(", "));
+        report.say(Grade::Warn, "clients", found, "the agent's log says what; keep the old registry for that");
+    }
     if of("log_lines_dropped") > 0 {
         let found = format!("{} log lines were dropped since the start", of("log_lines_dropped"));
         report.say(Grade::Warn, "log", found, "look at the program that reads the agent's standard error");

@@ -166,12 +166,18 @@ fn start_text(me: &OwnMember, servers: &AgentServers, is_first: bool) -> String 
     let gossip = me.peer.addr;
     let mut is_local = gossip.ip().is_loopback();
     let mut text = format!("{} is a member of the cluster {}.\n\n", me.name, me.cluster);
-    let mut line = |what: &str, place: &str| writeln!(text, "  {what:<8}{place}").expect("a string takes all text");
+    let mut line = |what: &str, place: &str| writeln!(text, "  {what:<7} {place}").expect("a string takes all text");
     let mut api = String::new();
     if let Some(http) = &servers.http {
         line("page", &format!("{}/ui/", http.url()));
         line("HTTP", &http.url());
         is_local &= http.addr().ip().is_loopback();
+        for (name, addr) in [("ZooKeeper", http.zookeeper_addr()), ("Nacos", http.nacos_addr())] {
+            if let Some(addr) = addr {
+                line(name, &addr.to_string());
+                is_local &= addr.ip().is_loopback();
+            }
+        }
         if http.addr().to_string() != HTTP {
             api = format!(" --api {}", http.url());
         }

@@ -20,6 +20,9 @@ use crate::cli::parse_span;
 /// The port of `--http` and `--api` if the address has none.
 pub(crate) const HTTP_PORT: u16 = 8500;
 
+const ZOOKEEPER_PORT: u16 = 2181;
+const NACOS_PORT: u16 = 8848;
+
 /// The options of the HTTP server.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "HTTP")]
@@ -64,11 +67,29 @@ pub(crate) struct HttpArgs {
     #[arg(long, env = "TIDINGS_ETCD")]
     etcd: bool,
 
-    /// Map a prefix of etcd keys, such as "/prod/ namespace=prod format=address"; repeatable or comma-separated
+    /// Serve the API of ZooKeeper on this address, such as 127.0.0.1:2181, for service discovery and Dubbo
+    ///
+    /// Ephemeral nodes below /services and /dubbo are instances; --map-prefix adds other roots.
+    /// Locks, elections, transactions and general storage are refused.
+    /// The tokens and the certificate of --http apply.
+    #[arg(long, env = "TIDINGS_ZOOKEEPER", value_name = "ADDR")]
+    #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(ZOOKEEPER_PORT)))]
+    zookeeper: Option<SocketAddr>,
+
+    /// Serve the naming API of Nacos on this address, such as 127.0.0.1:8848, and its gRPC on the port plus 1000
+    ///
+    /// Configuration and locks are refused.
+    /// The tokens and the certificate of --http apply.
+    #[arg(long, env = "TIDINGS_NACOS", value_name = "ADDR")]
+    #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(NACOS_PORT)))]
+    nacos: Option<SocketAddr>,
+
+    /// Map a prefix of etcd keys or ZooKeeper paths, such as "/prod/ namespace=prod format=address"; repeatable or comma-separated
     ///
     /// Keys with the prefix are instances in the namespace. The longest prefix counts.
     /// With a format, instances that were registered in another way also get keys there.
     /// The formats are address (HOST:PORT), endpoints (etcd's endpoints manager), kratos and go-micro.
+    /// ZooKeeper has address, curator, spring and dubbo.
     #[arg(long, env = "TIDINGS_MAP_PREFIX", value_name = "RULE", value_delimiter = ',')]
     map_prefix: Vec<PrefixRule>,
 
@@ -86,7 +107,7 @@ pub(crate) struct HttpArgs {
     #[arg(long, env = "TIDINGS_XDS_CLIENT_CA", value_name = "FILE")]
     xds_client_ca: Option<PathBuf>,
 
-    /// How long an instance of an etcd or Eureka client stays listed as critical after its lease has run out
+    /// How long an instance of another registry's client stays listed as critical after its lease has run out
     #[arg(long, env = "TIDINGS_DEREGISTER_AFTER", value_name = "TIME", default_value = "10m")]
     #[arg(value_parser = parse_deregister_after)]
     deregister_after: Duration,
@@ -117,6 +138,7 @@ impl HttpArgs {
         plan.drain_timeout = drain_timeout;
         plan.settings = settings;
         (plan.apis.etcd, plan.apis.eureka, plan.apis.xds) = (self.etcd, self.eureka, self.xds);
+        (plan.apis.zookeeper, plan.apis.nacos) = (self.zookeeper, self.nacos);
         plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
         plan.apis.deregister_after = self.deregister_after;
         plan.apis.prefixes = PrefixTable::new(self.map_prefix.clone())
@@ -144,6 +166,9 @@ impl HttpArgs {
 pub(crate) fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<HttpServer, CliFailure> {
     let http = HttpServer::open(offers, plan).map_err(|error| refused(&error))?;
     tracing::info!("serving HTTP at {}", http.url());
+    for (api, addr) in [("ZooKeeper", http.zookeeper_addr()), ("Nacos", http.nacos_addr())] {
+        addr.inspect(|addr| tracing::info!("serving {api} at {addr}"));
+    }
     Ok(http)
 }
 
@@ -157,11 +182,8 @@ fn parse_deregister_after(text: &str) -> Result<Duration, String> {
 
 fn refused(error: &HttpError) -> CliFailure {
     let exit = match error {
-        HttpError::NotLoopback { addr } => {
-            let next = "use --http-tokens FILE with --http-cert FILE and --http-key FILE, or --insecure";
-            let text = format!("cannot serve HTTP on {addr} without protection, because other machines can reach it");
-            return CliFailure::new(Exit::Refused, format!("{text}; {next}"));
-        }
+        HttpError::NotLoopback { addr } => return unprotected("HTTP", *addr),
+        HttpError::ApiNotLoopback { api, addr } => return unprotected(api, *addr),
         HttpError::Tokens(TokensError::Readable { .. }) => {
             let next = "or use --allow-readable-token-file if they cannot write it";
             return CliFailure::new(Exit::Refused, format!("{error}, {next}"));
@@ -169,4 +191,10 @@ fn refused(error: &HttpError) -> CliFailure {
         _ => Exit::Failed,
     };
     CliFailure::caused(exit, error)
+}
+
+fn unprotected(api: &str, addr: SocketAddr) -> CliFailure {
+    let next = "use --http-tokens FILE with --http-cert FILE and --http-key FILE, or --insecure";
+    let text = format!("cannot serve {api} on {addr} without protection, because other machines can reach it");
+    CliFailure::new(Exit::Refused, format!("{text}; {next}"))
 }

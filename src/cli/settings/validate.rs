@@ -21,7 +21,7 @@ use crate::cli::Cli;
 use crate::cli::exit::{CliFailure, Exit};
 
 /// Settings that are refused without others, because they would protect or serve nothing.
-const NEEDS: [(&str, &[&str]); 10] = [
+const NEEDS: [(&str, &[&str]); 11] = [
     ("http_cert", &["http_key"]),
     ("http_key", &["http_cert"]),
     ("xds_client_ca", &["http_cert", "http_key"]),
@@ -31,7 +31,8 @@ const NEEDS: [(&str, &[&str]); 10] = [
     ("etcd", &["http"]),
     ("eureka", &["http"]),
     ("xds", &["http"]),
-    ("map_prefix", &["etcd"]),
+    ("zookeeper", &["http"]),
+    ("nacos", &["http"]),
 ];
 
 /// The beginnings of settings that only get a warning without one of some others, because that does no harm.
@@ -41,7 +42,7 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 9] = [
     ("xds_", &["xds"]),
     ("etcd_", &["etcd"]),
     ("record_", &["record"]),
-    ("deregister_after", &["etcd", "eureka"]),
+    ("deregister_after", &["etcd", "eureka", "zookeeper", "nacos"]),
     ("restart_timeout", &["data_dir"]),
     ("allow_readable_key_file", &["key_file"]),
     ("allow_readable_token_file", &["http_tokens"]),
@@ -74,7 +75,8 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_changeable(args, shown)?;
     args.isolation.fixed_list().map_err(blame(shown, &["fallback"]))?;
     let http = args.http.plan(&args.cluster, args.keys.is_insecure(), args.drain_timeout, shown.to_vec());
-    let http = http.map_err(blame(shown, &["http", "http_tokens", "http_cert", "http_key", "xds_client_ca"]))?;
+    let of_http = ["http", "zookeeper", "nacos", "http_tokens", "http_cert", "http_key", "xds_client_ca"];
+    let http = http.map_err(blame(shown, &of_http))?;
     let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
@@ -114,6 +116,11 @@ fn is_set(shown: &[ConfigEntry], key: &str) -> bool {
 }
 
 fn check_needs(shown: &[ConfigEntry]) -> Result<(), CliFailure> {
+    if is_set(shown, "map_prefix") && !is_set(shown, "etcd") && !is_set(shown, "zookeeper") {
+        let next = "add --etcd or --zookeeper or the same in the file, or remove map_prefix";
+        let text = format!("map_prefix is set ({}) without etcd or zookeeper; {next}", origin(shown, "map_prefix"));
+        return Err(CliFailure::new(Exit::Usage, text));
+    }
     for (key, needed) in NEEDS.into_iter().filter(|(key, _)| is_set(shown, key)) {
         let missing: Vec<&str> = needed.iter().copied().filter(|other| !is_set(shown, other)).collect();
         if missing.is_empty() {

@@ -87,6 +87,31 @@ impl LocalServices {
         self.start_lease(instance, lease).await
     }
 
+    /// Registers the copy of an agent that has left, with an operator's changes. A copy elsewhere is newer.
+    pub(super) async fn bring_back(
+        &self,
+        copy: &ServiceInstance,
+        stated: InstanceStatus,
+        lease: Lease,
+    ) -> Result<(), LocalServiceError> {
+        let changes = OperatorChanges::of(&copy.instance);
+        if changes.is_draining || self.has_ended(copy) || self.latest_copy(&copy.instance).is_some() {
+            return Ok(());
+        }
+        let id = &copy.instance.id;
+        // It gets no calls until the operator's changes are made again.
+        let mut instance = Instance::clone(&copy.instance).with_status(InstanceStatus::Draining);
+        instance.weight = changes.weight.map_or(instance.weight, |set| set.instead_of);
+        self.register_leased(instance, lease).await?;
+        if changes.weight.is_some() {
+            self.set_weight(id, copy.instance.weight).await.or_else(unless_only_unsaved)?;
+        }
+        if changes.maintenance.is_some() {
+            self.set_maintenance(id, changes.maintenance).await.or_else(unless_only_unsaved)?;
+        }
+        self.update(id, move |instance| instance.status = stated).await.map(drop).or_else(unless_only_unsaved)
+    }
+
     /// Whether this is a copy of a registration that was withdrawn through this agent.
     pub(super) fn has_ended(&self, copy: &ServiceInstance) -> bool {
         self.shared.has_ended(copy)
@@ -184,13 +209,18 @@ impl LocalServicesInner {
         matches!(&self.copies(own)[..], [first, _, ..] if first.member.peer.id == self.registry.id())
     }
 
-    pub(super) fn reader(&self) -> ViewReader {
+    pub(in crate::services) fn reader(&self) -> ViewReader {
         self.registry.reader().scoped(LookupScope::all())
     }
 
     pub(super) fn ended(&self) -> MutexGuard<'_, EndedRegistrations> {
         self.ended.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+/// A failure to save is logged, and saving is tried again.
+fn unless_only_unsaved(error: LocalServiceError) -> Result<(), LocalServiceError> {
+    if matches!(error, LocalServiceError::NotSaved(_)) { Ok(()) } else { Err(error) }
 }
 
 /// A move ends the earlier copy, so it needs the token that a deregistration of that copy would need.

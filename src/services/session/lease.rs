@@ -38,8 +38,13 @@ impl LocalServices {
 
     /// Registers an instance with a cluster-wide id that lasts until it is withdrawn. It moves between agents like one
     /// with a lease, and ends the lease of the instance that it replaces.
-    pub(crate) async fn register_lasting(&self, instance: Instance) -> Result<(), LocalServiceError> {
-        let definition = ServiceDefinition::new(self.prepare_for_moves(instance)?, Origin::Client);
+    pub(crate) async fn register_lasting(
+        &self,
+        instance: Instance,
+        checks: Vec<Check>,
+    ) -> Result<(), LocalServiceError> {
+        let definition =
+            ServiceDefinition { checks, ..ServiceDefinition::new(self.prepare_for_moves(instance)?, Origin::Client) };
         match self.register(definition, ExistingInstance::KeepChecks).await {
             // Another request has withdrawn the instance in the meantime, and counts as the later one.
             Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => Ok(()),

@@ -159,6 +159,11 @@ impl Sessions {
         self.current(&self.table(), id).map(|one| one.copy.instance.id.clone()).collect()
     }
 
+    /// Whether a session has an instance at any agent.
+    pub(crate) fn has_instances(&self, id: SessionId) -> bool {
+        self.current(&self.table(), id).next().is_some()
+    }
+
     /// Registers an instance in the session that it names. A session of another agent is opened here too.
     pub(crate) async fn register(&self, instance: Instance) -> Result<(), SessionError> {
         let terms = (self.terms_of)(&instance).ok_or(SessionError::Unknown)?;
@@ -191,12 +196,39 @@ impl Sessions {
         Ok(Renewal { terms, at })
     }
 
+    /// Like [`renew`](Self::renew), for a client that never registers again by itself. The instances that its last
+    /// agent took along when it left the cluster come back too.
+    pub(crate) async fn resume(&self, id: SessionId) -> Result<Renewal, SessionError> {
+        self.bring_back(id).await?;
+        let renewal = self.renew(id).await;
+        // The agent may have left while its instances were being taken over.
+        if self.bring_back(id).await? { self.renew(id).await } else { renewal }
+    }
+
+    /// Returns whether the session had left instances behind.
+    async fn bring_back(&self, id: SessionId) -> Result<bool, SessionError> {
+        let left_behind: Vec<_> = self.table().index.left_behind(id).cloned().collect();
+        for one in &left_behind {
+            let status = (self.status_of)(&one.copy.instance);
+            self.services.bring_back(&one.copy, status, self.lease(one.terms)).await?;
+        }
+        Ok(!left_behind.is_empty())
+    }
+
     /// Lets a session run out now, because the connection of this renewal has broken. A session that was renewed
     /// since does not depend on that connection.
     pub(crate) async fn end_with_connection(&self, renewal: Renewal) {
-        let id = renewal.terms.id;
+        self.expire_unless_renewed_after(renewal.terms.id, renewal.at).await;
+    }
+
+    /// Lets a session run out now.
+    pub(crate) async fn expire(&self, id: SessionId) {
+        self.expire_unless_renewed_after(id, Instant::now()).await;
+    }
+
+    async fn expire_unless_renewed_after(&self, id: SessionId, at: Instant) {
         match self.table().here.get_mut(&id) {
-            Some(session) if session.renewed_at <= Some(renewal.at) => session.renewed_at = None,
+            Some(session) if session.renewed_at <= Some(at) => session.renewed_at = None,
             _ => return,
         }
         for key in self.ids_here(id) {

@@ -1,0 +1,15 @@
+//! Tests the decoder for messages of Nacos clients: an instance that it accepts must keep its weight.
+#![no_main]
+
+use prost::Message as _;
+use tidings_agent::http::nacos::instance::exact_weight;
+use tidings_agent::http::nacos::messages::NacosPayload;
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
+    let Ok(Ok(request)) = NacosPayload::decode(bytes).map(|payload| payload.request()) else { return };
+    for stated in request.instance.iter().chain(&request.instances) {
+        if let Ok(instance) = stated.to_instance(&request.service_name) {
+            assert_eq!(exact_weight(&instance), stated.weight);
+        }
+    }
+});

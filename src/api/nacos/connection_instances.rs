@@ -1,0 +1,101 @@
+//! The instances that a client has registered over one gRPC connection.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::Duration;
+
+use tokio::sync::Mutex;
+
+use super::NacosApi;
+use super::name::NacosName;
+use crate::catalog::listing::is_renewed;
+use crate::http::error_response::ErrorResponse;
+use crate::services::session::{SessionId, SessionTerms};
+use tidings_core::records::{Instance, Key};
+
+/// The stream notices a silent client sooner. This time is for an instance that a restarted agent has restored: the
+/// client for Python needs up to 30 s after a reconnect to register it again.
+const RESTORED_TTL: Duration = Duration::from_secs(45);
+
+pub(super) struct ConnectionInstances {
+    session: SessionId,
+    /// Locked for a whole change.
+    stated: Mutex<BTreeMap<Key, StatedInstance>>,
+}
+
+struct StatedInstance {
+    name: NacosName,
+    instance: Instance,
+    /// Whether another client has registered the same address since. Nacos keeps both registrations, so this one is due
+    /// again when the other ends. Without this mark, an instance that is gone was withdrawn by an operator.
+    is_replaced: bool,
+}
+
+impl ConnectionInstances {
+    pub(super) fn new() -> Self {
+        Self { session: RandomState::new().hash_one(0).cast_signed(), stated: Mutex::default() }
+    }
+
+    pub(super) const fn terms(&self) -> SessionTerms {
+        SessionTerms { id: self.session, ttl: RESTORED_TTL }
+    }
+
+    /// Registers these instances, and then withdraws the others that the connection has under their name.
+    pub(super) async fn replace(
+        &self,
+        api: &NacosApi,
+        name: &NacosName,
+        instances: Vec<Instance>,
+    ) -> Result<(), ErrorResponse> {
+        let mut stated = self.stated.lock().await;
+        let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id.clone()).collect();
+        for instance in instances {
+            api.register_in_session(instance.clone()).await?;
+            stated.insert(instance.id.clone(), StatedInstance { name: name.clone(), instance, is_replaced: false });
+        }
+        let is_earlier = |id: &Key, one: &StatedInstance| one.name == *name && !ids.contains(id);
+        if !stated.iter().any(|(id, one)| is_earlier(id, one)) {
+            return Ok(());
+        }
+        let own = self.own_ids(api);
+        let earlier = stated.iter().filter(|(id, one)| is_earlier(id, one) && own.contains(id));
+        let earlier: Vec<_> = earlier.map(|(_, one)| one.instance.clone().into()).collect();
+        api.http.services.withdraw_everywhere(earlier, api.http.asker()).await?;
+        stated.retain(|id, one| !is_earlier(id, one));
+        Ok(())
+    }
+
+    /// Renews the lease. After a failure, the next call tries again.
+    pub(super) async fn renew(&self, api: &NacosApi) {
+        let mut stated = self.stated.lock().await;
+        if stated.is_empty() {
+            return;
+        }
+        let _ = api.sessions.renew(self.session).await;
+        let own = self.own_ids(api);
+        let mut withdrawn = Vec::new();
+        for (id, one) in stated.iter_mut().filter(|(id, _)| !own.contains(id)) {
+            match api.http.services.latest_copy(&one.instance) {
+                Some(other) if is_renewed(&other) => one.is_replaced = true,
+                None if !one.is_replaced => withdrawn.push(id.clone()),
+                _ => one.is_replaced = api.register_in_session(one.instance.clone()).await.is_err(),
+            }
+        }
+        withdrawn.iter().for_each(|id| drop(stated.remove(id)));
+    }
+
+    /// Unless the client is known to have ended, the lease only runs out. So self-preservation applies to a failure of
+    /// the network.
+    pub(super) async fn end(&self, api: &NacosApi, has_client_ended: bool) {
+        let stated = self.stated.lock().await;
+        let (sessions, id) = (&api.sessions, self.session);
+        let is_over = stated.is_empty() || (has_client_ended && sessions.close(id, api.http.asker()).await.is_ok());
+        if !is_over {
+            sessions.expire(id).await;
+        }
+    }
+
+    fn own_ids(&self, api: &NacosApi) -> BTreeSet<Key> {
+        api.sessions.instance_ids(self.session).into_iter().collect()
+    }
+}

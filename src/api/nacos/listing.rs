@@ -1,0 +1,204 @@
+//! The instances and services that clients of Nacos are given.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::instance::{DEFAULT_CLUSTER, NacosDetails, exact_weight};
+use super::name::{NacosName, parse_group, parse_namespace};
+use crate::api::state::HttpState;
+use crate::catalog::dubbo::{DubboRole, is_application, is_provider, provider_parameters};
+use crate::catalog::index::WatchedSubject;
+use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
+use crate::catalog::metadata::public_meta;
+use crate::http::error_response::ErrorResponse;
+use tidings::net::driver::unix_ms;
+use tidings_core::records::{Instance, InstanceStatus};
+
+/// Clients without a stream ask again after this time, because nothing is pushed over UDP.
+const CACHE_MILLIS: u64 = 1_000;
+
+/// Maximum size of a list of clusters, in bytes.
+const CLUSTERS_BYTES_MAX: usize = 1_024;
+
+/// Maximum number of queries whose last host is remembered.
+const LAST_HOSTS_MAX: usize = 16_384;
+
+/// A service, and the clusters that a client asks for: with commas, or empty for all.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct HostQuery {
+    pub(super) name: NacosName,
+    clusters: String,
+}
+
+impl HostQuery {
+    pub(super) fn new(name: NacosName, clusters: &str) -> Result<Self, ErrorResponse> {
+        if clusters.len() > CLUSTERS_BYTES_MAX {
+            let text = format!("clusters has {} bytes, the limit is {CLUSTERS_BYTES_MAX}", clusters.len());
+            return Err(ErrorResponse::bad_request(text));
+        }
+        Ok(Self { name, clusters: clusters.to_owned() })
+    }
+
+    fn takes(&self, host: &NacosHost) -> bool {
+        self.clusters.is_empty() || self.clusters.split(',').any(|cluster| cluster == host.cluster_name)
+    }
+}
+
+/// An instance as clients get it.
+#[derive(Clone, Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct NacosHost {
+    instance_id: String,
+    ip: String,
+    port: u16,
+    weight: f64,
+    pub(super) healthy: bool,
+    enabled: bool,
+    ephemeral: bool,
+    cluster_name: String,
+    service_name: String,
+    metadata: BTreeMap<String, String>,
+}
+
+impl NacosHost {
+    pub(super) fn of(listed: ListedInstance<'_>, name: &NacosName) -> Self {
+        let instance = &listed.one.instance;
+        let details = NacosDetails::of(instance);
+        let cluster = details.as_ref().map_or(DEFAULT_CLUSTER, |details| &details.cluster);
+        let (ip, port, service_name) = (instance.address.host.to_string(), instance.address.port, name.with_group());
+        Self {
+            instance_id: format!("{ip}#{port}#{cluster}#{service_name}"),
+            ip,
+            port,
+            weight: exact_weight(instance),
+            healthy: listed.gets_calls,
+            enabled: listed.gets_calls || is_only_unhealthy(listed),
+            ephemeral: details.as_ref().is_none_or(|details| details.lease.is_some()),
+            cluster_name: cluster.to_owned(),
+            service_name,
+            metadata: metadata(instance, name, details.is_some()),
+        }
+    }
+
+    fn identity(&self) -> (&str, Option<&String>) {
+        (&self.instance_id, self.metadata.get("protocol"))
+    }
+
+    /// This host, so that no client calls it.
+    fn gone(&self) -> Self {
+        Self { healthy: false, enabled: false, ..self.clone() }
+    }
+}
+
+/// Whether Nacos would still list an instance that gets no calls. It drops those that are disabled or lost. Dubbo
+/// calls all that are listed as enabled.
+fn is_only_unhealthy(listed: ListedInstance<'_>) -> bool {
+    let is_failing = matches!(listed.instance.status, InstanceStatus::Critical | InstanceStatus::Starting);
+    let is_for_dubbo = is_provider(&listed.instance) || is_application(&listed.instance);
+    is_failing && !is_for_dubbo && listed.is_accounted_for() && !has_lost_its_lease(&listed.instance)
+}
+
+fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMap<String, String> {
+    if name.dubbo().is_some_and(|dubbo| dubbo.role == DubboRole::Provider) {
+        return provider_parameters(instance).into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+    }
+    let fields = [("version", &instance.version), ("zone", &instance.zone)].into_iter().filter(|_| !is_of_nacos);
+    let fields = fields.filter_map(|(key, value)| Some((key, value.as_deref()?)));
+    fields.chain(public_meta(instance)).map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+}
+
+pub(super) struct NacosListing {
+    http: Arc<HttpState>,
+    last_ref_time: AtomicU64,
+    last_hosts: Mutex<BTreeMap<HostQuery, NacosHost>>,
+}
+
+impl NacosListing {
+    pub(super) fn new(http: Arc<HttpState>) -> Self {
+        Self { http, last_ref_time: AtomicU64::new(0), last_hosts: Mutex::default() }
+    }
+
+    /// Like [`hosts`](Self::hosts), and counts the request.
+    pub(super) fn discover(&self, query: &HostQuery) -> Result<Vec<NacosHost>, ErrorResponse> {
+        self.http.note_discovery(WatchedSubject::Service(&query.name.service));
+        self.hosts(query)
+    }
+
+    /// The hosts that are enabled, each address once.
+    pub(super) fn hosts(&self, query: &HostQuery) -> Result<Vec<NacosHost>, ErrorResponse> {
+        if self.http.knows_nothing() {
+            return Err(self.http.cannot_tell());
+        }
+        let service = self.http.reader.service(&query.name.service);
+        let instances = service.iter().flat_map(listed).filter(|one| query.name.takes(&one.instance));
+        let mut hosts: Vec<_> =
+            instances.map(|one| NacosHost::of(one, &query.name)).filter(|host| query.takes(host)).collect();
+        hosts.sort_by(|a, b| (a.identity(), b.healthy, b.enabled).cmp(&(b.identity(), a.healthy, a.enabled)));
+        hosts.dedup_by(|a, b| a.identity() == b.identity());
+        hosts.iter().min_by_key(|host| !host.enabled).inspect(|host| self.remember(query, host));
+        hosts.retain(|host| host.enabled);
+        Ok(hosts)
+    }
+
+    /// A host that the query has had, disabled and unhealthy. Subscribers for Python and Node ignore an empty
+    /// list, and would go on calling the last instance. So they get this one in its place.
+    pub(super) fn last_host(&self, query: &HostQuery) -> Option<NacosHost> {
+        self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner).get(query).cloned()
+    }
+
+    /// The `serviceInfo` of a response. Clients ignore one whose time is not after that of the last.
+    pub(super) fn service_info(&self, query: &HostQuery, hosts: &[NacosHost]) -> Value {
+        self.last_ref_time.fetch_max(unix_ms(), Ordering::Relaxed);
+        json!({
+            "name": query.name.name,
+            "groupName": query.name.group_name(),
+            "clusters": query.clusters,
+            "cacheMillis": CACHE_MILLIS,
+            "hosts": hosts,
+            "lastRefTime": self.last_ref_time.fetch_add(1, Ordering::Relaxed),
+            "checksum": "",
+            // Without this, the client for Rust ignores a list that has nothing to call.
+            "allIPs": !hosts.iter().any(|host| host.healthy && host.weight > 0.0),
+            "reachProtectionThreshold": false,
+        })
+    }
+
+    /// The number of services in a namespace and a group, and the names on one page. Pages count from 1.
+    pub(super) fn services(
+        &self,
+        namespace: &str,
+        group: &str,
+        page: u64,
+        size: u64,
+    ) -> Result<(usize, Vec<String>), ErrorResponse> {
+        if self.http.knows_nothing() {
+            return Err(self.http.cannot_tell());
+        }
+        let scope = (parse_namespace(namespace)?, parse_group(group)?);
+        let mut names = BTreeSet::new();
+        for service in self.http.reader.services() {
+            let instances = listed(&service).map(|listed| &listed.one.instance);
+            let in_scope = instances.filter(|instance| (&instance.namespace, &instance.group) == (&scope.0, &scope.1));
+            names.extend(in_scope.map(|instance| NacosName::of_instance(instance)));
+        }
+        let [skipped, size] =
+            [page.saturating_sub(1).saturating_mul(size), size].map(|n| n.try_into().unwrap_or(usize::MAX));
+        Ok((names.len(), names.into_iter().skip(skipped).take(size).collect()))
+    }
+
+    fn remember(&self, query: &HostQuery, host: &NacosHost) {
+        let mut last_hosts = self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner);
+        if last_hosts.contains_key(query) {
+            if !host.enabled {
+                return;
+            }
+        } else if last_hosts.len() >= LAST_HOSTS_MAX {
+            last_hosts.pop_first();
+        }
+        last_hosts.insert(query.clone(), NacosHost { metadata: BTreeMap::new(), ..host.gone() });
+    }
+}
