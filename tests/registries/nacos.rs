@@ -223,7 +223,8 @@ async fn an_instance_returns_when_another_client_with_its_address_has_ended() {
     let a = agent("a", &[]).await;
     let first = NacosClient::open(&a).await;
     first.register("web", json!([{ "ip": "h", "port": 1, "weight": 5 }])).await;
-    a.nacos("POST", "ns/instance?serviceName=web&ip=h&port=1&metadata=preserved.heart.beat.timeout%3D100").await;
+    let other = "ns/instance?serviceName=web&ip=h&port=1&metadata=preserved.heart.beat.timeout%3D100";
+    assert_eq!(a.nacos("POST", other).await.0, 200);
     a.until_web(|web| web.healthy().iter().any(|one| one.instance.weight == 5)).await;
 }
 

@@ -703,6 +703,15 @@ mod tests {
     }
 
     #[test]
+    fn refusals_and_limits_of_other_registries_clients_are_reported() {
+        let stats = counters(json!({ "nacos_refused": 2, "zookeeper_limited": 1 }));
+        let findings = found(|report| about_stats(report, &stats));
+        for counter in ["nacos_refused=2", "zookeeper_limited=1"] {
+            assert!(findings.iter().any(|(result, told)| result == "warn" && told.contains(counter)), "{counter}");
+        }
+    }
+
+    #[test]
     fn what_a_restart_loses_is_told_with_the_option_that_helps() {
         let look = |value: u64| {
             let mut report = DoctorReport::default();
