@@ -283,7 +283,8 @@ fn the_addresses_of_other_apis_are_protected_like_that_of_http() {
         ("http = '127.0.0.1'\nnacos = '192.0.2.1'", "Nacos on 192.0.2.1:8848 without protection"),
         ("http = '127.0.0.1'\nnacos = '127.0.0.1:65000'", "the highest is 64535"),
     ] {
-        let (code, _, error) = output(&mut tidings(&["config", "check", "--config", &config(&dir, text)]));
+        let file = write(&dir, "tidings.toml", &format!("cluster = {:?}\nname = 'a'\n{text}\n", cluster()));
+        let (code, _, error) = output(&mut tidings(&["config", "check", "--config", &file]));
         assert!(code != Some(0) && error.contains(expected), "{text}: {error}");
     }
 }
