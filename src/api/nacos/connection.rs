@@ -42,7 +42,7 @@ const RENEW_EVERY: Duration = Duration::from_millis(2_500);
 /// Reading all subscriptions after each new one would take quadratic time.
 const READ_WISHES_EVERY: Duration = Duration::from_millis(20);
 
-/// While more gRPC streams are open, one whose client has shown no token is ended. Other APIs share their limit.
+/// Above this number of open gRPC streams, those without a token are ended, so that etcd and xDS keep room for theirs.
 const CROWDED_STREAMS: u64 = 8_192;
 
 /// An idle client checks its connection every 5 s.

@@ -26,9 +26,9 @@ pub(super) struct ConnectionInstances {
 struct StatedInstance {
     name: NacosName,
     instance: Instance,
-    /// Whether another client has registered the same address since. Nacos keeps both registrations, so this one is due
-    /// again when the other ends. Without this mark, an instance that is gone was withdrawn by an operator.
-    is_replaced: bool,
+    /// Whether to register the instance again if it is gone. That holds after its lease has run out, and after another
+    /// client has registered the same address. Otherwise an operator has withdrawn it.
+    may_return: bool,
 }
 
 impl ConnectionInstances {
@@ -51,7 +51,7 @@ impl ConnectionInstances {
         let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id.clone()).collect();
         for instance in instances {
             api.register_in_session(instance.clone()).await?;
-            stated.insert(instance.id.clone(), StatedInstance { name: name.clone(), instance, is_replaced: false });
+            stated.insert(instance.id.clone(), StatedInstance { name: name.clone(), instance, may_return: false });
         }
         let is_earlier = |id: &Key, one: &StatedInstance| one.name == *name && !ids.contains(id);
         if !stated.iter().any(|(id, one)| is_earlier(id, one)) {
@@ -74,11 +74,15 @@ impl ConnectionInstances {
         let _ = api.sessions.renew(self.session).await;
         let own = self.own_ids(api);
         let mut withdrawn = Vec::new();
-        for (id, one) in stated.iter_mut().filter(|(id, _)| !own.contains(id)) {
+        for (id, one) in stated.iter_mut() {
+            if own.contains(id) {
+                one.may_return = false;
+                continue;
+            }
             match api.http.services.latest_copy(&one.instance) {
-                Some(other) if is_renewed(&other) => one.is_replaced = true,
-                None if !one.is_replaced => withdrawn.push(id.clone()),
-                _ => one.is_replaced = api.register_in_session(one.instance.clone()).await.is_err(),
+                Some(other) if is_renewed(&other) => one.may_return = true,
+                None if !one.may_return => withdrawn.push(id.clone()),
+                _ => one.may_return = api.register_in_session(one.instance.clone()).await.is_err(),
             }
         }
         withdrawn.iter().for_each(|id| drop(stated.remove(id)));
@@ -87,10 +91,12 @@ impl ConnectionInstances {
     /// Unless the client is known to have ended, the lease only runs out. So self-preservation applies to a failure of
     /// the network.
     pub(super) async fn end(&self, api: &NacosApi, has_client_ended: bool) {
-        let stated = self.stated.lock().await;
+        let mut stated = self.stated.lock().await;
         let (sessions, id) = (&api.sessions, self.session);
         let is_over = stated.is_empty() || (has_client_ended && sessions.close(id, api.http.asker()).await.is_ok());
         if !is_over {
+            let own = self.own_ids(api);
+            stated.iter_mut().for_each(|(id, one)| one.may_return |= own.contains(id));
             sessions.expire(id).await;
         }
     }

@@ -87,11 +87,6 @@ impl NacosHost {
     fn identity(&self) -> (&str, Option<&String>) {
         (&self.instance_id, self.metadata.get("protocol"))
     }
-
-    /// This host, so that no client calls it.
-    fn gone(&self) -> Self {
-        Self { healthy: false, enabled: false, ..self.clone() }
-    }
 }
 
 /// Whether Nacos would still list an instance that gets no calls. It drops those that are disabled or lost. Dubbo
@@ -199,6 +194,7 @@ impl NacosListing {
         } else if last_hosts.len() >= LAST_HOSTS_MAX {
             last_hosts.pop_first();
         }
-        last_hosts.insert(query.clone(), NacosHost { metadata: BTreeMap::new(), ..host.gone() });
+        let gone = NacosHost { healthy: false, enabled: false, metadata: BTreeMap::new(), ..host.clone() };
+        last_hosts.insert(query.clone(), gone);
     }
 }

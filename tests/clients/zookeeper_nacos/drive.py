@@ -84,6 +84,7 @@ class Agent:
             os.environ["TIDINGS"],
             *f"node --name n{self.n} --cluster clients --bind {self.host}:7900 --join 127.0.0.1:7900".split(),
             *f"--http 127.0.0.1:850{self.n} --zookeeper {self.host} --nacos {self.host} --output jsonl".split(),
+            *(["--deregister-after", "1s"] if NAME == "nacos-grpc" else []),
             *["--http-tokens", WORK / "tokens", "--data-dir", WORK / str(self.n)],
         )
         require("the agent is ready", lambda: ask(8500 + self.n, "/readyz").status == 200)
@@ -141,6 +142,8 @@ def register_and_discover():
     first.send_signal(signal.SIGSTOP)
     second = client("register", c, 9005)
     paused = subscriber.sees(9005)
+    # This client does not register again while its connection lasts, even if the agent has withdrawn its instance.
+    require("the instance is withdrawn", lambda: NAME != "nacos-grpc" or not a.own_ports())
     first.send_signal(signal.SIGCONT)
     subscriber.sees(9011, 9005)
     second.tell("end")
