@@ -1,38 +1,29 @@
-//! One connection: it opens or resumes a session, and then answers the requests in their order.
+//! Answers the requests of one connection in their order, and sends its events.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep_until};
 
 use super::ZooKeeperApi;
 use super::frames::{FRAME_BYTES_MAX, FrameError, FrameStream};
+use super::handshake::{ConnectedSession, connect};
 use super::reads::TreeRead;
-use super::session_id::{SessionPassword, SessionZxid, id_of, new_password};
+use super::replies::{ErrorCode, ZooKeeperReply, write_reply};
 use super::watches::{UNSENT_EVENT_BYTES_MAX, WatcherId};
-use super::wire::{ConnectRequest, ErrorCode, MalformedFrame, ZooKeeperReply, ZooKeeperRequest};
-use super::wire::{write_connected, write_reply};
+use super::wire::{MalformedFrame, ZooKeeperRequest};
 use super::writes::TreeWrite;
 use crate::connections::ClientConnection;
 use crate::http::auth::{TOKEN_BYTES_MAX, TokenScope};
 use crate::http::listener::AcceptedStream;
-use crate::services::session::{Renewal, SessionError, SessionTerms};
-
-/// The timeouts of sessions, as in ZooKeeper with its usual tick of 2 s.
-const TIMEOUT_MIN_MS: i32 = 4_000;
-const TIMEOUT_MAX_MS: i32 = 40_000;
-
-/// Longest time until the first frame.
-const CONNECT_WAIT_MAX: Duration = Duration::from_secs(10);
 
 /// A busy client renews its session at most this often within its timeout. An idle one pings three times.
 const RENEWALS_PER_TIMEOUT: u32 = 8;
 
 /// Why a connection ends.
 #[derive(Debug)]
-enum ConnectionEnd {
+pub(super) enum ConnectionEnd {
     /// The agent ends it, and the session runs on until its timeout.
     ByAgent,
     Frame(FrameError),
@@ -84,69 +75,6 @@ fn report(api: &ZooKeeperApi, end: &ConnectionEnd) {
             api.limited("", &format!("it left {UNSENT_EVENT_BYTES_MAX} bytes of events unread"))
         }
     };
-}
-
-/// The session of a connection. [`Sessions`](crate::services::session::Sessions) knows it only once it has had a node.
-struct ConnectedSession {
-    terms: SessionTerms,
-    zxid: SessionZxid,
-    has_nodes: bool,
-    renewal: Option<Renewal>,
-    renewed_at: Instant,
-}
-
-async fn connect(api: &ZooKeeperApi, frames: &mut FrameStream) -> Result<ConnectedSession, ConnectionEnd> {
-    let frame = timeout(CONNECT_WAIT_MAX, frames.next()).await.map_err(|_| ConnectionEnd::ByAgent)??;
-    let request = ConnectRequest::decode(&frame)?;
-    // The client tries its next server, and keeps what it knows.
-    if api.http.knows_nothing() {
-        return Err(ConnectionEnd::ByAgent);
-    }
-    let mut reply = Vec::new();
-    let Some((password, renewal)) = open_or_resume(api, request).await? else {
-        write_connected(&mut reply, 0, 0, &SessionPassword::default());
-        frames.send(&reply).await?;
-        return Err(ConnectionEnd::ByAgent);
-    };
-    let asked = Duration::from_millis(request.timeout_ms.clamp(TIMEOUT_MIN_MS, TIMEOUT_MAX_MS).unsigned_abs().into());
-    let terms = renewal.map_or(SessionTerms { id: id_of(&password), ttl: asked }, |renewal| renewal.terms);
-    write_connected(&mut reply, terms.ttl.as_millis() as i32, terms.id, &password);
-    frames.send(&reply).await?;
-    let has_nodes = renewal.is_some() && api.sessions.has_instances(terms.id);
-    Ok(ConnectedSession {
-        terms,
-        zxid: SessionZxid::new(request.last_zxid),
-        has_nodes,
-        renewal,
-        renewed_at: Instant::now(),
-    })
-}
-
-/// The password of the session, and its renewal if it has had nodes. `None` if the session has expired.
-async fn open_or_resume(
-    api: &ZooKeeperApi,
-    request: ConnectRequest<'_>,
-) -> Result<Option<(SessionPassword, Option<Renewal>)>, ConnectionEnd> {
-    let id = request.session;
-    if id == 0 {
-        return Ok(Some((new_password().ok_or(ConnectionEnd::ByAgent)?, None)));
-    }
-    let Some(password) = request.password.try_into().ok().filter(|password| id_of(password) == id) else {
-        return Ok(None);
-    };
-    if SessionZxid::new(request.last_zxid).is_without_nodes() && !api.sessions.has_instances(id) {
-        return Ok(Some((password, None)));
-    }
-    match api.sessions.resume(id).await {
-        // Some clients create their nodes again only in a new session.
-        Ok(_) if !api.sessions.has_instances(id) => Ok(None),
-        Ok(renewal) => Ok(Some((password, Some(renewal)))),
-        Err(SessionError::Unknown) => Ok(None),
-        Err(error) => {
-            api.failed("", error);
-            Err(ConnectionEnd::ByAgent)
-        }
-    }
 }
 
 struct ZooKeeperClient {
@@ -229,7 +157,7 @@ impl ZooKeeperClient {
         if is_close || matches!(reply, Err(ErrorCode::AuthFailed)) { Err(ConnectionEnd::ByAgent) } else { Ok(()) }
     }
 
-    /// A renewal costs as much as the session has nodes, so only the first write gets one at once.
+    /// A renewal takes time for each node of the session. So only the first write is followed by one.
     async fn note_write(&mut self) -> Result<(), ConnectionEnd> {
         if self.session.renewal.is_none() {
             return self.renew().await;

@@ -1,4 +1,4 @@
-//! Splits what a client sends into frames, each of which begins with its length.
+//! Splits what a client sends into frames. A frame begins with its length.
 
 use std::sync::Arc;
 

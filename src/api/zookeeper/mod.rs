@@ -5,11 +5,14 @@
 
 mod connection;
 mod frames;
+mod handshake;
 mod layout;
 pub mod node;
 mod reads;
+mod replies;
 mod session_id;
 mod tree;
+mod tree_node;
 mod watches;
 pub mod wire;
 mod writes;
@@ -18,8 +21,8 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use self::layout::TreeLayout;
+use self::replies::ErrorCode;
 use self::tree::SharedTree;
-use self::wire::ErrorCode;
 use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
 use crate::http::listener::PortProtocol;

@@ -2,9 +2,10 @@
 
 use super::ZooKeeperApi;
 use super::layout::is_valid_path;
+use super::replies::{ErrorCode, NodeEvent, ReplyBody, ZooKeeperReply};
 use super::tree::NodeTree;
 use super::watches::WatcherId;
-use super::wire::{EarlierWatch, ErrorCode, NodeEvent, NodePart, ReadRequest, ReplyBody, WatchKind, ZooKeeperReply};
+use super::wire::{EarlierWatch, NodePart, ReadRequest, WatchKind};
 
 /// One read of one connection.
 pub(super) struct TreeRead<'a> {

@@ -5,23 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::layout::{PathPlace, TreeLayout, split_path};
-use super::node::{EphemeralNode, NodeHead, path_of, stated_status};
+use super::node::{path_of, stated_status};
+use super::replies::NodeEvent;
+use super::tree_node::{NodeContent, TreeNode, zxid_at};
 use super::watches::WatchTable;
-use super::wire::{NodeEvent, NodeStat};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
-use crate::catalog::prefixes::ValueFormat;
 use crate::services::dubbo_mapping::DubboMapping;
 use tidings::net::driver::unix_ms;
-use tidings_core::records::Instance;
 use tidings_core::view::{Service, ViewReader};
 
 /// Maximum number of empty folders that their parents list.
 const EMPTY_FOLDERS_MAX: usize = 16_384;
-
-/// A zxid is a time, so that it goes on growing after a restart. This many changes fit into a millisecond.
-const ZXIDS_PER_MS: i64 = 1_000;
 
 /// The tree of this agent. It follows the view.
 pub(super) struct SharedTree {
@@ -227,107 +223,6 @@ fn has_its_node(listed: &ListedInstance<'_>) -> bool {
     let instance = &listed.instance;
     let states_its_status = || !has_lost_its_lease(instance) && stated_status(instance) == instance.status;
     listed.gets_calls || (listed.is_accounted_for() && path_of(instance).is_some() && states_its_status())
-}
-
-const fn zxid_at(unix_ms: i64) -> i64 {
-    unix_ms.saturating_mul(ZXIDS_PER_MS)
-}
-
-pub(super) struct TreeNode {
-    content: NodeContent,
-    pub(super) children: BTreeSet<Arc<str>>,
-    /// The zxids at which this agent saw these changes.
-    created: i64,
-    modified: i64,
-    children_changed: i64,
-}
-
-impl TreeNode {
-    const fn new(content: NodeContent, zxid: i64) -> Self {
-        Self { content, children: BTreeSet::new(), created: zxid, modified: zxid, children_changed: zxid }
-    }
-
-    /// Whether the node shows an instance that no client of ZooKeeper has registered.
-    pub(super) const fn is_generated(&self) -> bool {
-        matches!(self.content, NodeContent::Generated(..))
-    }
-
-    pub(super) fn data(&self) -> Option<Vec<u8>> {
-        self.content.data()
-    }
-
-    /// Curator's caches take equal versions for equal content, also after a move to another agent. So no version is
-    /// counted here.
-    pub(super) fn stat(&self) -> NodeStat {
-        let data = self.data().unwrap_or_default();
-        let positive = |number: i64| (number & i64::from(i32::MAX)) as i32;
-        let version = match &self.content {
-            NodeContent::Ephemeral(instance) => return stat_of(NodeHead::of(instance).unwrap_or_default(), &data),
-            NodeContent::Folder => 0,
-            NodeContent::Mapping(applications) => applications.matches(',').count() as i32,
-            NodeContent::Generated(..) => positive(xxhash_rust::xxh3::xxh3_64(&data).cast_signed()),
-        };
-        NodeStat {
-            czxid: self.created,
-            mzxid: self.modified,
-            ctime: self.created / ZXIDS_PER_MS,
-            mtime: self.modified / ZXIDS_PER_MS,
-            version,
-            cversion: if self.children_changed == self.created { 0 } else { positive(self.children_changed) },
-            ephemeral_owner: 0,
-            data_length: data.len() as i32,
-            num_children: self.children.len() as i32,
-            pzxid: self.children_changed,
-        }
-    }
-}
-
-/// The stat of an ephemeral node.
-pub(super) fn stat_of(head: NodeHead, data: &[u8]) -> NodeStat {
-    NodeStat {
-        czxid: zxid_at(head.created_ms),
-        mzxid: zxid_at(head.modified_ms),
-        ctime: head.created_ms,
-        mtime: head.modified_ms,
-        version: head.version,
-        ephemeral_owner: head.session,
-        data_length: data.len() as i32,
-        pzxid: zxid_at(head.created_ms),
-        ..NodeStat::default()
-    }
-}
-
-enum NodeContent {
-    Folder,
-    Ephemeral(Arc<Instance>),
-    Generated(Arc<Instance>, ValueFormat),
-    /// The applications, with commas.
-    Mapping(String),
-}
-
-impl NodeContent {
-    fn data(&self) -> Option<Vec<u8>> {
-        match self {
-            Self::Folder => Some(Vec::new()),
-            Self::Ephemeral(instance) => EphemeralNode::of(instance)?.data.map(Into::into),
-            Self::Generated(instance, format) => Some(format.value_of(instance).into()),
-            Self::Mapping(applications) => Some(applications.clone().into()),
-        }
-    }
-
-    /// The session that has created an ephemeral node, and when. With another origin, a path is another node.
-    fn origin(&self) -> Option<(i64, i64)> {
-        let Self::Ephemeral(instance) = self else { return None };
-        NodeHead::of(instance).map(|head| (head.session, head.created_ms))
-    }
-
-    fn reads_like(&self, other: &Self) -> bool {
-        match (self, other) {
-            (Self::Ephemeral(a), Self::Ephemeral(b)) => NodeHead::of(a) == NodeHead::of(b),
-            (Self::Generated(a, _), Self::Generated(b, _)) if Arc::ptr_eq(a, b) => true,
-            _ => self.data() == other.data(),
-        }
-    }
 }
 
 #[cfg(test)]

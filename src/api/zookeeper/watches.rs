@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering;
 use tokio::sync::Notify;
 
 use super::layout::split_path;
-use super::wire::{NodeEvent, WatchKind, write_event};
+use super::replies::{NodeEvent, write_event};
+use super::wire::WatchKind;
 use crate::http::counters::HttpCounters;
 
 /// Maximum number of watches on one connection.

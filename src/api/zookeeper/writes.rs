@@ -13,8 +13,9 @@ use super::ZooKeeperApi;
 use super::layout::{InstancePlace, PATH_BYTES_MAX, PathPlace, split_path};
 use super::node::{EphemeralNode, NodeHead, path_of};
 use super::reads::valid;
-use super::tree::{TreeNode, stat_of};
-use super::wire::{CreateMode, CreateRequest, ErrorCode, NodeStat, ReplyBody, WriteRequest, ZooKeeperReply};
+use super::replies::{ErrorCode, NodeStat, ReplyBody, ZooKeeperReply};
+use super::tree_node::{TreeNode, stat_of};
+use super::wire::{CreateMode, CreateRequest, WriteRequest};
 use crate::catalog::listing::{is_renewed, listed};
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
@@ -37,7 +38,7 @@ const NEEDS_CONSENSUS: &str =
 const NO_STORAGE: &str = "tidings stores only service instances, as ephemeral nodes; keep ZooKeeper for queues, \
                           counters, configuration and other data";
 const NOT_SERVED: &str = "only nodes such as /services/SERVICE/NAME and /dubbo/INTERFACE/providers/URL are served; \
-                          --map-prefix adds roots for services, and locks, elections and data need ZooKeeper";
+                          add other roots with --map-prefix, and keep ZooKeeper for locks, elections and data";
 
 /// One write of one session.
 pub(super) struct TreeWrite<'a> {
