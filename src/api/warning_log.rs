@@ -31,7 +31,7 @@ impl WarningLog {
         tracing::warn!(target: HTTP_LOG, "{text}");
         logged.insert(reason.to_owned());
         if logged.len() == WARNINGS_MAX {
-            tracing::warn!(target: HTTP_LOG, "further warnings about registrations are left out for up to an hour");
+            tracing::warn!(target: HTTP_LOG, "further warnings about clients' requests are left out for up to an hour");
         }
     }
 }

@@ -52,7 +52,6 @@ pub(crate) fn public_meta(instance: &Instance) -> impl Iterator<Item = (&str, &s
 
 /// Sets a metadata entry that a client has stated. Spring Cloud and Dubbo keep the zone, the version and the weight
 /// there.
-#[cfg_attr(not(feature = "eureka"), allow(dead_code))]
 pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
     match key {
         // A client may send back the keys that an agent has added.

@@ -54,7 +54,7 @@ counters! {
         zookeeper_refused: "zookeeper_refused" => Counter,
         /// Watches of ZooKeeper clients.
         zookeeper_watches: "zookeeper_watches" => Gauge,
-        /// Sessions, watches, frames and unread events of ZooKeeper clients that met a limit.
+        /// Sessions, watches and unread events of ZooKeeper clients that met a limit.
         zookeeper_limited: "zookeeper_limited" => Limit("zookeeper"),
         /// Requests of Nacos clients for what tidings does not do, and malformed ones.
         nacos_refused: "nacos_refused" => Counter,
