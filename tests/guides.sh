@@ -255,8 +255,6 @@ $(block install 'The program')
 rm /usr/local/bin/tidings
 hash -r
 $(block install 'Debian and Ubuntu')
-export EDITOR=true
-$(block install 'Debian and Ubuntu' 2)
 systemctl disable --now tidings"
 
 step "from-consul.md"

@@ -1,4 +1,4 @@
-"""Turns results.json into the table of README.md and into results.svg."""
+"""Turns results.json into the table of docs/performance.md and into results.svg."""
 
 import json
 import math
@@ -114,7 +114,7 @@ def picture():
     yield "</svg>\n"
 
 
-readme = Path("README.md")
-readme.write_text(re.sub(r"(?s)(?<=<!-- results -->).*(?=<!-- end of)", f"\n{table()}\n\n", readme.read_text()))
+page = Path(__file__).resolve().parents[2] / "docs/performance.md"
+page.write_text(re.sub(r"(?s)(?<=<!-- peers -->).*(?=<!-- end of peers -->)", f"\n{table()}\n\n", page.read_text()))
 Path("results.svg").write_text("\n".join(picture()))
 print(table())
