@@ -50,6 +50,7 @@ pub mod rate_limit;
 pub mod recording;
 pub mod records;
 pub mod settings;
+pub mod sources;
 pub mod swim;
 pub mod text_file;
 pub mod time;

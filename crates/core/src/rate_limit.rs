@@ -48,6 +48,11 @@ impl TokenBucket {
         self.filled(now) >= 1.0
     }
 
+    /// Whether more than `reserve` tokens are left.
+    pub(crate) fn has_more_than(&self, now: Time, reserve: u32) -> bool {
+        self.filled(now) >= f64::from(reserve) + 1.0
+    }
+
     /// Takes `count` tokens, even if fewer are left. The debt is at most what the bucket gains in one second. The
     /// bucket has no token again before the debt is repaid.
     pub(crate) fn take_with_debt(&mut self, now: Time, count: u8) {

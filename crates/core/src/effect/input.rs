@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use super::StreamFailure;
 use crate::membership::NodeId;
-use crate::records::{Instance, Key, MemberTags, RestartPhase};
+use crate::records::{Instance, Key, MemberTags, RestartPhase, Statement};
 
 /// Something that happens to a node.
 #[derive(Clone, Hash, Debug)]
@@ -46,7 +46,7 @@ pub enum Input<'a> {
         /// The answer's bytes, or why there is none.
         result: Result<Bytes, StreamFailure>,
     },
-    /// The program registers an instance, or replaces the one with the same id.
+    /// The program registers an instance, or replaces the one with the same id. One with an origin is an import.
     Register(Arc<Instance>),
     /// The program withdraws an instance.
     Withdraw(Key),
@@ -94,4 +94,6 @@ pub enum Input<'a> {
     /// The program publishes where it stands in a planned restart. After an announcement it should
     /// [`Confirm`](Self::Confirm) the member's own record, and then [`Leave`](Self::Leave).
     SetRestart(RestartPhase),
+    /// The program publishes the state of a source that it imports, or the name of its data centre.
+    State(Statement),
 }

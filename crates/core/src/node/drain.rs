@@ -173,7 +173,7 @@ impl Node {
     fn group_by_datagram(&self, instance: Option<&Key>) -> Vec<Vec<Key>> {
         let mut parcels: Vec<Vec<Key>> = Vec::new();
         let mut room = 0;
-        let is_told = |key: &Key| instance.map_or(!key.is_member(), |instance| instance == key);
+        let is_told = |key: &Key| instance.map_or(!key.is_member() && !key.is_of_source(), |instance| instance == key);
         for (key, _, _) in self.table.live(self.config.id).filter(|(key, _, _)| is_told(key)) {
             let Some(record) = self.own_record(key) else { continue };
             match parcels.last_mut().filter(|_| record.len() <= room) {

@@ -14,7 +14,7 @@
 //!   arrive; `backlog`: fetching many changes of one owner
 //! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
 //!   theirs
-//! - `reports`: what the program is told about members and instances
+//! - `reports`: what the program is told about members and instances; `imports`: and about those of sources
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
 //! - `measurement`: round trips and loss, measured on request
 
@@ -30,6 +30,9 @@ pub mod exchange;
 mod forget;
 mod gossip;
 mod identity;
+mod imports;
+#[cfg(test)]
+mod imports_tests;
 mod joining;
 #[cfg(test)]
 mod limit_tests;
@@ -95,6 +98,8 @@ use gossip::Gossip;
 pub use gossip::LEAVE_MESSAGES_MAX;
 use identity::Identity;
 pub use identity::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
+pub use imports::ABANDONED_IMPORTS_KEPT;
+use imports::Imports;
 use joining::{Joining, KnownMembers};
 use limits::InputLimits;
 pub use limits::{CHANGES_AT_ONCE, CHANGES_PER_SECOND, HELLOS_PER_SECOND, REFUSALS_PER_SECOND};
@@ -102,7 +107,7 @@ use measurement::Measurement;
 pub use measurement::{MEASURE_FOR_MAX, MEASURE_PROBES_PER_SECOND, MEASURED_MEMBERS_MAX, ProbeSeries};
 use open_requests::OpenRequests;
 use own_records::OwnRecords;
-pub use own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND};
+pub use own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND, RESERVED_FOR_OWN_INSTANCES};
 use own_status::OwnStatus;
 use partition::SuspectedPartition;
 pub use partition::{PAIR_HOLD, PARTITION_HOLD};
@@ -190,6 +195,7 @@ pub struct Node {
 
     reports: Reports,
     restarts: AwaitedRestarts,
+    imports: Imports,
 }
 
 impl Node {
@@ -239,6 +245,7 @@ impl Node {
             canaries: Canaries::default(),
             reports: Reports::new(),
             restarts: AwaitedRestarts::default(),
+            imports: Imports::default(),
         }
     }
 
@@ -312,6 +319,7 @@ impl Node {
             Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out),
             Input::SetTags(tags) => self.set_tags(now, tags, out),
             Input::SetRestart(phase) => self.set_restart(now, phase, out),
+            Input::State(statement) => self.state(now, &statement, out),
             Input::Measure(members, lasts) => self.begin_measurement(now, &members, lasts),
         };
         self.finish_input(now, out);

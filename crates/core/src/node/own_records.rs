@@ -3,20 +3,27 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use bytes::Bytes;
+
 use super::Node;
 use crate::effect::{InputError, Outbox, Warning};
 use crate::membership::Peer;
 use crate::rate_limit::TokenBucket;
 use crate::records::batch::BULK_MIN;
 use crate::records::table::{MergeResult, RECORDS_MAX, RECORDS_PER_OWNER_MAX};
-use crate::records::{Instance, Key, MemberRecord, MemberTags, RestartPhase, Version};
+use crate::records::{Instance, Key, MemberRecord, MemberTags, RestartPhase, Statement, Version};
 use crate::time::Time;
-use crate::wire::{OWN_VERSION_MAX, Proof, Record, RecordBody, WireError, encode_instance, encode_member};
+use crate::wire::{
+    OWN_VERSION_MAX, Proof, Record, RecordBody, WireError, encode_instance, encode_member, encode_statement,
+};
 
 /// Rate limit, per second, on the changes that a member makes to its own records.
 pub const OWN_CHANGES_PER_SECOND: u32 = 1_000;
 /// Burst size of the rate limit [`OWN_CHANGES_PER_SECOND`].
 pub const OWN_CHANGES_AT_ONCE: u32 = 20_000;
+
+/// Imports leave this many records, and this many changes of a burst, to the member's own instances.
+pub const RESERVED_FOR_OWN_INSTANCES: u32 = 2_000;
 
 /// The latest version of this member's own records, the rate limit on changes, and what it says of itself.
 #[derive(Debug)]
@@ -70,24 +77,41 @@ impl Node {
             // An instance without an id would replace the member's own record, on which all its other records depend.
             return Err(InputError::NotAccepted("an instance without an id"));
         }
-        if self.is_draining() && !self.has_left {
-            return Err(InputError::Draining);
-        }
-        self.check_may_change(now)?;
+        let key = match &instance.origin {
+            Some(origin) => Key::of_import(&origin.source, &instance.service, &origin.node, &instance.id),
+            None if self.is_draining() && !self.has_left => return Err(InputError::Draining),
+            None => instance.id.clone(),
+        };
+        self.check_may_change(now, &key)?;
         let bytes = encode_instance(instance).map_err(|error| match error {
             WireError::TooLarge { bytes, limit, .. } => InputError::RecordTooLarge { bytes, limit },
             _ => InputError::Malformed("instance"),
         })?;
-        let is_new = self.table.version(self.owner(), &instance.id) == 0;
+        self.put_record(now, key, bytes, out)
+    }
+
+    pub(super) fn state(&mut self, now: Time, statement: &Statement, out: &mut Outbox) -> Result<(), InputError> {
+        // A statement may use the reserve: the lost link of an importer that is full must be known too.
+        self.check_may_change(now, &Key::member())?;
+        let bytes = encode_statement(statement).map_err(|_| InputError::Malformed("statement"))?;
+        self.put_record(now, Key::of_statement(statement), bytes, out)
+    }
+
+    fn put_record(&mut self, now: Time, key: Key, bytes: Bytes, out: &mut Outbox) -> Result<(), InputError> {
+        let is_new = self.table.version(self.owner(), &key) == 0;
+        let live = self.table.live_count(self.config.id);
+        let with_imports_max = RECORDS_PER_OWNER_MAX - RESERVED_FOR_OWN_INSTANCES as usize;
+        if is_new && key.imported_from().is_some() && live >= with_imports_max {
+            return Err(InputError::TooManyRecords { count: live + 1, limit: with_imports_max });
+        }
         if is_new && !self.table.make_room(self.config.id) {
-            let live = self.table.live_count(self.config.id);
             let (count, limit) = match live {
                 RECORDS_PER_OWNER_MAX.. => (live + 1, RECORDS_PER_OWNER_MAX),
                 _ => (RECORDS_MAX + 1, RECORDS_MAX),
             };
             return Err(InputError::TooManyRecords { count, limit });
         }
-        self.publish_change(now, instance.id.clone(), RecordBody::Live(bytes), out);
+        self.publish_change(now, key, RecordBody::Live(bytes), out);
         self.flush(now, out);
         Ok(())
     }
@@ -96,7 +120,7 @@ impl Node {
         if key.is_member() || self.table.content(self.config.id, key).is_none() {
             return Err(InputError::UnknownInstance(key.clone()));
         }
-        self.check_may_change(now)?;
+        self.check_may_change(now, key)?;
         self.publish_change(now, key.clone(), RecordBody::Gone, out);
         self.flush(now, out);
         Ok(())
@@ -111,7 +135,7 @@ impl Node {
         if tags == self.own_records.tags && !self.has_left {
             return Ok(());
         }
-        self.check_may_change(now)?;
+        self.check_may_change(now, &Key::member())?;
         self.own_records.tags = tags;
         self.publish_self(now, false, out);
         self.flush(now, out);
@@ -128,9 +152,12 @@ impl Node {
         Ok(())
     }
 
-    fn check_may_change(&mut self, now: Time) -> Result<(), InputError> {
+    fn check_may_change(&mut self, now: Time, key: &Key) -> Result<(), InputError> {
         if self.has_left {
             return Err(InputError::HasLeft);
+        }
+        if key.is_of_source() && !self.own_records.change_limit.has_more_than(now, RESERVED_FOR_OWN_INSTANCES) {
+            return Err(InputError::TooManyChanges { limit: OWN_CHANGES_PER_SECOND });
         }
         if !self.own_records.change_limit.take(now) {
             self.counters.own_changes_limited += 1;
@@ -210,6 +237,7 @@ impl Node {
         let (version, superseded) = self.own_records.next_version(&key);
         let record = Record { owner: self.owner(), key, version, superseded, body, proof: Proof::default() };
         let merge = self.table.merge(&record, now);
+        self.imports.note_record(record.owner.id, &record.key);
         debug_assert!(matches!(merge, MergeResult::New { .. }), "room was made, and the version is the next");
         (record, merge)
     }

@@ -147,7 +147,7 @@ impl Node {
     }
 
     /// The content of a member's own record, if it is known.
-    fn member_record(&self, id: NodeId) -> Option<Arc<MemberRecord>> {
+    pub(super) fn member_record(&self, id: NodeId) -> Option<Arc<MemberRecord>> {
         match self.table.content(id, &Key::member())? {
             RecordContent::Member(record) => Some(record),
             RecordContent::Instance(_) | RecordContent::Unknown => None,
@@ -258,6 +258,7 @@ impl Node {
     }
 
     fn report_deleted(&mut self, owner: NodeId, held: &Arc<StoredRecord>, reason: GoneReason, out: &Outbox) {
+        self.imports.note_record(owner, &held.key);
         if let Some(instance) = held.instance().filter(|_| !self.reports.take_unreported(owner, &held.key)) {
             self.reports.add(Report::Down { owner, instance, reason }, out);
         }

@@ -1,6 +1,8 @@
 //! An instance of a service, as its member registers and publishes it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -9,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::endpoint::{Endpoint, Host};
 use super::instance_error::{InstanceError, check_count, check_name, check_text, truncated};
 use super::instance_status::InstanceStatus;
-use super::{Key, limits};
+use super::{Key, Origin, limits};
 
 /// One instance of a service. Only the service name and the address are required. An instance that was read from a file
 /// is not validated yet, see [`Instance::check`].
@@ -28,7 +30,7 @@ use super::{Key, limits};
 /// # Ok(())
 /// # }
 /// ```
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Instance {
     /// The name of the service.
@@ -76,6 +78,37 @@ pub struct Instance {
     /// The time of the registration in milliseconds since the Unix epoch, by the owner's clock; set by `register`.
     #[serde(default)]
     pub registered_at: u64,
+    /// Where the instance was imported from; `None` if a member of this cluster has registered it. `register` ignores
+    /// this, and serde neither writes nor reads it.
+    #[serde(skip)]
+    pub origin: Option<Arc<Origin>>,
+}
+
+/// Leaves out an origin that is not set: recordings of releases contain a hash of this text.
+impl fmt::Debug for Instance {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut fields = f.debug_struct("Instance");
+        fields.field("service", &self.service).field("id", &self.id).field("address", &self.address);
+        fields.field("version", &self.version).field("ports", &self.ports).field("addresses", &self.addresses);
+        fields.field("tags", &self.tags).field("meta", &self.meta).field("weight", &self.weight);
+        fields.field("group", &self.group).field("namespace", &self.namespace).field("zone", &self.zone);
+        fields.field("protocol", &self.protocol).field("status", &self.status);
+        fields.field("registered_at", &self.registered_at);
+        if let Some(origin) = &self.origin {
+            fields.field("origin", origin);
+        }
+        fields.finish()
+    }
+}
+
+/// Leaves out an origin that is not set, so that simulated runs keep their hashes.
+impl Hash for Instance {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.service, &self.id, &self.address, &self.version, &self.ports, &self.addresses).hash(state);
+        (&self.tags, &self.meta, self.weight, &self.group, &self.namespace, &self.zone).hash(state);
+        (&self.protocol, &self.status, self.registered_at).hash(state);
+        self.origin.iter().for_each(|origin| origin.hash(state));
+    }
 }
 
 impl Instance {
@@ -112,6 +145,7 @@ impl Instance {
             protocol: None,
             status: InstanceStatus::default(),
             registered_at: 0,
+            origin: None,
         };
         instance.check()?;
         Ok(instance)
@@ -125,13 +159,14 @@ impl Instance {
         Self::new(service, Endpoint { host: Host::WILDCARD, port })
     }
 
-    /// The instance as the member with the address `member` publishes it: without wildcards.
+    /// The instance as the member with the address `member` publishes it: as its own, and without wildcards.
     #[doc(hidden)]
     #[must_use]
     pub fn published_at(mut self, member: IpAddr) -> Self {
         for address in self.addresses.values_mut().chain([&mut self.address]) {
             *address = address.published_at(member);
         }
+        self.origin = None;
         self
     }
 

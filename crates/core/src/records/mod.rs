@@ -12,9 +12,11 @@ pub mod interner;
 mod known_versions;
 pub mod limits;
 mod member_tags;
+mod origin;
 mod owner_records;
 mod owners;
 pub mod rumors;
+mod source_key;
 pub(crate) mod stored;
 pub mod table;
 
@@ -30,6 +32,7 @@ pub use instance_error::{InstanceError, check_name};
 pub use instance_set::InstanceSet;
 pub use instance_status::InstanceStatus;
 pub use member_tags::{MemberTags, TagError};
+pub use origin::{Origin, SourceKind, SourceLink, SourceState, Statement};
 pub use stored::PackedInstance;
 
 use crate::membership::{Generation, NodeId};

@@ -2,9 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::records::{Instance, InstanceStatus, Key, RecordContent, Version};
+use crate::membership::NodeId;
+use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Version};
 use crate::time::Time;
-use crate::wire::{InstanceNames, Proof, Record, decode_content, instance_names};
+use crate::wire::{
+    InstanceNames, Proof, Record, content_hash, decode_content, instance_names, is_import, with_stale_mark,
+};
 
 /// One version of a record. It never changes.
 #[derive(Debug)]
@@ -98,14 +101,28 @@ impl StoredRecord {
         }
     }
 
-    /// The instance in this record; `None` for any other record.
+    /// The instance in this record; `None` for any other record, also for an import.
     pub(crate) fn instance(self: &Arc<Self>) -> Option<PackedInstance> {
-        self.health().map(|_| PackedInstance(Arc::clone(self)))
+        self.health().filter(|_| !self.key.is_of_source()).map(|_| PackedInstance(Arc::clone(self)))
+    }
+
+    /// The import in this record, under its own id, and the id of its stand-in. Both are the same at every importer.
+    pub(crate) fn import(&self) -> Option<(NodeId, PackedInstance)> {
+        let (StoredBody::Live { bytes, .. }, RecordContent::Instance(instance)) = (&self.body, self.content()?) else {
+            return None;
+        };
+        let Origin { source, node, .. } = &**instance.origin.as_ref()?;
+        if Key::of_import(source, &instance.service, node, &instance.id) != self.key {
+            return None;
+        }
+        // The service is a part of it, because a view tells the instances of one member apart by their ids alone.
+        let stand_in = NodeId(content_hash(format!("{source}\0{node}\0{}", instance.service).as_bytes()));
+        Some((stand_in, PackedInstance::of_bytes(instance.id.clone(), bytes.clone(), PackedHealth::of(&instance))))
     }
 
     /// The names of the instance in this record, if it accepts new work.
     pub(crate) fn serves(&self) -> Option<InstanceNames<'_>> {
-        self.status().filter(|status| status.is_serving()).and_then(|_| self.names())
+        self.status().filter(|status| status.is_serving() && !self.key.is_of_source()).and_then(|_| self.names())
     }
 
     fn names(&self) -> Option<InstanceNames<'_>> {
@@ -149,6 +166,24 @@ impl StoredRecord {
 pub struct PackedInstance(Arc<StoredRecord>);
 
 impl PackedInstance {
+    fn of_bytes(key: Key, bytes: Box<[u8]>, health: PackedHealth) -> Self {
+        let body = StoredBody::Live { bytes, content: StoredContent::Packed(health), share: 0 };
+        Self(Arc::new(StoredRecord { key, version: 0, superseded: 0, body, proof: Proof::default() }))
+    }
+
+    /// This import, with the mark of a source that is stale since then.
+    pub(crate) fn marked(&self, stale_since: Option<u64>) -> Self {
+        let (Some(since), Some(bytes), Some(health)) = (stale_since, self.0.packed_bytes(), self.0.health()) else {
+            return self.clone();
+        };
+        Self::of_bytes(self.id().clone(), with_stale_mark(bytes, since).into(), health)
+    }
+
+    /// Where the instance was imported from. Only an import is decoded for that.
+    pub fn origin(&self) -> Option<Arc<Origin>> {
+        self.0.packed_bytes().is_none_or(is_import).then(|| self.unpack().origin.clone()).flatten()
+    }
+
     /// Decodes the instance, anew at each call.
     pub fn unpack(&self) -> Arc<Instance> {
         match self.0.content() {

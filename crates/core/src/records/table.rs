@@ -159,6 +159,11 @@ impl RecordTable {
         self.owners.get(id)?.entry(key)?.content()
     }
 
+    /// The import in one live record, with the id of its stand-in.
+    pub(crate) fn import(&self, id: NodeId, key: &Key) -> Option<(NodeId, PackedInstance)> {
+        self.owners.get(id)?.entry(key)?.import()
+    }
+
     /// The stored copy of a record's key. Callers share it instead of keeping their own copy.
     pub(crate) fn key(&self, id: NodeId, key: &Key) -> Option<&Key> {
         Some(&self.owners.get(id)?.entry(key)?.key)

@@ -10,6 +10,7 @@ use super::directory::ServiceSlot;
 use super::lists::{InstanceKey, ListEntry as _, Lists};
 use super::packed_entry::PackedEntry;
 use super::snapshot::{KeepReason, Service, ServiceInstance};
+use super::stand_in::stand_in;
 use crate::membership::{Member, NodeId};
 use crate::records::PackedInstance;
 use crate::time::Time;
@@ -183,9 +184,10 @@ impl ServiceEntries {
 
     fn apply_changes(&mut self, members: &BTreeMap<NodeId, Arc<Member>>, now: Time) {
         for (place, entry) in std::mem::take(&mut self.changed) {
-            let mut offered = entry
-                .zip(members.get(&place.1))
-                .map(|(entry, member)| PackedEntry::new(entry.instance, Arc::clone(member), entry.is_present));
+            let mut offered = entry.and_then(|entry| {
+                let member = members.get(&place.1).cloned().or_else(|| stand_in(place.1, &entry.instance))?;
+                Some(PackedEntry::new(entry.instance, member, entry.is_present))
+            });
             let its_part = offered.as_ref().map(|offered| self.part_for(&offered.instance));
             let mut unpacked = None;
             for (index, part) in self.parts.iter_mut().enumerate() {

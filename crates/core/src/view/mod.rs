@@ -6,19 +6,23 @@
 
 mod directory;
 mod entries;
+mod failover;
 mod lists;
 mod owned;
 mod packed_entry;
 mod reader;
+mod regions;
 pub mod scope;
 mod selections;
 pub mod self_preservation;
 mod snapshot;
 pub mod sorted;
+mod stand_in;
 mod status;
 mod writer;
 
 pub use directory::{ServiceSlot, SlotListener};
+pub use failover::FAILOVER_RETURN_AFTER;
 pub use lists::Instances;
 pub use packed_entry::PackedEntry;
 pub use reader::{LookupError, Members, ViewReader};

@@ -1,19 +1,22 @@
 //! Readers of a view: they look services up without a lock and without waiting.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use arc_swap::{ArcSwap, ArcSwapOption};
+use arc_swap::{ArcSwap, ArcSwapOption, Guard};
 
-use super::directory::{ServiceDirectory, ServiceSlot};
+use super::directory::{DirectoryShard, ServiceDirectory, ServiceSlot};
+use super::failover::FailoverDirectory;
 use super::selections::{CallCounters, Chooser, Choosers, SelectionCounts};
 use super::snapshot::Service;
 use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;
 use crate::membership::{Member, NodeId};
-use crate::view::scope::LookupScope;
+use crate::sources::SourceStatus;
+use crate::view::scope::{LookupRegion, LookupScope};
 use crate::view::sorted::Sorted;
 
 /// Every known member, sorted by name, then by id.
@@ -69,6 +72,11 @@ pub(super) struct SharedView {
     pub(super) partition: ArcSwapOption<Partition>,
     pub(super) directory: ServiceDirectory,
     pub(super) members: ArcSwap<Members>,
+    /// The views of other regions. Only their directories are used.
+    pub(super) regions: ArcSwap<BTreeMap<Arc<str>, Arc<Self>>>,
+    pub(super) failover: OnceLock<FailoverDirectory>,
+    pub(super) sources: ArcSwap<Vec<SourceStatus>>,
+    pub(super) datacenters: ArcSwap<Vec<Arc<str>>>,
     /// Incremented after each publication. Caches of the whole view compare it to see whether they are current.
     pub(super) published: AtomicU64,
     choosers: Choosers,
@@ -83,6 +91,10 @@ impl SharedView {
             partition: ArcSwapOption::empty(),
             directory: ServiceDirectory::new(),
             members: ArcSwap::default(),
+            regions: ArcSwap::default(),
+            failover: OnceLock::new(),
+            sources: ArcSwap::default(),
+            datacenters: ArcSwap::default(),
             published: AtomicU64::new(0),
             choosers: Choosers::default(),
             call_counters: CallCounters::default(),
@@ -167,16 +179,34 @@ impl ViewReader {
         if phase == STOPPED {
             return Err(self.stop_reason().map_or(LookupError::NotReady, LookupError::Stopped));
         }
-        let directory = self.shared.directory.shard(name);
-        let Some(slot) = directory.get(name) else {
+        let shard = self.shard(name);
+        let Some(slot) = shard.as_ref().and_then(|shard| shard.get(name)) else {
             return Err(self.lookup_error(phase, || LookupError::UnknownService { name: name.to_owned() }));
         };
         let service = slot.load();
         // The usual case: all instances name the namespace and the group of this reader's scope.
-        if *service.scope() == self.scope && !service.healthy().is_empty() {
+        if service.scope().names() == self.scope.names() && !service.healthy().is_empty() {
             return Ok(give(&service));
         }
         self.find_within(&service, phase, give)
+    }
+
+    /// The shard of this reader's region that has the service, if it is known. `None` if the region is not known.
+    #[inline]
+    fn shard(&self, name: &str) -> Option<Guard<Arc<DirectoryShard>>> {
+        match self.scope.lookup_region() {
+            LookupRegion::Home => Some(self.shared.directory.shard(name)),
+            _ => self.with_directory(|directory| directory.shard(name)),
+        }
+    }
+
+    #[inline(never)]
+    fn with_directory<R>(&self, read: impl FnOnce(&ServiceDirectory) -> R) -> Option<R> {
+        match (self.scope.lookup_region(), self.shared.failover.get()) {
+            (LookupRegion::Named(name), _) => self.shared.regions.load().get(name).map(|view| read(&view.directory)),
+            (LookupRegion::Failover, Some(failover)) => Some(read(&failover.services)),
+            (LookupRegion::Home | LookupRegion::Failover, _) => Some(read(&self.shared.directory)),
+        }
     }
 
     /// Looks only at the instances in this reader's scope. Not inlined, because that would slow [`find`](Self::find)
@@ -265,10 +295,10 @@ impl ViewReader {
         slot.load().detached().within(&self.scope).map(Cow::into_owned)
     }
 
-    /// The slot that receives new snapshots of the service, regardless of scope. Once no instance is known any more,
+    /// The slot that receives new snapshots of the service, in all namespaces and groups. Once no instance is known,
     /// the slot keeps a last, empty snapshot, and later snapshots go to a new slot.
     pub fn slot(&self, name: &str) -> Option<Arc<ServiceSlot>> {
-        self.shared.directory.shard(name).get(name).map(Arc::clone)
+        self.shard(name)?.get(name).map(Arc::clone)
     }
 
     /// The number of publications so far. Read it before the view: then the view is at least as new as this number.
@@ -306,9 +336,11 @@ impl ViewReader {
     /// different moments. As with [`peek`](Self::peek), the services stay packed.
     pub fn services(&self) -> Vec<Arc<Service>> {
         let mut all = Vec::new();
-        for shard in self.shared.directory.shards() {
-            all.extend(shard.values().filter_map(|slot| self.peek_at(slot)));
-        }
+        self.with_directory(|directory| {
+            for shard in directory.shards() {
+                all.extend(shard.values().filter_map(|slot| self.peek_at(slot)));
+            }
+        });
         all.sort_by(|a, b| a.name().cmp(b.name()));
         all
     }
@@ -316,6 +348,27 @@ impl ViewReader {
     /// Every known member, sorted by name, then by id. Members that are down stay listed until they are forgotten.
     pub fn members(&self) -> Arc<Members> {
         self.shared.members.load_full()
+    }
+
+    /// The sources that members of the cluster import, sorted by name: other regions, Kubernetes, other registries.
+    pub fn sources(&self) -> Arc<Vec<SourceStatus>> {
+        self.shared.sources.load_full()
+    }
+
+    /// Whether the instances of this other region are known. The name is in lower case.
+    pub fn knows_region(&self, name: &str) -> bool {
+        self.shared.regions.load().contains_key(name)
+    }
+
+    /// The other regions in the order in which this member [fails over](LookupScope::failover) to them.
+    pub fn failover_order(&self) -> &[Arc<str>] {
+        self.shared.failover.get().map_or(&[], |failover| &failover.order)
+    }
+
+    /// The data centres that agents of this cluster have stated, sorted. There should be one at most.
+    #[doc(hidden)]
+    pub fn stated_datacenters(&self) -> Arc<Vec<Arc<str>>> {
+        self.shared.datacenters.load_full()
     }
 
     /// Whether the member is joining, ready or stopped.

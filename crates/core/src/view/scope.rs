@@ -1,4 +1,4 @@
-//! Lookup scopes: the namespace and the group in which a lookup searches. All interfaces that return instances use the
+//! Lookup scopes: the region, namespace and group in which a lookup searches. All interfaces that return instances use the
 //! same rule.
 
 use std::sync::Arc;
@@ -11,6 +11,9 @@ use crate::records::{Instance, PackedInstance};
 /// test environment, or instances reserved for important callers, by accident. A name selects only that namespace or
 /// group, and [`ANY`](Self::ANY) selects all of them.
 ///
+/// A lookup stays in the member's own cluster, unless the scope names another [`region`](Self::region) or allows
+/// [`failover`](Self::failover).
+///
 /// ```
 /// use tidings_core::view::scope::LookupScope;
 ///
@@ -22,7 +25,24 @@ use crate::records::{Instance, PackedInstance};
 pub struct LookupScope {
     namespace: Wanted,
     group: Wanted,
+    region: LookupRegion,
 }
+
+/// The region in which a lookup searches.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+#[non_exhaustive]
+pub enum LookupRegion {
+    /// The member's own cluster.
+    #[default]
+    Home,
+    /// Another region, by its name in lower case.
+    Named(Arc<str>),
+    /// The first region in the member's failover order that has a healthy instance, beginning with its own.
+    Failover,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ScopeNames<'s>(&'s Wanted, &'s Wanted);
 
 /// Which namespaces, or which groups, a scope includes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
@@ -65,12 +85,12 @@ impl LookupScope {
 
     /// A scope that contains only instances without a namespace and without a group.
     pub const fn new() -> Self {
-        Self { namespace: Wanted::Unnamed, group: Wanted::Unnamed }
+        Self { namespace: Wanted::Unnamed, group: Wanted::Unnamed, region: LookupRegion::Home }
     }
 
     /// A scope that contains all instances.
     pub const fn all() -> Self {
-        Self { namespace: Wanted::Any, group: Wanted::Any }
+        Self { namespace: Wanted::Any, group: Wanted::Any, region: LookupRegion::Home }
     }
 
     /// The scope for names from a request, a command line or a template. `None` and an empty text mean no name.
@@ -84,12 +104,49 @@ impl LookupScope {
     pub fn namespace(self, name: impl Into<Arc<str>>) -> Self {
         let namespace = Wanted::of(name.into());
         let group = if namespace == Wanted::Any { self.group.or(&Wanted::Any) } else { self.group };
-        Self { namespace, group }
+        Self { namespace, group, ..self }
     }
 
-    /// Takes the namespace and the group from `default`, where this scope has none.
+    /// Takes the region, the namespace and the group from `default`, where this scope has none.
     pub fn or(self, default: &Self) -> Self {
-        Self { namespace: self.namespace.or(&default.namespace), group: self.group.or(&default.group) }
+        let region = if self.region == LookupRegion::Home { default.region.clone() } else { self.region };
+        Self { namespace: self.namespace.or(&default.namespace), group: self.group.or(&default.group), region }
+    }
+
+    /// Selects the instances that gateways import from this other region, and no others. Case does not matter.
+    #[must_use]
+    pub fn region(self, name: &str) -> Self {
+        self.in_region(LookupRegion::Named(name.to_ascii_lowercase().into()))
+    }
+
+    /// Selects the member's own cluster while it has a healthy instance of the service, and otherwise the first region
+    /// in the member's failover order that has one. Stale regions come last. Calls return to an earlier region when it
+    /// has been healthy for five seconds.
+    #[must_use]
+    pub fn failover(self) -> Self {
+        self.in_region(LookupRegion::Failover)
+    }
+
+    /// The same namespace and group in this region.
+    #[must_use]
+    pub fn in_region(self, region: LookupRegion) -> Self {
+        Self { region, ..self }
+    }
+
+    /// The region in which lookups search.
+    pub const fn lookup_region(&self) -> &LookupRegion {
+        &self.region
+    }
+
+    /// All namespaces and groups of the same region.
+    #[must_use]
+    pub fn whole_region(&self) -> Self {
+        Self::all().in_region(self.region.clone())
+    }
+
+    /// The namespace and the group. Snapshots do not know their region, so they are compared by these.
+    pub(crate) const fn names(&self) -> ScopeNames<'_> {
+        ScopeNames(&self.namespace, &self.group)
     }
 
     /// Selects this group.
@@ -106,7 +163,7 @@ impl LookupScope {
     /// The scope of all instances that have the same namespace and the same group as this one.
     pub(crate) fn of_instance(instance: &PackedInstance) -> Self {
         let names = instance.names();
-        Self { namespace: Wanted::of_instance(names.namespace), group: Wanted::of_instance(names.group) }
+        Self { namespace: Wanted::of_instance(names.namespace), group: Wanted::of_instance(names.group), ..Self::new() }
     }
 
     /// Whether the scope contains the instance.

@@ -19,7 +19,7 @@ use crate::view::sorted::Sorted;
 pub struct ServiceInstance {
     /// The instance, as its owner last published it.
     pub instance: Arc<Instance>,
-    /// The member that registered the instance.
+    /// The member that registered the instance. For an import this is a stand-in with the name of its node.
     pub member: Arc<Member>,
     /// Whether the instance is still registered. This is `false` while its member is down. The instance then stays in
     /// the list as a last known good one.
@@ -280,11 +280,11 @@ impl Service {
         if self.is_empty() {
             return None;
         }
-        if self.scope == *scope || scope.is_all() {
+        if self.scope.names() == scope.names() || scope.is_all() {
             return Some(Cow::Borrowed(self));
         }
         if scope.is_exact() {
-            let found = self.parts.binary_search_by(|part| part.scope.cmp(scope));
+            let found = self.parts.binary_search_by(|part| part.scope.names().cmp(&scope.names()));
             return found.ok().map(|index| Cow::Borrowed(&self.parts[index]));
         }
         let is_meant = |part: &&Arc<Self>| scope.takes(part.namespace(), part.group());

@@ -4,15 +4,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use super::directory::{EditedShards, ServiceSlot};
+use super::directory::{EditedShards, ServiceDirectory, ServiceSlot};
 use super::entries::{InstanceEntry, ServiceEntries};
+use super::failover::FailoverDirectory;
 use super::owned::OwnedInstances;
 use super::reader::{Members, SharedView, ViewReader};
+use super::regions::Regions;
+use super::scope::LookupRegion;
 use super::snapshot::{KeepReason, Service};
 use super::status::StopReason;
 use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{Member, NodeId};
 use crate::records::{Key, PackedInstance};
+use crate::sources::ImportChanges;
 use crate::time::Time;
 use crate::view::sorted::Sorted;
 
@@ -39,6 +43,7 @@ pub struct View {
     mass_drops: u64,
     /// Why all instances whose owner does not answer are kept; `None` if self-preservation decides for each service.
     keep_reason: Option<KeepReason>,
+    regions: Regions,
 }
 
 impl Default for View {
@@ -63,12 +68,20 @@ impl View {
             preserved: 0,
             mass_drops: 0,
             keep_reason: None,
+            regions: Regions::default(),
         }
     }
 
     /// Keeps the last known good instances of every service that is published from now on, for this reason.
     pub fn keep_all(&mut self, why: KeepReason) {
         self.keep_reason = Some(why);
+    }
+
+    /// Sets the other regions to which lookups can fail over. Call it once, before the first event.
+    pub fn fail_over_to(&mut self, order: Vec<Arc<str>>) {
+        if !order.is_empty() {
+            self.shared.failover.get_or_init(|| FailoverDirectory { order, services: ServiceDirectory::new() });
+        }
     }
 
     /// Sets the current time, which never goes back. Self-preservation uses it to tell instances that vanish together
@@ -137,6 +150,32 @@ impl View {
         }
     }
 
+    /// Applies the changes of imports. Readers see them after the next [`publish`](Self::publish).
+    pub fn apply_imports(&mut self, changes: &ImportChanges) {
+        changes.local.iter().for_each(|report| self.apply_report(report));
+        changes.abroad.iter().for_each(|(region, report)| self.regions.apply(region, report));
+        changes.sources.iter().for_each(|sources| self.regions.set_sources(sources));
+        changes.datacenters.iter().for_each(|names| self.shared.datacenters.store(Arc::new(names.clone())));
+    }
+
+    /// Whether calls return from a failover at the next [`publish`](Self::publish), once the time is set to `now`.
+    pub fn has_due_returns(&self, now: Time) -> bool {
+        self.regions.has_due_returns(now)
+    }
+
+    /// The services that the last [`publish`](Self::publish) has changed in other regions, and for failover.
+    pub fn take_published_abroad(&mut self) -> Vec<(LookupRegion, Arc<Service>)> {
+        self.regions.take_published()
+    }
+
+    pub(super) fn has_changes(&self) -> bool {
+        !self.changed.is_empty()
+    }
+
+    pub(super) fn shared(&self) -> Arc<SharedView> {
+        Arc::clone(&self.shared)
+    }
+
     /// Makes all applied events visible to readers. Returns the services that changed, as they are now.
     pub fn publish(&mut self) -> Vec<Arc<Service>> {
         if std::mem::take(&mut self.members_changed) {
@@ -147,8 +186,9 @@ impl View {
         }
         let mut edited = EditedShards::default();
         let changed = std::mem::take(&mut self.changed);
-        let now = changed.into_iter().map(|name| self.publish_service(name, &mut edited)).collect();
+        let now: Vec<_> = changed.into_iter().map(|name| self.publish_service(name, &mut edited)).collect();
         self.shared.directory.store(edited);
+        self.regions.publish(&self.shared, &now, self.now);
         self.shared.published.fetch_add(1, Ordering::Release);
         now
     }

@@ -269,6 +269,8 @@ fn the_keyring_of_version_1_is_these_bytes() {
 
 #[test]
 fn the_records_of_version_1_are_these_bytes() {
+    use crate::records::{Origin, SourceKind, SourceLink, SourceState, Statement};
+
     let at = |host, port| Endpoint { host, port };
     let text = |text: &str| -> Arc<str> { Arc::from(text) };
     let instance = Instance {
@@ -287,6 +289,7 @@ fn the_records_of_version_1_are_these_bytes() {
         protocol: Some(text("h2")),
         status: InstanceStatus::Maintenance(text("disk")),
         registered_at: 1_700_000_000_000,
+        origin: None,
     };
     let statuses =
         [InstanceStatus::Starting, InstanceStatus::Warning, InstanceStatus::Critical, InstanceStatus::Draining];
@@ -328,6 +331,20 @@ fn the_records_of_version_1_are_these_bytes() {
         let bytes = encode_member(&member).unwrap();
         vectors.note(what, &bytes);
         assert_eq!(decode_content(&Key::member(), &bytes), Ok(RecordContent::Member(Arc::new(member))));
+    }
+    let origin = Origin { source: text("us"), kind: SourceKind::Region, node: text("n"), stale_since: None };
+    let mut import = Instance::new("web", at(Host::Name(text("h")), 80)).unwrap().with_id("web-1");
+    import.origin = Some(Arc::new(origin));
+    let bytes = encode_instance(&import).unwrap();
+    vectors.note("import", &bytes);
+    assert_eq!(decode_content(&Key::of_source("us"), &bytes), Ok(RecordContent::Instance(Arc::new(import))));
+    let link = SourceLink::Lost { since: 1_700_000_000_000 };
+    let source = SourceState { source: text("us"), kind: SourceKind::Region, link, problem: text("p") };
+    for (what, statement) in [("source", Statement::Source(source)), ("datacenter", Statement::Datacenter(text("eu")))]
+    {
+        let bytes = encode_statement(&statement).unwrap();
+        vectors.note(what, &bytes);
+        assert_eq!(decode_statement(&bytes), Ok(statement));
     }
     vectors.check("records.txt", include_str!("golden/records.txt"));
 }

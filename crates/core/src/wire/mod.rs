@@ -26,6 +26,7 @@ mod record;
 mod record_content;
 mod recording;
 mod section;
+mod statement;
 mod story;
 mod swim;
 
@@ -52,13 +53,14 @@ pub use quote::{DatagramQuote, QUOTE_BYTES};
 pub(crate) use record::VERSION_MAX;
 pub(crate) use record::{BodyRef, OWN_VERSION_MAX, content_hash};
 pub use record::{PROOF_BYTES_MAX, Proof, Record, RecordBody};
-pub(crate) use record_content::{InstanceNames, instance_names};
+pub(crate) use record_content::{InstanceNames, instance_names, is_import, with_stale_mark};
 pub use record_content::{decode_content, encode_instance, encode_member};
 pub(crate) use recording::{
     FrameDecoder, RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, decode_recorded,
     encode_recorded, recorded_head,
 };
 pub(crate) use section::{CanaryMessage, DatagramRefusal, Fingerprints, Hello, RefusalReason, Section, Sections};
+pub(crate) use statement::{decode_statement, encode_statement};
 pub use story::{Story, StoryStep, StorySubject};
 pub(crate) use swim::{SwimCodec, SwimId, SwimMessage};
 

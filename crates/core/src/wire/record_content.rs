@@ -13,21 +13,28 @@ use super::{WireError, put, split, take, take_all};
 use crate::membership::Generation;
 use crate::records::limits::RECORD_BYTES_MAX;
 use crate::records::{
-    Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, MemberTags, RecordContent, RestartPhase,
+    Endpoint, Host, Instance, InstanceStatus, Key, MemberRecord, MemberTags, Origin, RecordContent, RestartPhase,
 };
 
 const KIND_MEMBER: u8 = 1;
 const KIND_INSTANCE: u8 = 2;
+/// An instance with its origin. It is a kind of its own, so that members of f32790b do not take it for a local one.
+const KIND_IMPORT: u8 = 3;
+pub(super) const KIND_SOURCE: u8 = 4;
+pub(super) const KIND_DATACENTER: u8 = 5;
+
+/// The field that a member adds to its own copy of a stale import. It is never sent.
+const STALE_SINCE: u8 = 17;
 
 /// Encodes the content of a record: its kind, then tagged fields.
-struct FieldsWriter(Vec<u8>);
+pub(super) struct FieldsWriter(Vec<u8>);
 
 impl FieldsWriter {
-    fn new(kind: u8) -> Self {
+    pub(super) fn new(kind: u8) -> Self {
         Self(vec![kind])
     }
 
-    fn add<T: Serialize>(&mut self, tag: u8, value: &T) -> Result<(), WireError> {
+    pub(super) fn add<T: Serialize>(&mut self, tag: u8, value: &T) -> Result<(), WireError> {
         let mut bytes = Vec::new();
         put(&mut bytes, value)?;
         self.0.push(tag);
@@ -40,7 +47,7 @@ impl FieldsWriter {
         value.as_ref().map_or(Ok(()), |value| self.add(tag, value))
     }
 
-    fn finish(self) -> Result<Bytes, WireError> {
+    pub(super) fn finish(self) -> Result<Bytes, WireError> {
         let Self(fields) = self;
         #[cfg(test)]
         let fields = Self(fields).pretended()?.0;
@@ -61,7 +68,7 @@ impl FieldsWriter {
 }
 
 /// Splits the next field off the front of `bytes`; returns its tag and its value.
-fn next_field<'a>(bytes: &mut &'a [u8]) -> Result<(u8, &'a [u8]), WireError> {
+pub(super) fn next_field<'a>(bytes: &mut &'a [u8]) -> Result<(u8, &'a [u8]), WireError> {
     let tag = split(bytes, 1, "field tag")?[0];
     let len: u32 = take(bytes, "field length")?;
     Ok((tag, split(bytes, len as usize, "field")?))
@@ -111,7 +118,7 @@ pub(super) fn encode_any_instance(instance: &Instance) -> Result<Vec<u8>, WireEr
 }
 
 fn instance_fields(instance: &Instance) -> Result<FieldsWriter, WireError> {
-    let mut fields = FieldsWriter::new(KIND_INSTANCE);
+    let mut fields = FieldsWriter::new(if instance.origin.is_some() { KIND_IMPORT } else { KIND_INSTANCE });
     fields.add(1, &instance.service)?;
     fields.add(2, &WireEndpoint::from(&instance.address))?;
     fields.add(3, &instance.registered_at)?;
@@ -139,11 +146,27 @@ fn instance_fields(instance: &Instance) -> Result<FieldsWriter, WireError> {
     if instance.status != InstanceStatus::default() {
         fields.add(14, &status_parts(&instance.status))?;
     }
+    if let Some(origin) = &instance.origin {
+        fields.add(15, &(&origin.source, origin.kind, &origin.node))?;
+        fields.add(16, &instance.id)?;
+    }
     #[cfg(test)]
     if future_version::is_newer() && &*instance.service == future_version::NEW_KIND {
         fields.0[0] = future_version::KIND;
     }
     Ok(fields)
+}
+
+/// Whether this is the content of an import.
+pub(crate) fn is_import(content: &[u8]) -> bool {
+    content.first() == Some(&KIND_IMPORT)
+}
+
+/// The content of an import, with the time since which it is stale.
+pub(crate) fn with_stale_mark(content: &[u8], since: u64) -> Vec<u8> {
+    let mut fields = FieldsWriter(content.to_vec());
+    fields.add(STALE_SINCE, &since).expect("a number encodes");
+    fields.0
 }
 
 /// The default weight, which is left out when an instance is encoded.
@@ -210,7 +233,8 @@ pub fn decode_content(key: &Key, content: &[u8]) -> Result<RecordContent, WireEr
     match split(&mut rest, 1, "record kind")?[0] {
         KIND_MEMBER if key.is_member() => decode_member(rest).map(|m| RecordContent::Member(Arc::new(m))),
         KIND_INSTANCE if !key.is_member() => decode_instance(key, rest).map(|i| RecordContent::Instance(Arc::new(i))),
-        KIND_MEMBER | KIND_INSTANCE => Err(WireError::Invalid("record kind for its key")),
+        KIND_IMPORT if !key.is_member() => decode_import(key, rest).map(|i| RecordContent::Instance(Arc::new(i))),
+        KIND_MEMBER | KIND_INSTANCE | KIND_IMPORT => Err(WireError::Invalid("record kind for its key")),
         _ => Ok(RecordContent::Unknown),
     }
 }
@@ -219,6 +243,7 @@ pub fn decode_content(key: &Key, content: &[u8]) -> Result<RecordContent, WireEr
 pub(super) fn decode_any_instance(key: &Key, content: &[u8]) -> Result<Instance, WireError> {
     match content.split_first() {
         Some((&KIND_INSTANCE, rest)) => decode_instance(key, rest),
+        Some((&KIND_IMPORT, rest)) => decode_import(key, rest),
         _ => Err(WireError::Invalid("instance")),
     }
 }
@@ -274,6 +299,7 @@ fn decode_instance(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
         protocol: None,
         status: InstanceStatus::default(),
         registered_at: 0,
+        origin: None,
     };
     let mut has_address = false;
     while !rest.is_empty() {
@@ -306,6 +332,26 @@ fn decode_instance(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
         return Err(WireError::Invalid("instance without service or address"));
     }
     instance.check_hosts_and_scope().map_err(|_| WireError::Invalid("host, namespace or group"))?;
+    Ok(instance)
+}
+
+/// The record of an import has a key of its own, so the id is a field.
+fn decode_import(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
+    let mut instance = decode_instance(key, rest)?;
+    let (mut origin, mut stale_since) = (None, None);
+    while !rest.is_empty() {
+        match next_field(&mut rest)? {
+            (15, value) => origin = Some(take_all(value, "origin")?),
+            (16, value) if key.is_of_source() => instance.id = take_all(value, "id")?,
+            (STALE_SINCE, value) => stale_since = Some(take_all(value, "time of the last contact")?),
+            _ => {}
+        }
+    }
+    let (source, kind, node) = origin.ok_or(WireError::Invalid("import without an origin"))?;
+    if instance.id.is_member() || instance.id.is_of_source() {
+        return Err(WireError::Invalid("id of an import"));
+    }
+    instance.origin = Some(Arc::new(Origin { source, kind, node, stale_since }));
     Ok(instance)
 }
 

@@ -110,6 +110,8 @@ pub(crate) enum RecordedInput {
     Measure(Vec<NodeId>, u64),
     ForceForget(NodeId),
     SetRestart(RestartPhase),
+    /// The content of the record.
+    State(Bytes),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -144,6 +146,7 @@ impl RecordedInput {
             Input::Forget(id) => Self::Forget(*id),
             Input::ForceForget(id) => Self::ForceForget(*id),
             Input::SetRestart(phase) => Self::SetRestart(*phase),
+            Input::State(statement) => Self::State(super::encode_statement(statement)?),
             Input::Survey => Self::Survey,
             Input::Canary => Self::Canary,
             Input::StartAlone => Self::StartAlone,
@@ -177,6 +180,7 @@ impl RecordedInput {
             Self::Forget(id) => Input::Forget(*id),
             Self::ForceForget(id) => Input::ForceForget(*id),
             Self::SetRestart(phase) => Input::SetRestart(*phase),
+            Self::State(content) => Input::State(super::decode_statement(content)?),
             Self::Survey => Input::Survey,
             Self::Canary => Input::Canary,
             Self::StartAlone => Input::StartAlone,
@@ -339,6 +343,7 @@ mod tests {
             (RecordedInput::Measure(vec![NodeId(7)], 8), &[b"\x01\x07\x08"]),
             (RecordedInput::ForceForget(NodeId(7)), &[b"\x07"]),
             (RecordedInput::SetRestart(RestartPhase::Restored), &[b"\x02"]),
+            (RecordedInput::State(bytes()), &[b"\x01b"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

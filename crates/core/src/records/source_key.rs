@@ -1,0 +1,45 @@
+//! The keys of imports and statements. They begin with a control character, so no instance can have one.
+
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::{Key, Statement};
+
+const MARK: char = '\u{1}';
+
+/// Ends the key of a statement. It sorts after the keys of the source's imports. So a member that publishes all its
+/// records again, in the order of their keys, states that they are complete only after the last.
+const STATEMENT_END: char = '\u{2}';
+
+impl Key {
+    pub(crate) fn of_import(source: &str, service: &str, node: &str, id: &Self) -> Self {
+        let hash = xxh3_128(format!("{service}\0{node}\0{}", id.as_str()).as_bytes());
+        format!("{MARK}{source}{MARK}{hash:032x}").as_str().into()
+    }
+
+    pub(crate) fn of_statement(statement: &Statement) -> Self {
+        match statement {
+            Statement::Source(state) => Self::of_source(&state.source),
+            Statement::Datacenter(_) => Self::of_source(""),
+        }
+    }
+
+    /// The key of the statement about a source. That about the data centre has the empty name.
+    pub(crate) fn of_source(source: &str) -> Self {
+        format!("{MARK}{source}{STATEMENT_END}").as_str().into()
+    }
+
+    /// Whether this is the key of an import or a statement.
+    pub fn is_of_source(&self) -> bool {
+        self.as_str().starts_with(MARK)
+    }
+
+    /// The name of the source, if this is the key of an import.
+    pub(crate) fn imported_from(&self) -> Option<&str> {
+        self.as_str().strip_prefix(MARK)?.split_once(MARK).map(|(source, _)| source)
+    }
+
+    /// The name of the source, if this is the key of a statement.
+    pub(crate) fn stated_source(&self) -> Option<&str> {
+        self.as_str().strip_prefix(MARK)?.strip_suffix(STATEMENT_END).filter(|source| !source.contains(MARK))
+    }
+}

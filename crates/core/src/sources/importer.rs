@@ -1,0 +1,249 @@
+//! Turns what a source gives into the inputs with which a member publishes it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::{Import, ImportId, Origin, SourceKind, SourceLink, SourceState, Statement};
+use crate::effect::{Input, InputError};
+use crate::records::limits::REASON_BYTES_MAX;
+use crate::records::{Instance, Key, check_name};
+use crate::time::Time;
+use crate::wire::{content_hash, encode_instance};
+
+/// The most instances that are imported from one source. Further ones are left out and counted.
+pub const IMPORTS_MAX: usize = 10_000;
+
+/// Imports are marked as stale this long after the link has failed, unless there is a new snapshot by then. So the
+/// change to another server of the source changes no answer.
+pub const STALE_AFTER: Duration = Duration::from_secs(3);
+
+/// The shortest time between two statements that differ only in their problem.
+const PROBLEM_EVERY: Duration = Duration::from_secs(2);
+
+/// How long inputs wait after the member has refused one for its rate limit.
+const RETRY_AFTER: Duration = Duration::from_millis(100);
+
+/// What an importer learns from its source.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum SourceEvent {
+    /// All instances of a source that is ready. The link is live from now on.
+    Snapshot(Vec<Import>),
+    /// All instances of one service.
+    Service(Arc<str>, Vec<Import>),
+    /// Changes of single instances. Without any, it is a sign of life.
+    Changes {
+        /// Instances that are new or have changed.
+        put: Vec<Import>,
+        /// Instances that have ended.
+        removed: Vec<ImportId>,
+    },
+    /// An entry of the source cannot become an instance. The text names it, and says why.
+    Rejected(String),
+    /// The link has failed, or could not be opened. The text says why.
+    Failed(String),
+}
+
+/// What an importer has done since its start.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct ImporterCounts {
+    /// Snapshots that the source has given.
+    pub snapshots: u64,
+    /// Imports that were published or withdrawn.
+    pub changes: u64,
+    /// Connections that have failed or could not be opened.
+    pub failures: u64,
+    /// Entries that were left out, because they are invalid or beyond a limit.
+    pub rejected: u64,
+}
+
+/// Follows one source. After each [`handle`](Self::handle), and at [`next_wake`](Self::next_wake), give the member the
+/// [`inputs`](Self::inputs), and report what it said to [`published`](Self::published).
+#[derive(Debug)]
+pub struct Importer {
+    source: Arc<str>,
+    kind: SourceKind,
+    /// The hash of each import, as the member has it once nothing is `waiting`.
+    imports: BTreeMap<ImportId, u64>,
+    /// The changes that the member has yet to publish. `None` is a withdrawal.
+    waiting: BTreeMap<ImportId, Option<Arc<Instance>>>,
+    retry_at: Time,
+    /// The last contact in milliseconds since the Unix epoch; `None` before the first snapshot.
+    heard_at: Option<u64>,
+    /// The first failure since the last snapshot, and the text of the latest.
+    failure: Option<(Time, Arc<str>)>,
+    /// The latest entry that was left out since the last snapshot.
+    rejection: Arc<str>,
+    stated: Option<(Time, SourceState)>,
+    counts: ImporterCounts,
+}
+
+impl Importer {
+    /// An importer that has had no snapshot yet.
+    pub fn new(source: Arc<str>, kind: SourceKind) -> Self {
+        Self {
+            source,
+            kind,
+            imports: BTreeMap::new(),
+            waiting: BTreeMap::new(),
+            retry_at: Time::ZERO,
+            heard_at: None,
+            failure: None,
+            rejection: Arc::default(),
+            stated: None,
+            counts: ImporterCounts::default(),
+        }
+    }
+
+    /// Notes what the source has given. `unix_ms` is the same moment as `now`, by the wall clock.
+    pub fn handle(&mut self, now: Time, unix_ms: u64, event: SourceEvent) {
+        match event {
+            SourceEvent::Snapshot(all) => {
+                self.counts.snapshots += 1;
+                (self.failure, self.rejection, self.heard_at) = (None, Arc::default(), Some(unix_ms));
+                self.replace(self.imports.keys().cloned().collect(), all);
+            }
+            SourceEvent::Service(name, all) => {
+                let first = ImportId { service: Arc::clone(&name), node: Arc::default(), id: Key::member() };
+                let known = self.imports.range(first..).map(|(id, _)| id).take_while(|id| id.service == name);
+                self.replace(known.cloned().collect(), all);
+            }
+            SourceEvent::Changes { put, removed } => self.replace(removed.into_iter().collect(), put),
+            SourceEvent::Rejected(what) => return self.reject(what),
+            SourceEvent::Failed(why) => {
+                self.counts.failures += 1;
+                self.failure = Some((self.failure.as_ref().map_or(now, |(first, _)| *first), one_line(&why)));
+                return;
+            }
+        }
+        self.heard_at = self.heard_at.map(|_| unix_ms);
+    }
+
+    /// The next inputs for the member, at most `max`. The state of the link comes after all imports, so that no member
+    /// follows an importer that has published half a snapshot.
+    pub fn inputs(&self, now: Time, max: usize) -> Vec<Input<'static>> {
+        if now < self.retry_at {
+            return Vec::new();
+        }
+        let input = |(id, instance): (&ImportId, &Option<Arc<Instance>>)| match instance {
+            Some(instance) => Input::Register(Arc::clone(instance)),
+            None => Input::Withdraw(Key::of_import(&self.source, &id.service, &id.node, &id.id)),
+        };
+        let mut inputs: Vec<_> = self.waiting.iter().take(max).map(input).collect();
+        if inputs.len() == self.waiting.len() && inputs.len() < max && self.state_due(now).is_some_and(|at| at <= now) {
+            inputs.push(Input::State(Statement::Source(self.state(now))));
+        }
+        inputs
+    }
+
+    /// Notes what the member has said to the last [`inputs`](Self::inputs), which were taken at the same `now`. The
+    /// results may end early, and must end after a refusal for the rate limit.
+    pub fn published(&mut self, now: Time, results: impl IntoIterator<Item = Result<(), InputError>>) {
+        for result in results {
+            if let Err(InputError::TooManyChanges { .. } | InputError::HasLeft) = result {
+                self.retry_at = now + RETRY_AFTER;
+                return;
+            }
+            let Some((id, instance)) = self.waiting.pop_first() else {
+                self.stated = Some((now, self.state(now)));
+                return;
+            };
+            match result {
+                Ok(()) => self.counts.changes += 1,
+                // The import has ended before it was published.
+                Err(_) if instance.is_none() => {}
+                Err(error) => {
+                    self.imports.remove(&id);
+                    self.reject_import(&id, error);
+                }
+            }
+        }
+    }
+
+    /// When there are [`inputs`](Self::inputs) next, unless the source gives something earlier.
+    pub fn next_wake(&self, now: Time) -> Option<Time> {
+        let due = if self.waiting.is_empty() { self.state_due(now) } else { Some(now) };
+        let stale_at = self.failure.as_ref().map(|(first, _)| *first + STALE_AFTER).filter(|at| *at > now);
+        due.into_iter().chain(stale_at).min().map(|at| at.max(self.retry_at))
+    }
+
+    /// What has happened since the start.
+    pub const fn counts(&self) -> ImporterCounts {
+        self.counts
+    }
+
+    /// The state of the link, as it is published.
+    pub fn state(&self, now: Time) -> SourceState {
+        let failure = self.failure.as_ref();
+        let link = match self.heard_at {
+            None => SourceLink::Connecting,
+            Some(since) if failure.is_some_and(|(first, _)| now >= *first + STALE_AFTER) => SourceLink::Lost { since },
+            Some(_) => SourceLink::Live,
+        };
+        let problem = failure.filter(|_| link != SourceLink::Live).map_or(&self.rejection, |(_, why)| why);
+        SourceState { source: Arc::clone(&self.source), kind: self.kind, link, problem: Arc::clone(problem) }
+    }
+
+    /// From when on the present state should be published; `None` if it is.
+    fn state_due(&self, now: Time) -> Option<Time> {
+        let Some((at, stated)) = &self.stated else { return Some(now) };
+        let state = self.state(now);
+        match (state.link == stated.link, state.problem == stated.problem) {
+            (true, true) => None,
+            (true, false) if !stated.problem.is_empty() => Some(*at + PROBLEM_EVERY),
+            _ => Some(now),
+        }
+    }
+
+    /// Puts `new` in the place of `old`.
+    fn replace(&mut self, mut old: BTreeSet<ImportId>, new: Vec<Import>) {
+        let new: BTreeMap<_, _> = new.into_iter().map(|import| (import.id(), import)).collect();
+        old.retain(|id| !new.contains_key(id));
+        old.into_iter().for_each(|id| self.remove(id));
+        for (id, import) in new {
+            if let Err(why) = self.put(&id, import) {
+                self.reject_import(&id, why);
+                self.remove(id);
+            }
+        }
+    }
+
+    fn remove(&mut self, id: ImportId) {
+        if self.imports.remove(&id).is_some() {
+            self.waiting.insert(id, None);
+        }
+    }
+
+    fn put(&mut self, id: &ImportId, Import { node, mut instance }: Import) -> Result<(), String> {
+        if self.imports.len() >= IMPORTS_MAX && !self.imports.contains_key(id) {
+            return Err(format!("the limit is {IMPORTS_MAX} instances from a source; import fewer services"));
+        }
+        check_name("node name", &node).and_then(|()| instance.check()).map_err(|error| error.to_string())?;
+        if instance.id.is_member() || instance.address.host.is_wildcard() {
+            return Err("it needs an id and an address".to_owned());
+        }
+        let origin = Origin { source: Arc::clone(&self.source), kind: self.kind, node, stale_since: None };
+        instance.origin = Some(Arc::new(origin));
+        let hash = content_hash(&encode_instance(&instance).map_err(|error| error.to_string())?);
+        if self.imports.insert(id.clone(), hash) != Some(hash) {
+            self.waiting.insert(id.clone(), Some(Arc::new(instance)));
+        }
+        Ok(())
+    }
+
+    fn reject_import(&mut self, ImportId { service, id, .. }: &ImportId, why: impl Display) {
+        self.reject(format!("{:.48} of {service:.48}: {why}", id.as_str()));
+    }
+
+    fn reject(&mut self, what: String) {
+        self.counts.rejected += 1;
+        self.rejection = one_line(&format!("left out {what}"));
+    }
+}
+
+/// The start of a text, without control characters. A source's own words may be in it.
+fn one_line(text: &str) -> Arc<str> {
+    let start = text.char_indices().take_while(|(at, character)| at + character.len_utf8() <= REASON_BYTES_MAX);
+    start.map(|(_, character)| if character.is_control() { ' ' } else { character }).collect::<String>().into()
+}
