@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{broadcast, watch};
 
 use tidings_core::effect::Report;
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, ViewReader};
 
 /// How many events a listener can fall behind. Beyond that it loses the oldest ones, and learns how many it has lost.
@@ -19,16 +19,24 @@ pub(crate) struct Hub {
     listeners: Mutex<Option<Listeners>>,
 }
 
+/// How many publications a listener to other regions can fall behind.
+const ABROAD_BEHIND_MAX: usize = 64;
+
+/// The region and the name of a service.
+pub(crate) type WatchedService = (LookupRegion, Arc<str>);
+
 #[derive(Debug)]
 struct Listeners {
-    services: BTreeMap<Arc<str>, watch::Sender<Arc<Service>>>,
+    services: BTreeMap<WatchedService, watch::Sender<Arc<Service>>>,
     events: broadcast::Sender<Report>,
+    abroad: broadcast::Sender<Arc<[Arc<str>]>>,
 }
 
 impl Hub {
     pub(crate) fn new() -> Self {
         let events = broadcast::Sender::new(EVENTS_BEHIND_MAX);
-        Self { listeners: Mutex::new(Some(Listeners { services: BTreeMap::new(), events })) }
+        let abroad = broadcast::Sender::new(ABROAD_BEHIND_MAX);
+        Self { listeners: Mutex::new(Some(Listeners { services: BTreeMap::new(), events, abroad })) }
     }
 
     /// Locks the listeners. A poisoned lock can be used, because nothing in here is left half changed.
@@ -42,7 +50,7 @@ impl Hub {
         let listeners = self.lock();
         let Some(listeners) = listeners.as_ref() else { return };
         for service in services {
-            if let Some(watched) = listeners.services.get(service.name()) {
+            if let Some(watched) = listeners.services.get(&(LookupRegion::Home, Arc::clone(service.name()))) {
                 watched.send_replace(service);
             }
         }
@@ -54,19 +62,48 @@ impl Hub {
         }
     }
 
+    /// Sends services of other regions, and those that failover has chosen, to those that watch them.
+    pub(crate) fn publish_abroad(&self, services: Vec<(LookupRegion, Arc<Service>)>) {
+        if services.is_empty() {
+            return;
+        }
+        let listeners = self.lock();
+        let Some(listeners) = listeners.as_ref() else { return };
+        // Fails only if there is no listener.
+        let _ = listeners.abroad.send(services.iter().map(|(_, service)| Arc::clone(service.name())).collect());
+        for (region, service) in services {
+            if let Some(watched) = listeners.services.get(&(region, Arc::clone(service.name()))) {
+                watched.send_replace(service);
+            }
+        }
+    }
+
+    /// Subscribes to the names in [`publish_abroad`](Self::publish_abroad).
+    pub(crate) fn changes_abroad(&self) -> broadcast::Receiver<Arc<[Arc<str>]>> {
+        self.lock().as_ref().map_or_else(|| broadcast::channel(1).1, |listeners| listeners.abroad.subscribe())
+    }
+
+    /// The service that a watch of this reader follows. Without a failover order, failover stays at home.
+    pub(crate) fn key(service: &str, reader: &ViewReader) -> WatchedService {
+        match reader.scope().lookup_region() {
+            LookupRegion::Failover if reader.failover_order().is_empty() => (LookupRegion::Home, service.into()),
+            region => (region.clone(), service.into()),
+        }
+    }
+
     /// Subscribes to a service. The receiver has its current state and gets all later ones, with the instances of every
-    /// scope. It is closed at once if the hub is closed.
+    /// namespace and group. It is closed at once if the hub is closed.
     pub(crate) fn watch(&self, service: &str, reader: &ViewReader) -> watch::Receiver<Arc<Service>> {
-        let reader = reader.scoped(LookupScope::all());
+        let reader = reader.scoped(reader.scope().whole_region());
         let now = || reader.service(service).unwrap_or_else(|| Arc::new(Service::empty(service)));
         let mut listeners = self.lock();
         let Some(listeners) = listeners.as_mut() else { return watch::channel(now()).1 };
         // The state is read under the lock, so that no later change is missed.
-        listeners.services.entry(Arc::from(service)).or_insert_with(|| watch::Sender::new(now())).subscribe()
+        listeners.services.entry(Self::key(service, &reader)).or_insert_with(|| watch::Sender::new(now())).subscribe()
     }
 
     /// Removes a service from the hub if it is no longer watched.
-    pub(crate) fn remove_unwatched(&self, service: &str) {
+    pub(crate) fn remove_unwatched(&self, service: &WatchedService) {
         if let Some(listeners) = self.lock().as_mut()
             && listeners.services.get(service).is_some_and(|watched| watched.receiver_count() == 0)
         {

@@ -14,7 +14,7 @@ pub mod driver;
 pub(crate) mod explanation;
 pub mod gate;
 mod hello_probe;
-mod hub;
+pub(crate) mod hub;
 mod icmp;
 pub mod journal;
 pub mod key_file;

@@ -396,7 +396,11 @@ fn pem_text(path: &Path, what: &'static str) -> Result<Zeroizing<Vec<u8>>, PemEr
     read_text_bytes(file, PEM_FILE_BYTES_MAX).map(Zeroizing::new).map_err(|error| file_error(path, what)(&error))
 }
 
-fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
+/// Reads a private key from a PEM file.
+///
+/// # Errors
+/// [`PemError`] names the file and the problem.
+pub fn private_key(path: &Path) -> Result<PrivateKeyDer<'static>, PemError> {
     let text = pem_text(path, "private key")?;
     PrivateKeyDer::from_pem_slice(&text).map_err(|error| file_error(path, "private key")(&error))
 }

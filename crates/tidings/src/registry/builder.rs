@@ -89,6 +89,7 @@ impl Builder {
             remote_changes: true,
             watched: None,
             tags: Default::default(),
+            failover: Vec::new(),
         };
         Self {
             plan,
@@ -317,6 +318,7 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
     if !plan.zone.is_empty() {
         check_name("zone", &plan.zone)?;
     }
+    plan.failover.iter().try_for_each(|region| check_name("failover region", region))?;
     // Without a key, every process that can reach the port can join. So only loopback addresses are allowed, unless the
     // operator has set `insecure`.
     let is_open = plan.trust.ring.is_some() || is_insecure;

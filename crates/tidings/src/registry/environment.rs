@@ -18,6 +18,7 @@ use crate::net::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
 use crate::net::random::salt;
 use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
 use tidings_core::records::check_name;
+use tidings_core::sources::parse_failover_order;
 
 /// How long a start waits for a member at [`DEFAULT_GOSSIP`], which answers within milliseconds if it runs.
 const LOCAL_JOIN_WAIT: Duration = Duration::from_secs(1);
@@ -44,7 +45,7 @@ impl Builder {
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
-    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES` and `TAGS`.
+    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `TAGS` and `FAILOVER`.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
@@ -90,6 +91,9 @@ impl Variables<'_> {
         }
         if let Some(tags) = self.read("TIDINGS_TAGS", str::parse)? {
             builder = builder.tags(tags);
+        }
+        if let Some(order) = self.read("TIDINGS_FAILOVER", |text| parse_failover_order(split_list(text)))? {
+            builder = builder.failover(order);
         }
         if let Some(dir) = self.path("TIDINGS_DATA_DIR") {
             builder = builder.data_dir(dir);

@@ -21,6 +21,7 @@ mod pulse;
 mod registration;
 mod restart;
 mod serve;
+mod sources;
 mod tags;
 mod watch;
 
@@ -62,7 +63,8 @@ pub use tidings_core::effect::{
 pub use tidings_core::node::{Agreement, Tuning};
 pub use tidings_core::settings::SettingError;
 pub use tidings_core::settings::profile::Profile;
-pub use tidings_core::view::scope::LookupScope;
+pub use tidings_core::sources::{ImporterStatus, Origin, SourceKind, SourceStatus};
+pub use tidings_core::view::scope::{LookupRegion, LookupScope};
 pub use tidings_core::view::{
     Diff, Instances, KeepReason, LookupError, Members, Service, ServiceInstance, Sizes, Status, StopReason,
     UnhealthyReason, ViewReader,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use tokio::sync::{broadcast, watch};
 
 use crate::net::driver::SharedDriverState;
+use crate::net::hub::{Hub, WatchedService};
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::NodeId;
 use tidings_core::view::scope::LookupScope;
@@ -16,6 +17,7 @@ pub struct ServiceWatch {
     shared: Arc<SharedDriverState>,
     /// `None` only while the watch is being dropped.
     updates: Option<watch::Receiver<Arc<Service>>>,
+    key: WatchedService,
     scope: LookupScope,
     current: Arc<Service>,
 }
@@ -25,7 +27,7 @@ impl ServiceWatch {
         let updates = shared.hub.watch(service, reader);
         let scope = reader.scope().clone();
         let current = updates.borrow().within_or_empty(&scope);
-        Self { shared: Arc::clone(shared), updates: Some(updates), scope, current }
+        Self { shared: Arc::clone(shared), updates: Some(updates), key: Hub::key(service, reader), scope, current }
     }
 
     /// The id of the member whose view this watches.
@@ -82,7 +84,7 @@ impl ServiceWatch {
 impl Drop for ServiceWatch {
     fn drop(&mut self) {
         self.updates = None;
-        self.shared.hub.remove_unwatched(self.current.name());
+        self.shared.hub.remove_unwatched(&self.key);
     }
 }
 

@@ -511,6 +511,11 @@ impl Ejector {
         &self.view
     }
 
+    /// A new ejector with the same settings, for the same service in another view.
+    pub(super) fn for_view(&self, view: ViewReader) -> Self {
+        Self::new(self.settings.clone(), view, Arc::clone(&self.service))
+    }
+
     /// Counts a call that ended without an outcome.
     #[cold]
     pub(super) fn record_cancelled(&self) {

@@ -17,7 +17,6 @@ use super::guarded_body::GuardedBody;
 use super::selector::Selector;
 use crate::registry::{Draining, Gate, Pass, Registry, ServiceWatch};
 use tidings_core::records::Instance;
-use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{ServiceInstance, StopReason};
 
 #[doc(hidden)]
@@ -50,7 +49,7 @@ impl Discovered {
     /// ratio of healthy instances are ignored.
     pub fn new(registry: &Registry, service: &str, selector: Selector) -> Self {
         let selector = selector.within(registry.reader().scope());
-        let watch = registry.scoped(LookupScope::all()).watch(service);
+        let watch = registry.scoped(selector.whole_region()).watch(service);
         let next: BoxedFuture<_> = Box::pin(async move { (watch, Ok(())) });
         Self { selector, inserted: BTreeMap::new(), todo: Vec::new(), next: Some(next) }
     }

@@ -122,6 +122,9 @@ impl Picker {
     #[must_use]
     pub fn with_selector(mut self, selector: Selector) -> Self {
         self.selector = selector.within(self.reader.scope());
+        let region = self.selector.whole_region().lookup_region().clone();
+        self.reader = self.reader.scoped(self.reader.scope().clone().in_region(region));
+        self.ejector = Arc::new(self.ejector.for_view(self.reader.clone()));
         self
     }
 

@@ -409,7 +409,9 @@ impl Clients {
         }
         // Service names may come from requests, so the map must not grow for ever. Clients are removed if their service
         // has no instance and no caller holds them.
-        clients.retain(|(name, _), client| Arc::strong_count(&client.picker) > 1 || reader.slot(name).is_some());
+        clients.retain(|(name, scope), client| {
+            Arc::strong_count(&client.picker) > 1 || reader.scoped(scope.clone()).slot(name).is_some()
+        });
         let client = ServiceClient::new(Picker::new(reader.clone(), service));
         clients.insert(key, client.clone());
         client

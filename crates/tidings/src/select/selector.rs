@@ -176,6 +176,26 @@ impl Selector {
         self.group(LookupScope::ANY)
     }
 
+    /// Uses the instances of this other region, and no others; see [`LookupScope::region`].
+    #[must_use]
+    pub fn region(mut self, name: &str) -> Self {
+        self.scope = Some(self.scope.unwrap_or_default().region(name));
+        self
+    }
+
+    /// Uses another region while this one has no healthy instance of the service; see [`LookupScope::failover`]. The
+    /// region is chosen first, by all instances in the namespace and group. The rest of the selector applies there.
+    #[must_use]
+    pub fn failover(mut self) -> Self {
+        self.scope = Some(self.scope.unwrap_or_default().failover());
+        self
+    }
+
+    /// The scope that has all instances of the selector's region.
+    pub(super) fn whole_region(&self) -> LookupScope {
+        self.scope.as_ref().map_or_else(LookupScope::all, LookupScope::whole_region)
+    }
+
     /// Takes the namespace and the group from `scope`, where the selector names none. Callers need this if they pass
     /// instances of all scopes to the selector.
     pub(super) fn within(mut self, scope: &LookupScope) -> Self {

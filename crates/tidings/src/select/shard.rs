@@ -217,7 +217,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
     ) -> Self {
         let keeper = OwnedKeys::new(registry.id(), keys);
         let selector = selector.within(registry.reader().scope());
-        let watch = registry.scoped(tidings_core::view::scope::LookupScope::all()).watch(service);
+        let watch = registry.scoped(selector.whole_region()).watch(service);
         Self { keeper, selector, watch: Some(watch) }
     }
 

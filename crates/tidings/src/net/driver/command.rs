@@ -17,7 +17,7 @@ use crate::net::rotate::{KeyChange, KeysError, KeysStatus};
 use crate::net::stats::Stats;
 use crate::registry::{ChangeTagsError, TagEdit};
 use tidings_core::detector::Rtt;
-use tidings_core::effect::{DeliveryResult, InputError, StreamFailure};
+use tidings_core::effect::{DeliveryResult, Input, InputError, StreamFailure};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
@@ -70,6 +70,8 @@ pub(crate) enum DriverCommand {
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
     /// Publish where this member stands in a planned restart.
     SetRestart(RestartPhase),
+    /// Publish the inputs of an importer, and report their results.
+    Import(Vec<Input<'static>>, oneshot::Sender<Vec<Result<(), InputError>>>),
     /// Report the metrics.
     Stats(oneshot::Sender<Stats>),
     /// Report why a member is believed to be in its current state.

@@ -16,6 +16,7 @@ use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
 use crate::compat::wire::{OldMemberAction, OldMembers};
 use crate::net::NODE_LOG;
+use crate::net::clock::unix_ms;
 use crate::net::explanation::{Explanation, MissingStory};
 use crate::net::icmp::DatagramError;
 use crate::net::keys::Keyring;
@@ -132,6 +133,19 @@ impl EffectRunner {
         let result = self.handle_unpublished(input);
         self.publish_events();
         result
+    }
+
+    /// Passes on the inputs of an importer, up to the first that exceeds the rate limit.
+    pub(super) fn import(&mut self, inputs: Vec<Input<'_>>) -> Vec<Result<(), InputError>> {
+        let mut results = Vec::new();
+        for input in inputs {
+            results.push(self.handle_unpublished(input));
+            if let Some(Err(InputError::TooManyChanges { .. })) = results.last() {
+                break;
+            }
+        }
+        self.publish_events();
+        results
     }
 
     /// Changes the tags of this member, and returns all its tags.
@@ -383,7 +397,8 @@ impl EffectRunner {
 
     /// Publishes the events that were collected since the last call; see [`EventPublisher::publish`].
     pub(super) fn publish_events(&mut self) {
-        for id in self.events.publish(self.keys.expects_refusals()) {
+        let imports = self.node.take_import_changes(self.shared.clock.now(), unix_ms);
+        for id in self.events.publish(imports, self.keys.expects_refusals()) {
             self.seal.forget(id);
         }
     }

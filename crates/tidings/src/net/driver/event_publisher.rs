@@ -10,6 +10,7 @@ use crate::net::NODE_LOG;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Key;
+use tidings_core::sources::{ImportChanges, SourceStatus};
 use tidings_core::view::{Sizes, StopReason, View};
 
 /// How many members that are no longer listed keep their names for explanations.
@@ -58,8 +59,9 @@ impl EventPublisher {
     /// Publishes the collected events: first to the view, then to watches of services, then to listeners. So a listener
     /// finds each change in the view. If `expects_refusals` is set, there is no warning about members that refuse
     /// datagrams for lack of a common key. Returns the members that were forgotten.
-    pub(super) fn publish(&mut self, expects_refusals: bool) -> Vec<NodeId> {
-        if self.unpublished.is_empty() {
+    pub(super) fn publish(&mut self, imports: ImportChanges, expects_refusals: bool) -> Vec<NodeId> {
+        let now = self.shared.clock.now();
+        if self.unpublished.is_empty() && imports.is_empty() && !self.view.has_due_returns(now) {
             return Vec::new();
         }
         let mut events = std::mem::take(&mut self.unpublished);
@@ -67,7 +69,7 @@ impl EventPublisher {
             events.retain(|report| !matches!(report, Report::Event(event) if self.is_expected_refusal(event)));
         }
         let (mut is_ready, mut forget_results, mut forgotten) = (false, Vec::new(), Vec::new());
-        self.view.set_time(self.shared.clock.now());
+        self.view.set_time(now);
         for report in &events {
             self.view.apply_report(report);
             let Report::Event(event) = report else { continue };
@@ -102,6 +104,9 @@ impl EventPublisher {
                 Event::MassDrop { .. } | Event::MassDropOver { .. } => {}
             }
         }
+        log_sources(&self.shared.reader.sources(), imports.sources.as_deref());
+        self.view.apply_imports(&imports);
+        events.extend(imports.local);
         let services = self.view.publish();
         for (done, result) in forget_results {
             // Sending fails only if the caller no longer waits.
@@ -117,6 +122,7 @@ impl EventPublisher {
             // The view is not saved while the member is joining, so it must be saved now.
             self.services_changed = true;
         }
+        self.shared.hub.publish_abroad(self.view.take_published_abroad());
         self.shared.hub.publish(services, events.into_iter());
         if is_ready {
             // The status comes last, so that a caller that waits for it finds current data in its watches.
@@ -197,6 +203,25 @@ impl EventPublisher {
 
     pub(super) fn view_sizes(&self) -> Sizes {
         self.view.sizes()
+    }
+}
+
+/// Logs the sources whose state has changed. `after` is `None` if none has.
+fn log_sources(before: &[SourceStatus], after: Option<&[SourceStatus]>) {
+    let Some(after) = after else { return };
+    let state_in = |all: &[SourceStatus], name| all.iter().find(|one| one.name == name).map(SourceStatus::state_word);
+    for source in
+        after.iter().filter(|one| one.is_known && state_in(before, one.name.clone()) != Some(one.state_word()))
+    {
+        let SourceStatus { name, instances, .. } = source;
+        match source.stale_since {
+            None => tracing::info!(target: NODE_LOG, instances, "the source {name} is live"),
+            Some(_) => tracing::warn!(target: NODE_LOG, instances,
+                "no importer reaches the source {name}: its instances stay, marked as stale"),
+        }
+    }
+    for source in before.iter().filter(|one| one.is_known && state_in(after, one.name.clone()).is_none()) {
+        tracing::warn!(target: NODE_LOG, "no member imports the source {} any more: its instances are gone", source.name);
     }
 }
 

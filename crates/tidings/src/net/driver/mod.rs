@@ -125,6 +125,8 @@ pub(crate) struct DriverConfig {
     /// The program's runtime, if a watchdog is to watch it.
     pub(crate) watched: Option<tokio::runtime::Handle>,
     pub(crate) tags: MemberTags,
+    /// The other regions to which lookups can fail over.
+    pub(crate) failover: Vec<Arc<str>>,
 }
 
 /// Why a driver could not start. Nothing is left running or open.
@@ -233,7 +235,8 @@ impl Driver {
             remembered: Vec::new(),
             tuning: plan.tuning,
         };
-        let view = View::new();
+        let mut view = View::new();
+        view.fail_over_to(plan.failover);
         let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
         let (data_dir, saved) = plan.data_dir.map(open_dir).transpose()?.unzip();
         let last = data_dir.as_ref().and_then(DataDirWriter::last_address).filter(|last| *last != config.addr);
@@ -563,6 +566,7 @@ impl Driver {
             }
             DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
             DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
+            DriverCommand::Import(inputs, done) => drop(done.send(self.effects.import(inputs))),
             DriverCommand::SetRestart(phase) => drop(self.effects.handle_input(Input::SetRestart(phase))),
             DriverCommand::Stats(done) => {
                 let mut stats = self.effects.stats();

@@ -1,0 +1,55 @@
+//! Other regions and other sources of instances, as a member reads them and as an agent publishes them.
+
+use std::sync::Arc;
+
+use tokio::sync::broadcast;
+
+use super::{Builder, Registry};
+use crate::net::driver::DriverCommand;
+use tidings_core::effect::{Input, InputError};
+use tidings_core::sources::SourceStatus;
+use tidings_core::view::StopReason;
+
+impl Builder {
+    /// Sets the other regions to which calls can fail over, the first choice first. Gateways of this cluster must
+    /// import them. Only lookups that ask for [`failover`](super::LookupScope::failover) use them.
+    ///
+    /// ```
+    /// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+    /// use tidings::Registry;
+    /// use tidings::registry::LookupScope;
+    ///
+    /// let registry = Registry::builder("demo", "shop").failover(["us", "asia"]).start().await?;
+    /// let anywhere = registry.scoped(LookupScope::new().failover()).service("payments");
+    /// let in_us = registry.scoped(LookupScope::new().region("us")).service("payments");
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn failover<R: AsRef<str>>(mut self, regions: impl IntoIterator<Item = R>) -> Self {
+        self.plan.failover = regions.into_iter().map(|name| name.as_ref().to_ascii_lowercase().into()).collect();
+        self
+    }
+}
+
+impl Registry {
+    /// The sources that agents of this cluster import, sorted by name: other regions, Kubernetes, other registries.
+    pub fn sources(&self) -> Arc<Vec<SourceStatus>> {
+        self.driver().shared().reader.sources()
+    }
+
+    /// Gives the member the inputs of an importer. The results end after a refusal for the rate limit.
+    #[doc(hidden)]
+    pub async fn publish_imports(
+        &self,
+        inputs: Vec<Input<'static>>,
+    ) -> Result<Vec<Result<(), InputError>>, StopReason> {
+        self.driver().request(|done| DriverCommand::Import(inputs, done)).await
+    }
+
+    /// Receives the names of services that change in other regions or for failover. Events never tell of those.
+    #[doc(hidden)]
+    pub fn changes_abroad(&self) -> broadcast::Receiver<Arc<[Arc<str>]>> {
+        self.driver().shared().hub.changes_abroad()
+    }
+}
