@@ -23,6 +23,8 @@ pub mod http;
 #[doc(hidden)]
 pub mod log;
 pub mod services;
+#[doc(hidden)]
+pub mod sources;
 
 #[doc(hidden)]
 pub use api::v2::types as v2;

@@ -145,6 +145,12 @@ fn authorize(
     if is_read && ui::is_page(path) {
         return Ok(());
     }
+    if tokens.is_for_export(token) && tokens.scope(token).is_none() {
+        return match api.is_some_and(|api| api.style == Style::Peer) {
+            true => Ok(()),
+            false => Err(ErrorResponse::new(StatusCode::FORBIDDEN, "this token opens only the export")),
+        };
+    }
     let needed = required_scope(request.method(), path);
     match tokens.scope(token) {
         Some(scope) if scope >= needed => Ok(()),

@@ -14,6 +14,7 @@ mod middleware;
 #[doc(hidden)]
 pub mod nacos;
 mod operations;
+mod peer;
 mod prometheus;
 pub(crate) mod state;
 #[cfg(any(feature = "etcd", feature = "zookeeper"))]
@@ -60,6 +61,7 @@ const APIS: &[Api] = &[
     Api { paths: &["/v1/"], style: Style::Plain, switch: None, routes: Some(consul::router) },
     Api { paths: &["/v1/sd/"], style: Style::Plain, switch: None, routes: Some(|_| prometheus::router()) },
     Api { paths: &["/metrics"], style: Style::Plain, switch: None, routes: Some(|_| metrics::router()) },
+    Api { paths: &["/peer/"], style: Style::Peer, switch: None, routes: Some(peer::router) },
     Api { paths: &["/ui"], style: Style::Plain, switch: None, routes: Some(|_| ui::router()) },
     Api {
         paths: &["/etcdserverpb.", "/v3lockpb.", "/v3electionpb."],
@@ -110,6 +112,8 @@ struct Api {
 enum Style {
     /// The token is in a header or a parameter, and errors are text.
     Plain,
+    /// As `Plain`, and a peer's token is accepted too.
+    Peer,
     /// Errors are JSON.
     JsonErrors,
     /// The token may also be the user part of a URL, and status 404 has no body.

@@ -24,6 +24,7 @@ use crate::services::LocalServices;
 #[cfg(any(feature = "zookeeper", feature = "nacos"))]
 use crate::services::dubbo_mapping::DubboMapping;
 use crate::services::owner::Asker;
+use crate::sources::{ExportedServices, SourceCounters};
 use tidings::net::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_core::view::scope::LookupScope;
@@ -46,8 +47,9 @@ pub(crate) struct HttpState {
     pub(crate) config: Arc<ReloadableConfig>,
     /// The address on which the HTTP server listens.
     pub(crate) addr: SocketAddr,
-    #[cfg(feature = "etcd")]
     pub(crate) has_tls: bool,
+    pub(crate) exported: ExportedServices,
+    pub(crate) sources: SourceCounters,
     pub(crate) closing: watch::Receiver<bool>,
     pub(crate) connections: Arc<ClientConnections>,
     pub(crate) counters: Arc<HttpCounters>,
@@ -82,8 +84,9 @@ impl HttpState {
             datacenter: config.datacenter,
             config: ReloadableConfig::new(config.tokens, config.settings, config.drain_timeout),
             addr,
-            #[cfg(feature = "etcd")]
             has_tls: config.https.is_some(),
+            exported: config.exported,
+            sources: config.sources,
             closing,
             connections: ClientConnections::new(CONNECTIONS_MAX.min(max_connections().0)),
             counters: Arc::default(),

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::Notify;
+use tokio::sync::broadcast::error::{RecvError, TryRecvError};
+use tokio::sync::{Notify, broadcast};
 
 use super::pace::Pace;
 use crate::fallback::Fallback;
@@ -25,7 +26,10 @@ const WAKE_EVERY: Duration = Duration::from_millis(5);
 /// receiving a change.
 const UNAWAITED_WAKE_EVERY: Duration = Duration::from_millis(500);
 
-/// The changes of one member's view.
+/// The names of services that change in other regions.
+type AbroadStream = broadcast::Receiver<Arc<[Arc<str>]>>;
+
+/// The changes of one member's view. A service also counts as changed if it changes in another region.
 pub(crate) struct Changes {
     reader: ViewReader,
     log: Mutex<(EventStream, ChangeLog)>,
@@ -78,9 +82,9 @@ impl Changes {
             became_urgent: Notify::new(),
         });
         let mut cursor = ChangeCursor::default();
-        let events = registry.events();
+        let (events, abroad) = (registry.events(), registry.changes_abroad());
         changes.since(&mut cursor);
-        let waking = Arc::clone(&changes).wake_subscribers(events, cursor, fallback);
+        let waking = Arc::clone(&changes).wake_subscribers(events, abroad, cursor, fallback);
         tokio::spawn(registry.panics().clone().fatal("informs clients of changes", waking));
         changes
     }
@@ -150,13 +154,35 @@ impl Changes {
         }
     }
 
-    async fn wake_subscribers(self: Arc<Self>, mut events: EventStream, mut cursor: ChangeCursor, fallback: Fallback) {
+    fn note_abroad(&self, abroad: &mut AbroadStream) {
+        let log = &mut lock(&self.log).1;
+        loop {
+            match abroad.try_recv() {
+                Ok(names) => names.iter().for_each(|name| log.note(name)),
+                Err(TryRecvError::Lagged(_)) => log.note_all(),
+                Err(TryRecvError::Empty | TryRecvError::Closed) => return,
+            }
+        }
+    }
+
+    async fn wake_subscribers(
+        self: Arc<Self>,
+        mut events: EventStream,
+        mut abroad: AbroadStream,
+        mut cursor: ChangeCursor,
+        fallback: Fallback,
+    ) {
         let mut pace = Pace::new(WAKES_AT_ONCE, WAKE_EVERY);
         let mut has_fallback = fallback.is_active();
         loop {
             tokio::select! {
                 event = events.next_report() => if event.is_none() {
                     break;
+                },
+                names = abroad.recv() => match names {
+                    Ok(names) => names.iter().for_each(|name| lock(&self.log).1.note(name)),
+                    Err(RecvError::Lagged(_)) => lock(&self.log).1.note_all(),
+                    Err(RecvError::Closed) => break,
                 },
                 () = fallback.ended(), if has_fallback => {
                     has_fallback = false;
@@ -165,6 +191,7 @@ impl Changes {
             }
             pace.wait().await;
             while events.try_next_report().is_some() {}
+            self.note_abroad(&mut abroad);
             let changed = self.since(&mut cursor);
             lock(&self.subscribers).wake(&changed);
             if self.urgent.load(Ordering::SeqCst) == 0 {

@@ -91,6 +91,11 @@ pub(crate) fn public_record(instance: &Instance) -> Cow<'_, Instance> {
     record
 }
 
+/// Removes what only this cluster's own agents may say of an instance, before it is exported or imported.
+pub(crate) fn remove_private_meta(instance: &mut Instance) {
+    instance.meta.retain(|key, _| !is_private(key) && **key != *Instance::LEASE_EXPIRED);
+}
+
 /// The set of ids in which the id of this instance is unique. `None` if it is unique only within its member.
 pub(super) fn id_space(instance: &Instance) -> Option<&'static str> {
     ID_SPACES.into_iter().find(|key| instance.meta.contains_key(*key))

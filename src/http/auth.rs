@@ -53,19 +53,21 @@ impl fmt::Display for TokenScope {
     }
 }
 
+type KnownToken = (hmac::Tag, Option<TokenScope>);
+
 /// The accepted tokens. Only their digests are stored, made with a random key of this process.
 #[derive(Clone)]
 pub struct Tokens {
     key: hmac::Key,
-    known: Vec<(hmac::Tag, TokenScope)>,
+    /// A token without a scope is that of a peer, and opens only the export.
+    known: Vec<KnownToken>,
     anonymous: Option<TokenScope>,
 }
 
 impl PartialEq for Tokens {
     /// Whether both were read from the same tokens and scopes, in the same order.
     fn eq(&self, other: &Self) -> bool {
-        let is_same =
-            |a: &(hmac::Tag, TokenScope), b: &(hmac::Tag, TokenScope)| a.0.as_ref() == b.0.as_ref() && a.1 == b.1;
+        let is_same = |a: &KnownToken, b: &KnownToken| a.0.as_ref() == b.0.as_ref() && a.1 == b.1;
         self.anonymous == other.anonymous
             && self.known.len() == other.known.len()
             && self.known.iter().zip(&other.known).all(|(a, b)| is_same(a, b))
@@ -165,8 +167,9 @@ impl Tokens {
         }
     }
 
-    /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read` or `write`; further words are ignored. `#`
-    /// starts a comment. A line `anonymous SCOPE` allows requests without a token; by default they are refused.
+    /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read`, `write` or `export`, which opens only the
+    /// export to other regions. Further words are ignored, and `#` starts a comment. A line
+    /// `anonymous SCOPE` allows requests without a token; by default they are refused.
     ///
     /// # Errors
     /// See [`TokensError`].
@@ -177,11 +180,11 @@ impl Tokens {
             let wrong = |what: &str| TokensError::Line { line: index + 1, what: what.to_owned() };
             let mut words = line.split_whitespace();
             let Some(token) = words.next() else { continue };
-            let scopes = [("read", TokenScope::Read), ("write", TokenScope::Write)];
+            let scopes = [("read", Some(TokenScope::Read)), ("write", Some(TokenScope::Write)), ("export", None)];
             let scope = parse_word(words.next().unwrap_or_default(), &scopes);
-            let scope = scope.map_err(|_| wrong("the token must be followed by read or write"))?;
+            let scope = scope.map_err(|_| wrong("the token must be followed by read or write, or by export"))?;
             if token == ANONYMOUS {
-                tokens.anonymous = Some(scope);
+                tokens.anonymous = Some(scope.ok_or_else(|| wrong("the export needs a token"))?);
                 continue;
             }
             if !(TOKEN_BYTES_MIN..=TOKEN_BYTES_MAX).contains(&token.len()) {
@@ -214,10 +217,18 @@ impl Tokens {
         let mut found = None;
         for (known, scope) in &self.known {
             if hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok() {
-                found = found.max(Some(*scope));
+                found = found.max(*scope);
             }
         }
         found
+    }
+
+    /// Whether this is the token of a peer.
+    pub(crate) fn is_for_export(&self, token: Option<&str>) -> bool {
+        let is_it = |known: &hmac::Tag| {
+            token.is_some_and(|token| hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok())
+        };
+        self.known.iter().any(|(known, scope)| scope.is_none() && is_it(known))
     }
 }
 

@@ -14,6 +14,7 @@ use super::ports::nacos_grpc_addr;
 use crate::catalog::prefixes::PrefixTable;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
+use crate::sources::{DATACENTER_DEFAULT, ExportedServices, SourceCounters};
 use tidings::net::operator::{ShownSetting, TokenRule};
 use tidings::net::tls::PemError;
 
@@ -94,6 +95,12 @@ pub struct HttpServerConfig {
     /// What is answered while the agent knows nothing of its cluster.
     #[doc(hidden)]
     pub fallback: Fallback,
+    /// The services that other regions may import.
+    #[doc(hidden)]
+    pub exported: ExportedServices,
+    /// The counters of this agent's imports and exports.
+    #[doc(hidden)]
+    pub sources: SourceCounters,
 }
 
 impl HttpServerConfig {
@@ -102,7 +109,7 @@ impl HttpServerConfig {
         Self {
             bind,
             cluster: Arc::from(cluster),
-            datacenter: Arc::from("dc1"),
+            datacenter: Arc::from(DATACENTER_DEFAULT),
             tokens: None,
             https: None,
             is_insecure: false,
@@ -111,6 +118,8 @@ impl HttpServerConfig {
             dns: None,
             apis: OptionalApis::default(),
             fallback: Fallback::default(),
+            exported: ExportedServices::default(),
+            sources: SourceCounters::default(),
         }
     }
 

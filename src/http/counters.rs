@@ -38,6 +38,8 @@ counters! {
         streams_open: "http_streams_open" => Gauge,
         /// Event streams refused because too many were open.
         streams_refused: "http_streams_refused" => Limit("http_streams"),
+        /// Gateways of other regions that read the export.
+        peers_open: "http_peers_open" => Gauge,
         /// gRPC calls of etcd, Nacos and xDS clients.
         grpc_calls: "http_grpc_calls" => Counter,
         /// gRPC calls that ended with an error.

@@ -9,6 +9,7 @@ use tidings_agent::dns::DnsServer;
 use tidings_agent::fallback::Fallback;
 use tidings_agent::http::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
+use tidings_agent::sources::Sources;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::scope::LookupScope;
 
@@ -52,10 +53,13 @@ impl Agent {
         }
     }
 
-    /// Starts the HTTP and DNS servers. If one of them fails, the member leaves the cluster.
+    /// Starts the HTTP and DNS servers and the sources. If one of them fails, the member leaves the cluster.
     pub(crate) async fn open(&self, plans: ServerPlans) -> Result<AgentServers, CliFailure> {
         self.registry.operator_desk().show_settings(plans.shown.into_iter().map(Into::into));
+        let sources = Sources::start(&self.registry, &self.fallback, plans.sources).await;
         let open = || {
+            let sources =
+                sources.map_err(|error| CliFailure::new(Exit::Failed, format!("cannot start the sources: {error}")))?;
             let dns = plans.dns.map(|mut plan| {
                 plan.fallback = self.fallback.clone();
                 dns::open(&self.registry, plan)
@@ -64,9 +68,10 @@ impl Agent {
             let http = plans.http.map(|mut plan| {
                 plan.dns = dns.as_ref().map(DnsServer::counts);
                 plan.fallback = self.fallback.clone();
+                plan.sources = sources.counters();
                 http::open(self.offers.clone(), plan)
             });
-            Ok(AgentServers { http: http.transpose()?, dns })
+            Ok(AgentServers { http: http.transpose()?, dns, sources })
         };
         match open() {
             Ok(servers) => Ok(servers),
@@ -95,16 +100,18 @@ impl Agent {
     }
 }
 
-/// The running HTTP and DNS servers.
+/// The running HTTP and DNS servers, and the sources.
 #[derive(Debug)]
 pub(crate) struct AgentServers {
     pub(crate) http: Option<HttpServer>,
     pub(crate) dns: Option<DnsServer>,
+    sources: Sources,
 }
 
 impl AgentServers {
-    /// Stops both servers.
+    /// Stops all of them.
     pub(crate) async fn close(self) {
+        self.sources.close().await;
         if let Some(dns) = self.dns {
             dns.close().await;
         }

@@ -35,7 +35,7 @@ pub(crate) struct HttpArgs {
     #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(HTTP_PORT)))]
     pub(crate) http: Option<SocketAddr>,
 
-    /// A file with the tokens for HTTP clients: TOKEN read or TOKEN write, one per line; # begins a comment
+    /// A file with the tokens for HTTP clients: TOKEN read, TOKEN write or TOKEN export, one per line; # begins a comment
     ///
     /// The line `anonymous read` lets clients without a token read.
     /// Other users must not be able to read the file. If it belongs to another user, its group may read it.
@@ -59,8 +59,8 @@ pub(crate) struct HttpArgs {
     #[arg(long, env = "TIDINGS_HTTP_KEY", value_name = "FILE")]
     http_key: Option<PathBuf>,
 
-    /// The name of the datacenter in the API /v1, and in DNS names such as web.service.dc1.tidings
-    #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = "dc1")]
+    /// The name of this cluster's region: for peers, in the API /v1, and in DNS names such as web.service.dc1.tidings
+    #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = tidings_agent::sources::DATACENTER_DEFAULT)]
     datacenter: String,
 
     /// Serve the API of etcd v3 on the HTTP port, for programs that register and find services through etcd

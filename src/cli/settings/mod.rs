@@ -13,6 +13,7 @@ mod machine_agent;
 pub(super) mod merge;
 pub(super) mod node_args;
 pub(super) mod setting;
+pub(super) mod sources;
 pub(super) mod spec;
 pub(super) mod spelling;
 pub(super) mod tags;

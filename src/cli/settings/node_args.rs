@@ -20,6 +20,7 @@ use tidings_core::settings::profile::Profile;
 use super::dns::DnsArgs;
 use super::http::HttpArgs;
 use super::isolation::IsolationArgs;
+use super::sources::RegionArgs;
 use super::{check, config, spec, tags};
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::keys::KeyArgs;
@@ -237,6 +238,9 @@ pub(crate) struct NodeArgs {
 
     #[command(flatten)]
     pub(crate) dns: DnsArgs,
+
+    #[command(flatten)]
+    pub(crate) regions: RegionArgs,
 }
 
 impl NodeArgs {
@@ -257,6 +261,7 @@ impl NodeArgs {
             .advertise_as(self.advertise.clone())
             .join(self.join.iter().flat_map(|targets| targets.0.iter().cloned()))
             .tags(tags::merged(&self.tags)?)
+            .failover(self.regions.failover_order(self.http.datacenter())?)
             .canary_every(self.canary_every)
             .remote_changes(self.remote_changes)
             .neighbour_connections(self.neighbour_connections && !self.serves_at_gossip_port())

@@ -10,6 +10,7 @@ use tidings_agent::dns::DnsServerConfig;
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::server::HttpServerConfig;
 use tidings_agent::services::{LOCAL_INSTANCES_MAX, LocalServiceError, check_definitions};
+use tidings_agent::sources::SourcesConfig;
 use tidings_core::settings::estimate::Estimate;
 
 use super::config::is_default;
@@ -21,7 +22,7 @@ use crate::cli::Cli;
 use crate::cli::exit::{CliFailure, Exit};
 
 /// Settings that are refused without others, because they would protect or serve nothing.
-const NEEDS: [(&str, &[&str]); 11] = [
+const NEEDS: [(&str, &[&str]); 13] = [
     ("http_cert", &["http_key"]),
     ("http_key", &["http_cert"]),
     ("xds_client_ca", &["http_cert", "http_key"]),
@@ -33,6 +34,8 @@ const NEEDS: [(&str, &[&str]); 11] = [
     ("xds", &["http"]),
     ("zookeeper", &["http"]),
     ("nacos", &["http"]),
+    ("export", &["http"]),
+    ("peer_ca", &["peer"]),
 ];
 
 /// The beginnings of settings that only get a warning without one of some others, because that does no harm.
@@ -64,6 +67,7 @@ pub(crate) struct MemberPlan {
 pub(crate) struct ServerPlans {
     pub(crate) http: Option<HttpServerConfig>,
     pub(crate) dns: Option<DnsServerConfig>,
+    pub(crate) sources: SourcesConfig,
     /// The settings that other members may ask for, without secrets.
     pub(crate) shown: Vec<ConfigEntry>,
 }
@@ -76,7 +80,14 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     args.isolation.fixed_list().map_err(blame(shown, &["fallback"]))?;
     let http = args.http.plan(&args.cluster, args.keys.is_insecure(), args.drain_timeout, shown.to_vec());
     let of_http = ["http", "zookeeper", "nacos", "http_tokens", "http_cert", "http_key", "xds_client_ca"];
-    let http = http.map_err(blame(shown, &of_http))?;
+    let mut http = http.map_err(blame(shown, &of_http))?;
+    if let Some(http) = &mut http {
+        http.exported = args.regions.exported().map_err(blame(shown, &["export"]))?;
+        check_export_is_private(http).map_err(blame(shown, &["export", "http"]))?;
+    }
+    args.regions.failover_order(args.http.datacenter()).map_err(blame(shown, &["failover"]))?;
+    let sources = args.regions.plan(args.http.datacenter());
+    let sources = sources.map_err(blame(shown, &["peer", "peer_token_file", "peer_ca"]))?;
     let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
@@ -86,7 +97,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;
     warn_of_settings_without_effect(shown);
     warn_of_empty_protections(shown);
-    Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, shown: shown.to_vec() }))
+    Ok((MemberPlan { builder, promise }, ServerPlans { http, dns, sources, shown: shown.to_vec() }))
 }
 
 /// The part of [`validate`] for the settings that SIGHUP can change.
@@ -163,6 +174,15 @@ fn has_default_value(entry: &ConfigEntry) -> bool {
     let setting = settings(&Cli::command()).into_iter().find(|setting| key(setting) == entry.key);
     let default = setting.and_then(|setting| Some(setting.get_default_values().first()?.to_str()?.to_owned()));
     default == entry.value
+}
+
+/// Not even `--insecure` lets the export cross a network in plain text.
+fn check_export_is_private(http: &HttpServerConfig) -> Result<(), CliFailure> {
+    if http.exported.is_empty() || http.https.is_some() || http.bind.ip().to_canonical().is_loopback() {
+        return Ok(());
+    }
+    let text = format!("cannot export on {} without HTTPS; add --http-cert FILE and --http-key FILE", http.bind);
+    Err(CliFailure::new(Exit::Refused, text))
 }
 
 fn check_services(args: &NodeArgs) -> Result<(), String> {

@@ -1,0 +1,346 @@
+//! The HTTP client of sources: one connection for each request, with time limits, TLS and a token from a file.
+
+use std::fmt::{self, Display};
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::str::FromStr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use http::header::{AUTHORIZATION, HOST};
+use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Uri};
+use http_body_util::{BodyExt as _, Full};
+use hyper::body::Incoming;
+use hyper_util::rt::TokioIo;
+use rustls::pki_types::ServerName;
+use rustls::{ClientConfig, RootCertStore};
+use serde::de::DeserializeOwned;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use tidings::net::tls::{certificates, private_key};
+use tidings_core::text_file::read_text_file;
+
+/// The most addresses of one source.
+const ADDRESSES_MAX: usize = 16;
+
+/// The most bytes of a response, and of one line of a stream.
+const JSON_BYTES_MAX: usize = 64 << 20;
+
+/// The longest pause within the body of a response that is not a stream.
+const BODY_SILENCE_MAX: Duration = Duration::from_secs(10);
+
+/// The most characters of a server's own error text that are shown.
+const REASON_CHARS_MAX: usize = 120;
+
+const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
+
+/// Why a source cannot be read or written.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{text}")]
+pub struct SourceError {
+    text: String,
+    status: Option<StatusCode>,
+}
+
+impl SourceError {
+    pub(crate) fn new(text: impl Display) -> Self {
+        Self { text: text.to_string(), status: None }
+    }
+
+    /// The status with which the server has refused the request.
+    pub const fn status(&self) -> Option<StatusCode> {
+        self.status
+    }
+
+    fn silence(within: Duration) -> Self {
+        Self::new(format!("no answer within {within:?}"))
+    }
+}
+
+/// The address of a server: `http://HOST[:PORT]` or `https://HOST[:PORT]`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct SourceUrl {
+    is_tls: bool,
+    /// An IPv6 address keeps its brackets.
+    host: String,
+    port: u16,
+}
+
+impl SourceUrl {
+    /// Whether no other machine can read or change what is sent.
+    pub fn is_private(&self) -> bool {
+        let is_loopback = self.bare_host().parse::<IpAddr>().is_ok_and(|ip| ip.to_canonical().is_loopback());
+        self.is_tls || is_loopback || self.host == "localhost"
+    }
+
+    /// Whether the scheme is `https`.
+    pub const fn is_tls(&self) -> bool {
+        self.is_tls
+    }
+
+    fn bare_host(&self) -> &str {
+        self.host.trim_matches(['[', ']'])
+    }
+}
+
+impl FromStr for SourceUrl {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text.contains('@') {
+            return Err("an address must not contain a user or a password; put secrets into files".to_owned());
+        }
+        let wrong = || format!("{text:?} is not https://HOST:PORT or http://HOST:PORT");
+        let uri: Uri = text.trim().to_ascii_lowercase().parse().map_err(|_| wrong())?;
+        let (is_tls, default_port) = match uri.scheme_str() {
+            Some("https") => (true, 443),
+            Some("http") => (false, 80),
+            _ => return Err(wrong()),
+        };
+        let (Some(authority), "/", None, false) = (uri.authority(), uri.path(), uri.query(), text.contains('#')) else {
+            return Err(wrong());
+        };
+        let host = authority.host();
+        let port = if authority.as_str() == host { Some(default_port) } else { authority.port_u16() };
+        let port = port.filter(|port| *port != 0 && !host.is_empty()).ok_or_else(wrong)?;
+        Ok(Self { is_tls, host: host.to_owned(), port })
+    }
+}
+
+impl Display for SourceUrl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "http{}://{}:{}", if self.is_tls { "s" } else { "" }, self.host, self.port)
+    }
+}
+
+/// How the servers of a source are reached. The files are read anew while the agent runs, so they can be replaced.
+#[derive(Clone, Default, Debug)]
+pub struct SourceAccess {
+    /// The servers, which are tried in turn.
+    pub addresses: Vec<SourceUrl>,
+    /// A file with a bearer token.
+    pub token_file: Option<PathBuf>,
+    /// A PEM file with the authorities to trust; `None` for those of the system.
+    pub authority: Option<PathBuf>,
+    /// The PEM files of a client certificate and its key.
+    pub identity: Option<(PathBuf, PathBuf)>,
+}
+
+impl SourceAccess {
+    /// Checks the number of addresses, and reads the files once.
+    ///
+    /// # Errors
+    /// The first problem.
+    pub fn check(&self) -> Result<(), SourceError> {
+        if !(1..=ADDRESSES_MAX).contains(&self.addresses.len()) {
+            return Err(SourceError::new(format!("give 1 to {ADDRESSES_MAX} addresses, not {}", self.addresses.len())));
+        }
+        self.token()?;
+        if self.authority.is_some() || self.identity.is_some() {
+            self.tls()?;
+        }
+        Ok(())
+    }
+
+    /// A client for the address with this index, counted round.
+    pub(crate) fn client(&self, index: usize) -> SourceClient {
+        let url = self.addresses[index % self.addresses.len()].clone();
+        SourceClient { tls: url.is_tls.then(|| self.tls()), url, access: self.clone() }
+    }
+
+    fn token(&self) -> Result<Option<HeaderValue>, SourceError> {
+        let Some(path) = &self.token_file else { return Ok(None) };
+        let failed = |why: &dyn Display| SourceError::new(format!("token file {path:?}: {why}"));
+        let text = read_text_file(path, TOKEN_FILE_BYTES_MAX).map_err(|error| failed(&error))?;
+        let token =
+            Some(text.trim()).filter(|token| !token.is_empty() && token.bytes().all(|one| one.is_ascii_graphic()));
+        let value = token.and_then(|token| HeaderValue::from_str(&format!("Bearer {token}")).ok());
+        let mut value = value.ok_or_else(|| failed(&"it must hold one token and nothing else"))?;
+        value.set_sensitive(true);
+        Ok(Some(value))
+    }
+
+    fn tls(&self) -> Result<Arc<ClientConfig>, SourceError> {
+        let mut roots = RootCertStore::empty();
+        match &self.authority {
+            Some(path) => {
+                for certificate in certificates(path, "authority").map_err(SourceError::new)? {
+                    roots.add(certificate).map_err(|error| SourceError::new(format!("authority {path:?}: {error}")))?;
+                }
+            }
+            None => drop(roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs)),
+        }
+        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = builder.with_safe_default_protocol_versions().map_err(SourceError::new)?;
+        let builder = builder.with_root_certificates(roots);
+        let mut config = match &self.identity {
+            None => builder.with_no_client_auth(),
+            Some((certificate, key)) => {
+                let chain = certificates(certificate, "certificate").map_err(SourceError::new)?;
+                let config = builder.with_client_auth_cert(chain, private_key(key).map_err(SourceError::new)?);
+                config.map_err(|error| SourceError::new(format!("private key {key:?}: {error}")))?
+            }
+        };
+        config.alpn_protocols = vec![b"http/1.1".to_vec()];
+        Ok(Arc::new(config))
+    }
+}
+
+/// A client for one server.
+#[derive(Clone, Debug)]
+pub(crate) struct SourceClient {
+    url: SourceUrl,
+    access: SourceAccess,
+    /// `None` for plain HTTP.
+    tls: Option<Result<Arc<ClientConfig>, SourceError>>,
+}
+
+impl SourceClient {
+    pub(crate) const fn url(&self) -> &SourceUrl {
+        &self.url
+    }
+
+    /// Sends a request whose URI is a path, and waits for the head of the response. Any status but 2xx is an error.
+    pub(crate) async fn send(
+        &self,
+        mut request: Request<Bytes>,
+        within: Duration,
+    ) -> Result<SourceResponse, SourceError> {
+        let host = HeaderValue::from_str(&format!("{}:{}", self.url.host, self.url.port)).map_err(SourceError::new)?;
+        request.headers_mut().insert(HOST, host);
+        request.headers_mut().extend(self.access.token()?.map(|token| (AUTHORIZATION, token)));
+        let response = timeout(within, self.exchange(request.map(Full::new))).await;
+        let (head, body) = response.map_err(|_| SourceError::silence(within))??.into_parts();
+        let mut response = SourceResponse { headers: head.headers, body, unread: Vec::new(), start: 0, bytes_read: 0 };
+        if head.status.is_success() {
+            return Ok(response);
+        }
+        // The status says enough if there is no text.
+        let _ = response.read_more(within.min(BODY_SILENCE_MAX)).await;
+        let reason: String = String::from_utf8_lossy(&response.unread).trim().chars().take(REASON_CHARS_MAX).collect();
+        Err(SourceError { text: format!("status {}: {reason}", head.status.as_u16()), status: Some(head.status) })
+    }
+
+    async fn exchange(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SourceError> {
+        let stream = TcpStream::connect((self.url.bare_host(), self.url.port)).await.map_err(SourceError::new)?;
+        stream.set_nodelay(true).map_err(SourceError::new)?;
+        let Some(tls) = self.tls.clone().transpose()? else { return exchange_over(stream, request).await };
+        let name = ServerName::try_from(self.url.bare_host().to_owned()).map_err(SourceError::new)?;
+        let stream = tokio_rustls::TlsConnector::from(tls).connect(name, stream).await;
+        exchange_over(stream.map_err(|error| SourceError::new(format!("no TLS: {error}")))?, request).await
+    }
+}
+
+async fn exchange_over(
+    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
+    request: Request<Full<Bytes>>,
+) -> Result<Response<Incoming>, SourceError> {
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
+    // This task ends after the response, or when the response is dropped.
+    tokio::spawn(connection);
+    sender.send_request(request).await.map_err(broken)
+}
+
+fn broken(error: hyper::Error) -> SourceError {
+    let cause = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
+    SourceError::new(format!("the connection broke: {cause}"))
+}
+
+/// A response whose body is yet to be read.
+#[derive(Debug)]
+pub(crate) struct SourceResponse {
+    headers: HeaderMap,
+    body: Incoming,
+    unread: Vec<u8>,
+    /// Where the next line begins in `unread`.
+    start: usize,
+    bytes_read: usize,
+}
+
+impl SourceResponse {
+    pub(crate) const fn headers(&self) -> &HeaderMap {
+        &self.headers
+    }
+
+    pub(crate) const fn bytes_read(&self) -> usize {
+        self.bytes_read
+    }
+
+    /// The whole body.
+    #[expect(dead_code, reason = "for Kubernetes and other registries")]
+    pub(crate) async fn json<T: DeserializeOwned>(mut self) -> Result<T, SourceError> {
+        while self.read_more(BODY_SILENCE_MAX).await? {}
+        parse(&self.unread)
+    }
+
+    /// The next line of a stream of JSON values; `None` at its end. Fails if no byte arrives for `silence_max`. The
+    /// future can be dropped without losing a line.
+    pub(crate) async fn line<T: DeserializeOwned>(&mut self, silence_max: Duration) -> Result<Option<T>, SourceError> {
+        let mut searched = 0;
+        loop {
+            let rest = &self.unread[self.start..];
+            if let Some(end) = rest[searched..].iter().position(|byte| *byte == b'\n').map(|at| searched + at) {
+                (self.start, searched) = (self.start + end + 1, 0);
+                match rest[..end].trim_ascii() {
+                    [] => continue,
+                    line => return parse(line).map(Some),
+                }
+            }
+            searched = rest.len();
+            if !self.read_more(silence_max).await? {
+                let last = std::mem::take(&mut self.unread);
+                return if last.trim_ascii().is_empty() { Ok(None) } else { parse(&last).map(Some) };
+            }
+        }
+    }
+
+    /// Adds the next bytes to `unread`. `false` at the end of the body.
+    async fn read_more(&mut self, within: Duration) -> Result<bool, SourceError> {
+        self.unread.drain(..std::mem::take(&mut self.start));
+        let frame = timeout(within, self.body.frame()).await.map_err(|_| SourceError::silence(within))?;
+        let Some(frame) = frame.transpose().map_err(broken)? else { return Ok(false) };
+        let bytes = frame.into_data().unwrap_or_default();
+        if self.unread.len() + bytes.len() > JSON_BYTES_MAX {
+            return Err(SourceError::new(format!("the answer has over {} MiB", JSON_BYTES_MAX >> 20)));
+        }
+        self.bytes_read = self.bytes_read.saturating_add(bytes.len());
+        self.unread.extend_from_slice(&bytes);
+        Ok(true)
+    }
+}
+
+fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, SourceError> {
+    serde_json::from_slice(bytes).map_err(|error| SourceError::new(format!("the answer is not as expected: {error}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn only_tls_and_loopback_are_private() {
+        let read = |text: &str| text.parse::<SourceUrl>().map(|url| (url.to_string(), url.is_private()));
+        assert_eq!(read(" HTTPS://Gate.example/"), Ok(("https://gate.example:443".to_owned(), true)));
+        assert_eq!(read("http://[::1]:8500"), Ok(("http://[::1]:8500".to_owned(), true)));
+        assert_eq!(read("http://localhost.example:1"), Ok(("http://localhost.example:1".to_owned(), false)));
+        for wrong in
+            ["", "host:1", "ftp://a", "http://a:0", "http://a:99999", "http://a/v1", "http://u:p@a", "http://:1"]
+        {
+            assert!(read(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn an_address_is_refused_or_reads_back(text in "(https?://)?[a1:./\\[\\]?#]{0,10}") {
+            if let Ok(url) = text.parse::<SourceUrl>() {
+                prop_assert_eq!(url.to_string().parse(), Ok(url));
+            }
+        }
+    }
+}

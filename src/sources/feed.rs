@@ -1,0 +1,128 @@
+//! The way from a source to the member: through an importer, whose inputs are published in small batches.
+
+use std::fmt::Display;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+
+use super::SOURCES_LOG;
+use super::counters::SourceCounters;
+use crate::catalog::metadata::remove_private_meta;
+use tidings::net::driver::unix_ms;
+use tidings::registry::Registry;
+use tidings_core::sources::{Import, Importer, SourceEvent, SourceKind, SourceLink, SourceState};
+use tidings_core::time::Time;
+
+/// The most inputs that the member takes in one turn. It answers no probe meanwhile.
+const BATCH_MAX: usize = 128;
+
+/// The most events that wait for the importer. Then the source is not read on.
+const EVENTS_WAITING_MAX: usize = 16;
+
+/// The same kind of problem is logged this often at most.
+const LOG_PROBLEM_EVERY: Duration = Duration::from_secs(60);
+
+/// Takes what a source gives. The link is live from a snapshot until the source fails.
+pub(crate) struct Feed(mpsc::Sender<SourceEvent>);
+
+#[expect(dead_code, reason = "for Kubernetes and other registries")]
+impl Feed {
+    /// Replaces all imports.
+    pub(crate) async fn snapshot(&self, all: Vec<Import>) {
+        self.give(SourceEvent::Snapshot(all)).await;
+    }
+
+    /// Replaces the imports of one service.
+    pub(crate) async fn service(&self, name: &str, all: Vec<Import>) {
+        self.give(SourceEvent::Service(name.into(), all)).await;
+    }
+
+    /// A sign of life. The age of stale imports counts from the last one.
+    pub(crate) async fn heard(&self) {
+        self.give(SourceEvent::Changes { put: Vec::new(), removed: Vec::new() }).await;
+    }
+
+    /// Counts and shows an entry that cannot become an instance. A later snapshot clears what is shown, so call this
+    /// after the snapshot that lacks the entry.
+    pub(crate) async fn reject(&self, what: &str, why: impl Display) {
+        self.give(SourceEvent::Rejected(format!("{what:.96}: {why}"))).await;
+    }
+
+    pub(super) async fn failed(&self, why: String) {
+        self.give(SourceEvent::Failed(why)).await;
+    }
+
+    pub(super) async fn give(&self, mut event: SourceEvent) {
+        if let SourceEvent::Snapshot(all) | SourceEvent::Service(_, all) | SourceEvent::Changes { put: all, .. } =
+            &mut event
+        {
+            all.iter_mut().for_each(|import| remove_private_meta(&mut import.instance));
+        }
+        // This fails only if the member has stopped.
+        let _ = self.0.send(event).await;
+    }
+}
+
+/// A feed, and the task that publishes what it gets. The task ends when the member stops.
+pub(super) fn open(
+    registry: &Registry,
+    name: Arc<str>,
+    kind: SourceKind,
+    counters: SourceCounters,
+) -> (Feed, impl Future<Output = ()> + Send + use<>) {
+    let (feed, events) = mpsc::channel(EVENTS_WAITING_MAX);
+    (Feed(feed), publish(registry.clone(), Importer::new(name, kind), events, counters))
+}
+
+async fn publish(
+    registry: Registry,
+    mut importer: Importer,
+    mut events: mpsc::Receiver<SourceEvent>,
+    counters: SourceCounters,
+) {
+    let (clock, mut log) = (registry.clock(), ProblemLog::default());
+    loop {
+        let now = clock.now();
+        let inputs = importer.inputs(now, BATCH_MAX);
+        if !inputs.is_empty() {
+            let Ok(results) = registry.publish_imports(inputs).await else { return };
+            importer.published(now, results);
+        }
+        let (state, now) = (importer.state(now), clock.now());
+        log.note(now, &state);
+        counters.set_import(state.source, importer.counts());
+        let wait = importer.next_wake(now).map(|at| at.since(now));
+        let event = match wait {
+            Some(Duration::ZERO) => events.try_recv().ok(),
+            Some(wait) => tokio::time::timeout(wait, events.recv()).await.ok().flatten(),
+            None => events.recv().await,
+        };
+        match event {
+            Some(event) => importer.handle(clock.now(), unix_ms(), event),
+            None if events.is_closed() => return,
+            None => {}
+        }
+    }
+}
+
+/// When a problem was last logged, and whether the link was live then.
+#[derive(Default)]
+struct ProblemLog(Option<(Time, bool, Arc<str>)>);
+
+impl ProblemLog {
+    fn note(&mut self, now: Time, SourceState { source, link, problem, .. }: &SourceState) {
+        let is_live = *link == SourceLink::Live;
+        let is_repeated = |(at, was_live, logged): &(Time, bool, Arc<str>)| {
+            *was_live == is_live && (now.since(*at) < LOG_PROBLEM_EVERY || (is_live && logged == problem))
+        };
+        if problem.is_empty() {
+            if self.0.take_if(|(_, was_live, _)| is_live && !*was_live).is_some() {
+                tracing::info!(target: SOURCES_LOG, "importing {source}: the link is live");
+            }
+        } else if !self.0.as_ref().is_some_and(is_repeated) {
+            tracing::warn!(target: SOURCES_LOG, "importing {source}: {problem}");
+            self.0 = Some((now, is_live, Arc::clone(problem)));
+        }
+    }
+}

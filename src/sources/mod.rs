@@ -1,0 +1,146 @@
+//! Sources: other regions, Kubernetes and other registries, whose instances this agent imports, and to which it exports
+//! those of its cluster. `tidings_core::sources` has the rules; this module has the connections.
+
+mod client;
+mod counters;
+pub(crate) mod export;
+mod feed;
+pub(crate) mod peer;
+mod source;
+
+use std::io;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use tokio::runtime::Runtime;
+use tokio::sync::watch;
+
+pub use self::client::{SourceAccess, SourceError, SourceUrl};
+pub use self::counters::SourceCounters;
+pub use self::export::ExportedServices;
+pub use self::peer::PeerRegion;
+use self::source::Source;
+use crate::catalog::changes::Changes;
+use crate::fallback::Fallback;
+use tidings::registry::Registry;
+use tidings_core::effect::Input;
+use tidings_core::sources::{SourceKind, Statement};
+
+/// The data centre of an agent for which none is set.
+pub const DATACENTER_DEFAULT: &str = "dc1";
+
+/// Log target of sources.
+const SOURCES_LOG: &str = "tidings::sources";
+
+/// When the agent ends, exports have this time to remove their entries.
+const CLOSE_MAX: Duration = Duration::from_secs(2);
+
+/// What an agent imports and exports.
+#[derive(Clone, Default, Debug)]
+#[non_exhaustive]
+pub struct SourcesConfig {
+    /// The name of this cluster's own region, unless it is the default.
+    pub datacenter: Option<Arc<str>>,
+    /// The other regions that this agent imports.
+    pub peers: Vec<PeerRegion>,
+}
+
+/// The running imports and exports. Dropping this ends them at once.
+#[derive(Debug)]
+pub struct Sources {
+    counters: SourceCounters,
+    closing: watch::Sender<bool>,
+    /// `None` if there is nothing to run.
+    runtime: Option<Runtime>,
+}
+
+/// Starts the tasks of sources, and has what they share.
+struct SourceTasks {
+    registry: Registry,
+    fallback: Fallback,
+    counters: SourceCounters,
+    closing: watch::Sender<bool>,
+    runtime: OnceLock<Runtime>,
+    changes: OnceLock<Arc<Changes>>,
+}
+
+impl Sources {
+    /// Starts all imports and exports on a thread of their own, so that a large snapshot delays no request.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub async fn start(registry: &Registry, fallback: &Fallback, config: SourcesConfig) -> io::Result<Self> {
+        if let Some(name) = config.datacenter {
+            // This fails only if the member has stopped.
+            let _ = registry.publish_imports(vec![Input::State(Statement::Datacenter(name))]).await;
+        }
+        let tasks = SourceTasks {
+            registry: registry.clone(),
+            fallback: fallback.clone(),
+            counters: SourceCounters::default(),
+            closing: watch::Sender::new(false),
+            runtime: OnceLock::new(),
+            changes: OnceLock::new(),
+        };
+        for peer in config.peers {
+            tasks.import(&peer.name, SourceKind::Region, peer.access.clone(), peer.clone())?;
+        }
+        Ok(Self { counters: tasks.counters, closing: tasks.closing, runtime: tasks.runtime.into_inner() })
+    }
+
+    /// What the imports and exports of this agent have done.
+    pub fn counters(&self) -> SourceCounters {
+        self.counters.clone()
+    }
+
+    /// Ends the imports, and gives the exports a moment to remove their entries.
+    pub async fn close(self) {
+        self.closing.send_replace(true);
+        let _ = tokio::time::timeout(CLOSE_MAX, self.closing.closed()).await;
+    }
+}
+
+impl Drop for Sources {
+    fn drop(&mut self) {
+        // Dropping the runtime itself would block, which is not allowed in async code.
+        self.runtime.take().into_iter().for_each(Runtime::shutdown_background);
+    }
+}
+
+impl SourceTasks {
+    fn runtime(&self) -> io::Result<&Runtime> {
+        if let Some(runtime) = self.runtime.get() {
+            return Ok(runtime);
+        }
+        let mut builder = tokio::runtime::Builder::new_multi_thread();
+        let runtime = builder.worker_threads(1).thread_name("tidings sources").enable_all().build()?;
+        Ok(self.runtime.get_or_init(|| runtime))
+    }
+
+    /// Follows a source until the agent ends.
+    fn import(&self, name: &str, kind: SourceKind, access: SourceAccess, source: impl Source) -> io::Result<()> {
+        let (feed, publishing) = feed::open(&self.registry, name.into(), kind, self.counters.clone());
+        let following = source::keep_following(source, access, feed, self.registry.id().0);
+        let mut closing = self.closing.subscribe();
+        self.spawn("imports a source", async move {
+            tokio::select! {
+                () = following => {}
+                () = publishing => {}
+                _ = closing.wait_for(|is_closing| *is_closing) => {}
+            }
+        })
+    }
+
+    /// Runs a task. [`Sources::close`] waits for it as long as it holds a receiver of `closing`.
+    fn spawn(&self, does: &'static str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
+        self.runtime()?.spawn(self.registry.panics().clone().fatal(does, task));
+        Ok(())
+    }
+
+    /// The changes of the view.
+    #[expect(dead_code, reason = "for exports to other registries")]
+    fn changes(&self) -> io::Result<Arc<Changes>> {
+        let _inside = self.runtime()?.enter();
+        Ok(Arc::clone(self.changes.get_or_init(|| Changes::start(&self.registry, self.fallback.clone()))))
+    }
+}
