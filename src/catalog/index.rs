@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::pace::{Pace, wait_until};
 use super::spellings::{Spellings, lower_case};
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{ServiceSlot, ViewReader};
 
 /// Maximum number of vanished services whose change index is remembered. Of services that vanished earlier, only the
@@ -50,6 +50,8 @@ pub(crate) enum WatchedSubject<'a> {
     Members,
     /// Everything: members, and instances with their checks.
     All,
+    /// Any list of any other region.
+    Abroad,
 }
 
 static DEFAULT_SCOPE: LookupScope = LookupScope::new();
@@ -64,6 +66,7 @@ impl<'a> WatchedSubject<'a> {
     pub(crate) fn within(self, scope: &'a LookupScope) -> ScopedSubject<'a> {
         let scope = match self {
             Self::Service(_) => scope,
+            _ if *scope.lookup_region() != LookupRegion::Home => return Self::Abroad.within(&ALL_SCOPES),
             Self::Services | Self::Checks | Self::All if *scope == DEFAULT_SCOPE => &DEFAULT_SCOPE,
             _ => &ALL_SCOPES,
         };
@@ -79,7 +82,7 @@ pub(crate) struct ScopedSubject<'a> {
 }
 
 /// Number of entries in [`EVERY_LIST`].
-const LISTS: usize = 7;
+const LISTS: usize = 8;
 
 /// Every list that has a change index of its own. The field `lists` of [`ChangeIndexes`] has their entries in the same
 /// order.
@@ -91,6 +94,7 @@ static EVERY_LIST: [ScopedSubject<'static>; LISTS] = [
     ScopedSubject { subject: WatchedSubject::Checks, scope: &ALL_SCOPES },
     ScopedSubject { subject: WatchedSubject::All, scope: &DEFAULT_SCOPE },
     ScopedSubject { subject: WatchedSubject::All, scope: &ALL_SCOPES },
+    ScopedSubject { subject: WatchedSubject::Abroad, scope: &ALL_SCOPES },
 ];
 
 /// The name of a service, and the scope within which it is requested.

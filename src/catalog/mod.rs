@@ -3,6 +3,7 @@
 //! - [`listing`] decides which instances are listed, and which of them get calls.
 //! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
 //! - [`consul_original`] is that of Consul's API, which DNS reads too.
+//! - [`regions`] says which region a question is about.
 //! - [`spellings`] finds services by their name in any case.
 //! - [`summaries`] remembers something of every service, and leaves its instances packed.
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
@@ -20,6 +21,7 @@ pub(crate) mod listing;
 pub(crate) mod metadata;
 pub(crate) mod pace;
 pub mod prefixes;
+pub(crate) mod regions;
 pub(crate) mod spellings;
 pub(crate) mod summaries;
 mod value_format;

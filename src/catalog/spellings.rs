@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::changes::{ChangeCursor, ChangedServices, Changes};
+use super::regions::readers_abroad;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
-/// The names of the present services that have a capital letter. The view itself finds all others.
+/// The names with a capital letter that services have in any region. The view itself finds all others.
 pub(crate) struct Spellings {
     reader: ViewReader,
     changes: Arc<Changes>,
@@ -43,16 +44,21 @@ impl Spellings {
         self.of(name).iter().filter_map(|name| reader.service(name)).collect()
     }
 
+    fn readers(&self) -> Vec<ViewReader> {
+        readers_abroad(&self.reader).into_iter().chain([self.reader.clone()]).collect()
+    }
+
     fn catch_up(&self, known: &mut CapitalNames) {
         let changed = match self.changes.since(&mut known.cursor) {
             ChangedServices::These(names) => names,
             ChangedServices::All => {
                 known.names.clear();
-                self.reader.services().iter().map(|service| Arc::clone(service.name())).collect()
+                let services = self.readers().into_iter().flat_map(|region| region.services());
+                services.map(|service| Arc::clone(service.name())).collect()
             }
         };
         for name in changed.into_iter().filter(|name| name.bytes().any(|byte| byte.is_ascii_uppercase())) {
-            let is_present = self.reader.slot(&name).is_some();
+            let is_present = self.readers().iter().any(|region| region.slot(&name).is_some());
             let entry = (lower_case(&name), name);
             if is_present {
                 known.names.insert(entry);

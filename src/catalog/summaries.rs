@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ViewReader};
 
 /// One summary for each namespace and group of each service.
@@ -40,6 +40,11 @@ impl<T> ServiceSummaries<T> {
         is_volatile: impl Fn(&T) -> bool,
         summarize: impl Fn(&Arc<Service>) -> T,
     ) -> Vec<Arc<T>> {
+        if *scope.lookup_region() != LookupRegion::Home {
+            // Lists of other regions are rare, and are not remembered.
+            let services = self.reader.scoped(scope.clone()).services();
+            return services.iter().flat_map(Service::parts).map(|part| Arc::new(summarize(part))).collect();
+        }
         // A panic of another thread leaves no half-made summary, so a poisoned lock is used as it is.
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let mut before = std::mem::take(&mut *known);

@@ -19,6 +19,7 @@ use super::wire::{self, DnsQuery, DnsResponse, ParsedMessage};
 use super::zone::DnsZone;
 use tidings_core::membership::NodeId;
 use tidings_core::view::ViewReader;
+use tidings_core::view::scope::LookupRegion;
 
 /// Where a query comes from, and when it arrived.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -130,11 +131,18 @@ impl DnsHandler {
         let mut text = std::mem::take(&mut self.text);
         let is_text = write_lower_case(question.name(), &mut text);
         let zone = Arc::clone(&self.zone);
-        let (asked, at) = name::read(&text, &zone.texts, &zone.plan.datacenter);
-        let answer = QueryContext { zone: &zone, domain: &zone.domains[at], question, now, most: records_for(room) };
+        let (datacenter, region) = zone.region_of(&text);
+        let (asked, at) = name::read(&text, &zone.texts, datacenter);
+        let is_known = region.is_some();
+        let region = match region.unwrap_or_default() {
+            LookupRegion::Home if matches!(asked, QueriedName::Failover(_)) => LookupRegion::Failover,
+            region => region,
+        };
+        let answer =
+            QueryContext { zone: &zone, domain: &zone.domains[at], region, question, now, most: records_for(room) };
         let found = match asked {
             QueriedName::OtherDomain => LookupResult::OtherDomain,
-            _ if zone.reader.is_stopped() => LookupResult::Undetermined,
+            _ if zone.reader.is_stopped() || !is_known => LookupResult::Undetermined,
             _ if !is_text => LookupResult::NoSuchName,
             asked => answer.find(asked, &mut self.random),
         };

@@ -15,6 +15,7 @@ use super::record_data::{address_data, is_of_type, member_text};
 use super::service_records::AnswerInstances;
 use super::wire::{AddressRecords, DnsQuery, DnsResponse};
 use super::zone::{DnsDomain, DnsZone};
+use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, Status};
 
 /// Maximum number of answer records in a response. If there are more, this many are chosen at random.
@@ -56,6 +57,7 @@ pub(super) struct QueryContext<'a> {
     pub(super) zone: &'a DnsZone,
     /// The domain to which the queried name belongs.
     pub(super) domain: &'a DnsDomain,
+    pub(super) region: LookupRegion,
     pub(super) question: &'a DnsQuery,
     /// The current time in nanoseconds, counted from any fixed moment.
     pub(super) now: u64,
@@ -72,10 +74,15 @@ impl QueryContext<'_> {
             QueriedName::Server => self.server(),
             QueriedName::EmptyNonTerminal => LookupResult::NoData,
             QueriedName::Service { path, namespace } => self.path(path, namespace, random),
-            QueriedName::Standard { service, tag, namespace } => match self.zone.services(service) {
+            QueriedName::Standard { service, tag, namespace } => match self.services(service) {
                 Some(services) => self.service(service, &services, tag, namespace, random),
                 None => LookupResult::NoSuchName,
             },
+            QueriedName::Failover(service) => {
+                self.find(QueriedName::Standard { service, tag: None, namespace: None }, random)
+            }
+            // Only services cross regions.
+            QueriedName::Node(_) if self.region != LookupRegion::Home => LookupResult::NoSuchName,
             QueriedName::Node(path) => self.node(path),
             QueriedName::Addr(ip) => self.addr(ip),
             QueriedName::Reverse(ip) => self.reverse(ip),
@@ -86,6 +93,16 @@ impl QueryContext<'_> {
             LookupResult::NoSuchName if self.zone.reader.status() == Status::Joining => LookupResult::Undetermined,
             LookupResult::NoSuchName | LookupResult::Empty if knows_nothing => LookupResult::Undetermined,
             found => found,
+        }
+    }
+
+    fn services(&self, lower: &str) -> Option<Vec<Arc<Service>>> {
+        match &self.region {
+            LookupRegion::Home => self.zone.services(lower),
+            LookupRegion::Failover => {
+                self.zone.services_in(&self.region, lower, self.now).or_else(|| self.zone.services(lower))
+            }
+            region => self.zone.services_in(region, lower, self.now),
         }
     }
 
@@ -209,7 +226,7 @@ impl QueryContext<'_> {
     fn path(&self, path: &str, namespace: Option<&str>, random: &mut RandomNumbers) -> LookupResult {
         let starts = std::iter::once(0).chain(path.match_indices('.').map(|(at, _)| at + 1));
         for start in starts {
-            if let Some(services) = self.zone.services(&path[start..]) {
+            if let Some(services) = self.services(&path[start..]) {
                 let tag = (start > 0).then(|| &path[..start - 1]);
                 return self.service(&path[start..], &services, tag, namespace, random);
             }

@@ -4,6 +4,7 @@
 //! query into those of the response. It needs no socket, so that tests and the fuzzer can call it directly.
 //! `docs/dns.md` describes the names, the record types and how to configure forwarders.
 
+mod abroad;
 mod answer;
 mod config;
 mod counters;

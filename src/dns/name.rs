@@ -16,6 +16,8 @@ pub(super) enum QueriedName<'t> {
     Service { path: &'t str, namespace: Option<&'t str> },
     /// `_SERVICE._TAG.service`, as in RFC 2782, or only `_SERVICE._TAG`. `_tcp` and `_udp` are protocols, not tags.
     Standard { service: &'t str, tag: Option<&'t str>, namespace: Option<&'t str> },
+    /// `SERVICE.query` or `_SERVICE._tcp.query`: the service in the region that failover has chosen.
+    Failover(&'t str),
     /// `NODE.node`: a member or an external node.
     Node(&'t str),
     /// `HEX.addr`: an address, written as hexadecimal digits.
@@ -36,6 +38,12 @@ pub(super) fn read<'t>(text: &'t str, domains: &[impl AsRef<str>], datacenter: &
         Some((inside, at)) => (read_inside(inside, datacenter), at),
         None => (reverse(text).map_or(QueriedName::OtherDomain, QueriedName::Reverse), 0),
     }
+}
+
+/// The last label before the domain, or before `.dc` and the domain. It may be the name of a datacenter.
+pub(super) fn datacenter_label<'t>(text: &'t str, domains: &[impl AsRef<str>]) -> Option<&'t str> {
+    let inside = domains.iter().find_map(|domain| below(text, domain.as_ref()))?;
+    below(inside, "dc").unwrap_or(inside).rsplit('.').next()
 }
 
 /// The part of a name before `parent`, without the dot between them; empty for `parent` itself. `None` if the name is
@@ -65,6 +73,15 @@ fn read_inside<'t>(inside: &'t str, datacenter: &str) -> QueriedName<'t> {
     }
     if let Some(path) = below(inside, "service") {
         return service(path, None);
+    }
+    if let Some(path) = below(inside, "query") {
+        return match service(path, None) {
+            QueriedName::Service { path: name, .. } | QueriedName::Standard { service: name, tag: None, .. } => {
+                QueriedName::Failover(name)
+            }
+            QueriedName::Standard { .. } => QueriedName::NeverExists,
+            other => other,
+        };
     }
     if let Some(node) = below(inside, "node") {
         return if node.is_empty() { QueriedName::EmptyNonTerminal } else { QueriedName::Node(node) };

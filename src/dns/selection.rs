@@ -10,7 +10,7 @@ use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::listing::listed;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Host, InstanceStatus};
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ServiceInstance};
 
 /// For fewer instances, a selection is made about as fast as it is found.
@@ -23,6 +23,7 @@ const CACHED_INSTANCES_MAX: usize = 65_536;
 /// What a selection depends on.
 pub(super) struct SelectionRequest<'a> {
     pub(super) services: &'a [Arc<Service>],
+    pub(super) region: &'a LookupRegion,
     pub(super) tag: Option<&'a str>,
     pub(super) namespace: Option<&'a str>,
     pub(super) only_passing: bool,
@@ -34,7 +35,7 @@ pub(super) struct SelectionRequest<'a> {
 pub(super) struct InstanceSelection {
     pub(super) all: Vec<Ranked<WeightedInstance>>,
     pub(super) highest_weight: u32,
-    /// Whether these are the last known good instances, because no healthy one is left.
+    /// Whether these are the last known good instances, because no healthy one is left, or stale imports.
     pub(super) is_stale: bool,
     hosts: OnceLock<SelectedHosts>,
     places: OnceLock<Vec<Ranked<usize>>>,
@@ -59,7 +60,7 @@ pub(super) struct SelectedHosts {
 
 impl InstanceSelection {
     fn new(request: &SelectionRequest<'_>) -> Self {
-        let SelectionRequest { services, tag, namespace, only_passing, ref near } = *request;
+        let SelectionRequest { services, tag, namespace, only_passing, ref near, .. } = *request;
         let (of_group, ungrouped) = (LookupScope::of(namespace, tag), LookupScope::of(namespace, None));
         // In a query, the name of a group stands in the place of a tag. Instances in a group are not found by their own
         // tags, so that groups stay separate.
@@ -73,7 +74,8 @@ impl InstanceSelection {
         let mut is_stale = false;
         for listed in services.iter().flat_map(listed).filter(|listed| is_asked_for(listed.one)) {
             let weight = if listed.gets_calls && (!only_passing || listed.instance.status == InstanceStatus::Passing) {
-                is_stale |= listed.is_last_resort();
+                is_stale |= listed.is_last_resort()
+                    || listed.instance.origin.as_ref().is_some_and(|one| one.stale_since.is_some());
                 listed.instance.weight
             } else if is_draining(listed.one) {
                 0
@@ -159,8 +161,8 @@ struct CachedSelections {
     instances: usize,
 }
 
-/// The service, the tag and the namespace.
-type SelectionName = (Arc<str>, Option<Box<str>>, Option<Box<str>>);
+/// The region, the service, the tag and the namespace.
+type SelectionName = (LookupRegion, Arc<str>, Option<Box<str>>, Option<Box<str>>);
 
 struct CachedSelection {
     services: Vec<Arc<Service>>,
@@ -181,8 +183,12 @@ impl SelectionCache {
         if instances < CACHED_FROM_INSTANCES {
             return Arc::new(InstanceSelection::new(&request));
         }
-        let name =
-            (Arc::clone(request.services[0].name()), request.tag.map(Box::from), request.namespace.map(Box::from));
+        let name = (
+            request.region.clone(),
+            Arc::clone(request.services[0].name()),
+            request.tag.map(Box::from),
+            request.namespace.map(Box::from),
+        );
         if let Some(cached) = self.lock().by_name.get(&name).filter(|cached| cached.is_for(&request)) {
             return Arc::clone(&cached.selection);
         }

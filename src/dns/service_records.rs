@@ -39,6 +39,7 @@ impl<'a> AnswerInstances<'a> {
         let zone = query.zone;
         let request = SelectionRequest {
             services,
+            region: &query.region,
             tag,
             namespace,
             only_passing: zone.plan.only_passing,

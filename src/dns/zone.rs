@@ -10,19 +10,22 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use hickory_proto::rr::Name;
 
+use super::abroad::SpellingsAbroad;
 use super::config::DnsServerConfig;
 use super::counters::DnsCountersHandle;
+use super::name::datacenter_label;
 use super::rate_limit::NetworkRateLimiter;
 use super::seen_names::{NewNames, SeenNames};
 use super::selection::SelectionCache;
 use super::zone_ranks::ZoneRanks;
+use crate::catalog::regions::{UnknownRegion, region_named};
 use crate::catalog::summaries::ServiceSummaries;
 use crate::services::ExternalNode;
 use tidings::net::driver::LoopPulse;
 use tidings::registry::IdReader;
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Host;
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Members, Service, ViewReader};
 
 /// Minimum time in nanoseconds between two updates of the tables for lookups by address. Each update sorts the
@@ -206,6 +209,7 @@ pub(super) struct DnsZone {
     /// Tells whether the member that keeps the view stands still.
     pub(super) pulse: Option<LoopPulse>,
     pub(super) selections: SelectionCache,
+    abroad: SpellingsAbroad,
     /// Reads the id of this server's member.
     own: IdReader,
     near: ArcSwap<ZoneRanks>,
@@ -247,6 +251,7 @@ impl DnsZone {
             began,
             pulse: None,
             selections: SelectionCache::default(),
+            abroad: SpellingsAbroad::default(),
             own,
             near: ArcSwap::default(),
             heard: ArcSwap::from_pointee(SeenNames::of(&reader)),
@@ -306,6 +311,26 @@ impl DnsZone {
             Some(written) => Some(written.iter().filter_map(|name| self.reader.service(name)).collect()),
             // A new service may not be remembered yet.
             None => self.reader.service(lower).map(|service| vec![service]),
+        }
+    }
+
+    /// Like [`services`](Self::services), for another region or for failover. `None` if there is none at present.
+    pub(super) fn services_in(&self, region: &LookupRegion, lower: &str, now: u64) -> Option<Vec<Arc<Service>>> {
+        let mut names: BTreeSet<_> =
+            self.abroad.of(lower, &self.reader, now).into_iter().chain([lower.into()]).collect();
+        names.extend(self.heard.load().service(lower).into_iter().flatten().cloned());
+        let reader = self.reader.scoped(LookupScope::all().in_region(region.clone()));
+        Some(names.iter().filter_map(|name| reader.service(name)).collect::<Vec<_>>()).filter(|all| !all.is_empty())
+    }
+
+    /// The datacenter that a queried name is about, and its region; `None` if its instances are not known yet.
+    pub(super) fn region_of<'t>(&'t self, text: &'t str) -> (&'t str, Option<LookupRegion>) {
+        let own = &*self.plan.datacenter;
+        let label = datacenter_label(text, &self.texts).unwrap_or(own);
+        match region_named(&self.reader, own, label) {
+            Ok(region) => (label, Some(region)),
+            Err(UnknownRegion::NoSnapshot) => (label, None),
+            Err(UnknownRegion::NoGateway) => (own, Some(LookupRegion::Home)),
         }
     }
 

@@ -75,7 +75,7 @@ pub struct ErrorDetailsJson {
     /// The error code, for programs.
     #[schemars(extend("enum" = [
         "bad_request", "unauthorized", "forbidden", "wrong_host", "wrong_origin", "not_found", "method_not_allowed",
-        "conflict", "timeout", "too_large", "unavailable", "internal", "owner_refused",
+        "conflict", "timeout", "too_large", "unavailable", "internal", "owner_refused", "unknown_region",
     ]))]
     pub code: Cow<'static, str>,
     /// The description of the error, for people.

@@ -72,7 +72,9 @@ impl Sources {
     pub async fn start(registry: &Registry, fallback: &Fallback, config: SourcesConfig) -> io::Result<Self> {
         if let Some(name) = config.datacenter {
             // This fails only if the member has stopped.
-            let _ = registry.publish_imports(vec![Input::State(Statement::Datacenter(name))]).await;
+            let _ = registry
+                .publish_imports(vec![Input::State(Statement::Datacenter(name.to_ascii_lowercase().into()))])
+                .await;
         }
         let tasks = SourceTasks {
             registry: registry.clone(),

@@ -8,7 +8,7 @@ use axum::response::Response;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::conversion::{ConsulShapes, uuid};
+use super::conversion::{ConsulShapes, is_on_external_node, uuid};
 use super::filter::{INSTANCES, NODES, ROWS};
 use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
@@ -18,6 +18,7 @@ use crate::api::state::HttpState;
 use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{listed, services_with};
+use crate::catalog::regions::other_regions;
 use crate::checks::{Check, CheckKind, CheckOutcome};
 use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
@@ -90,7 +91,7 @@ pub(super) fn services_on(shapes: &ConsulShapes, asked: &str) -> Vec<Arc<Service
     let is_named = |name: &str| name.eq_ignore_ascii_case(asked);
     let named = members.iter().filter(|member| is_named(&member.name) || is_named(&uuid(member.peer.id)));
     let named: Vec<_> = named.map(|member| member.peer.id).collect();
-    services_with(&shapes.reader, |one| named.contains(&one.member.peer.id) || one.instance.has_meta(EXTERNAL_NODE))
+    services_with(&shapes.reader, |one| named.contains(&one.member.peer.id) || is_on_external_node(one))
 }
 
 /// Finds a node by name or id. Returns it with its instances in the requested scope; `None` if there is no such node.
@@ -160,7 +161,8 @@ pub(super) async fn node_services(
 
 pub(super) async fn datacenters(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     let index = api.wait_for_change(WatchedSubject::Members, &query).await?;
-    Ok(query.answer(index, &[&*api.http.datacenter]))
+    let names: Vec<_> = [Arc::clone(&api.http.datacenter)].into_iter().chain(other_regions(&api.http.reader)).collect();
+    Ok(query.answer(index, &names))
 }
 
 /// Registers an instance on an external node. For this agent's own node it works like a registration at the agent.

@@ -13,12 +13,13 @@ use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::{ListedInstance, listed, services_with, with_replaced};
 use crate::catalog::metadata::public_meta;
+use crate::catalog::regions::region_of;
 use crate::catalog::spellings::Spellings;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
-use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::records::{Instance, InstanceStatus, Origin};
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{KeepReason, Service, ServiceInstance, ViewReader};
+use tidings_core::view::{KeepReason, PackedEntry, Service, ServiceInstance, ViewReader};
 
 /// Id of the check that says whether a member is reachable. Clients of Consul know it.
 pub(super) const MEMBER_CHECK: &str = "serfHealth";
@@ -105,6 +106,23 @@ impl ConsulShapes {
         }
     }
 
+    /// The node of an import. Only its name is known, so it has the address of the instance.
+    fn imported<'a>(&'a self, origin: &'a Origin, offered: &'a ServiceInstance) -> ConsulNode<'a> {
+        let address = offered.instance.address.host.to_string();
+        let mut meta = BTreeMap::from([("tidings-source".into(), origin.source.to_string())]);
+        meta.extend(origin.stale_since.map(|since| ("tidings-stale-since".into(), since.to_string())));
+        ConsulNode {
+            id: uuid_of_name(&origin.node),
+            node: Cow::Borrowed(&origin.node),
+            datacenter: Cow::Borrowed(region_of(offered).unwrap_or(&self.datacenter)),
+            tagged_addresses: ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect(),
+            address,
+            meta,
+            create_index: 1,
+            modify_index: 1,
+        }
+    }
+
     /// The check that says whether a member is reachable, with Consul's texts.
     pub(super) fn member_check<'a>(&self, node: &ConsulNode<'a>, member: &Member) -> ConsulCheck<'a> {
         let (status, output) = match is_alive(member.state) {
@@ -159,14 +177,16 @@ impl ConsulShapes {
         let offered = listed.one;
         let external = ExternalNode::of(&offered.instance);
         let original = ConsulOriginal::of(&offered.instance);
-        let node = match &external {
-            Some(external) => self.external(external, offered, &original),
-            None => self.member(&offered.member),
+        let node = match (&offered.instance.origin, &external) {
+            (Some(origin), _) => self.imported(origin, offered),
+            (None, Some(external)) => self.external(external, offered, &original),
+            (None, None) => self.member(&offered.member),
         };
         let local =
             if offered.member.peer.id == self.own_id() { self.offers.instance(&offered.instance.id) } else { None };
         let service = service_of(&offered.instance, external.as_ref(), original);
         let mut checks = match &external {
+            _ if offered.instance.origin.is_some() => Vec::new(),
             // An external node has no check of its own. Only if the agent that registered the instance is gone, the
             // check of that agent's member is shown.
             Some(_) if is_alive(offered.member.state) => Vec::new(),
@@ -244,9 +264,8 @@ impl ConsulShapes {
 
     /// The services that have an instance on an external node.
     pub(super) fn external_services(&self) -> Vec<Arc<Service>> {
-        let name_if_external = |part: &Arc<Service>| {
-            part.packed().any(|one| one.instance.has_meta(EXTERNAL_NODE)).then(|| Arc::clone(part.name()))
-        };
+        let name_if_external =
+            |part: &Arc<Service>| part.packed().any(is_on_external_node).then(|| Arc::clone(part.name()));
         let names = self.summaries.external.within(self.reader.scope(), name_if_external);
         let names: BTreeSet<_> = names.iter().filter_map(|name| name.as_deref()).collect();
         names.into_iter().filter_map(|name| self.reader.peek(name)).collect()
@@ -268,19 +287,26 @@ impl ConsulShapes {
                 let services = self.spellings.services(name, scope);
                 services.iter().flat_map(|service| service.packed()).any(|offered| offered.member.peer.id == own)
             }
-            WatchedSubject::Services | WatchedSubject::Members => false,
+            WatchedSubject::Services | WatchedSubject::Members | WatchedSubject::Abroad => false,
             WatchedSubject::Checks | WatchedSubject::All => true,
         }
     }
 
     /// The external nodes, by name. A node with several instances is listed once.
     pub(super) fn external_nodes<'a>(&'a self, services: &'a [Arc<Service>]) -> Vec<ConsulNode<'a>> {
-        let is_external = |offered: &ListedInstance<'_>| offered.instance.meta.contains_key(EXTERNAL_NODE);
+        let is_external = |offered: &ListedInstance<'_>| {
+            offered.instance.meta.contains_key(EXTERNAL_NODE) || offered.instance.origin.is_some()
+        };
         let all = services.iter().flat_map(listed).filter(is_external);
         let nodes = all.map(|offered| self.entry(offered).node);
         let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect();
         by_name.into_values().collect()
     }
+}
+
+/// Whether the node of an instance is not a member. That is so for an import too.
+pub(super) fn is_on_external_node(one: &PackedEntry) -> bool {
+    one.instance.has_meta(EXTERNAL_NODE) || one.instance.origin().is_some()
 }
 
 /// An instance as its client has registered it.

@@ -14,6 +14,7 @@ use super::summaries::EntryHashes;
 use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::listed;
+use crate::catalog::regions::abroad_hash;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ServiceInstance, ViewReader};
 
@@ -37,6 +38,7 @@ pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: Sc
             hashes.iter().for_each(|hash| hasher.hash.write_u64(**hash));
         }
         WatchedSubject::Members => hasher.add_nodes(),
+        WatchedSubject::Abroad => return abroad_hash(&reader),
         WatchedSubject::Checks => {
             hasher.add_member_checks(&reader);
             entry_hashes(shapes, scope).iter().for_each(|hashes| hasher.hash.write_u64(hashes.checks));

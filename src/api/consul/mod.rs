@@ -9,6 +9,7 @@ mod digest;
 mod filter;
 mod health;
 mod kv;
+mod prepared_query;
 mod query;
 mod register;
 mod shape;
@@ -17,6 +18,7 @@ mod warnings;
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use axum::Router;
 use axum::extract::{FromRef, Request};
@@ -51,6 +53,7 @@ pub(super) struct ConsulApi {
     shapes: Arc<ConsulShapes>,
     indexes: Arc<ChangeIndexes>,
     warnings: Arc<RegistrationWarnings>,
+    turns: Arc<AtomicUsize>,
 }
 
 impl FromRef<ConsulApi> for Arc<HttpState> {
@@ -82,7 +85,12 @@ impl ConsulApi {
         let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local);
         let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
         http.follow(&indexes, http.services.changes());
-        Self { http, shapes, indexes, warnings: Arc::default() }
+        Self { http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }
+    }
+
+    /// A number that grows with each call.
+    fn next_turn(&self) -> usize {
+        self.turns.fetch_add(1, Ordering::Relaxed)
     }
 
     /// The services that have this name in any case. They come from the fallback while it is active.
@@ -132,6 +140,7 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         .route("/v1/health/checks/{*service}", get(health::checks))
         .route("/v1/health/node/{*node}", get(health::node))
         .route("/v1/health/state/{state}", get(health::state))
+        .route("/v1/query/{service}/execute", get(prepared_query::execute))
         .route("/v1/status/leader", get(agent::leader))
         .route("/v1/status/peers", get(agent::peers))
         .route("/v1/agent/self", get(agent::agent_self))
@@ -167,7 +176,7 @@ const UNSUPPORTED: [(&str, &str); 22] = [
     ("/v1/kv", "tidings keeps no keys and values: what members offer is all that it spreads"),
     ("/v1/txn", "transactions need consensus, which tidings does without"),
     ("/v1/event/", "tidings sends no user events; what happens to members and services is at /v2/events"),
-    ("/v1/query", "there are no prepared queries; ask /v1/health/service with a filter"),
+    ("/v1/query", "no prepared queries are stored; /v1/query/SERVICE/execute follows the agent's --failover"),
     ("/v1/connect/", "there is no service mesh here: tidings tells where services are and carries no traffic"),
     ("/v1/discovery-chain/", "there is no service mesh here"),
     ("/v1/config", "there are no central configuration entries; each agent has its own, see /v2/config"),
@@ -175,7 +184,7 @@ const UNSUPPORTED: [(&str, &str); 22] = [
     ("/v1/operator/", "there are no servers to operate: every agent is a member like the others"),
     ("/v1/coordinate/", "there are no network coordinates; measured round-trip times are at /v2/rtt"),
     ("/v1/snapshot", "there is nothing to save: every member holds the whole view"),
-    ("/v1/peering", "clusters are not peered"),
+    ("/v1/peering", "peers are settings of an agent: see --peer and /v2/sources"),
     ("/v1/namespace", "namespaces are a field of an instance, and not managed"),
     ("/v1/partition", "there are no admin partitions"),
     ("/v1/catalog/connect/", "there is no service mesh here"),

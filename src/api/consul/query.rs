@@ -11,9 +11,10 @@ use super::filter::{FilterSchema, RequestFilter};
 use super::shape::ConsulNode;
 use super::{ConsulApi, JSON, NAMESPACE_DEFAULT};
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::regions::region_named;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{BlockingQuery, QueryString};
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 
 /// The query string of a request to `/v1`.
 pub(super) struct ConsulQuery {
@@ -25,7 +26,10 @@ pub(super) struct ConsulQuery {
 }
 
 /// The routes that answer from the fallback, also while the agent is joining.
-const SERVICE_LOOKUPS: [&str; 2] = ["/v1/health/service/", "/v1/catalog/service/"];
+const SERVICE_LOOKUPS: [&str; 3] = ["/v1/health/service/", "/v1/catalog/service/", "/v1/query/"];
+
+/// The further routes that answer for other regions. Only services cross regions; members and agents do not.
+const OTHERS_ABROAD: [&str; 3] = ["/v1/catalog/services", "/v1/catalog/datacenters", "/v1/health/checks/"];
 
 /// The parameters that neither filter a response nor change its format, and `passing`, which has a cache of its own.
 const CACHEABLE_PARAMETERS: [&str; 9] =
@@ -34,8 +38,8 @@ const CACHEABLE_PARAMETERS: [&str; 9] =
 impl FromRequestParts<ConsulApi> for ConsulQuery {
     type Rejection = ErrorResponse;
 
-    /// Fails if a parameter is malformed, if this agent is not ready, or if the request is for another
-    /// datacenter.
+    /// Fails if a parameter is malformed, if this agent is not ready, or if the request is for a datacenter whose
+    /// instances are not known.
     async fn from_request_parts(parts: &mut Parts, api: &ConsulApi) -> Result<Self, ErrorResponse> {
         let parameters = QueryString::from_request_parts(parts, api).await?;
         let blocking = parameters.blocking()?;
@@ -45,17 +49,21 @@ impl FromRequestParts<ConsulApi> for ConsulQuery {
         if !(api.http.fallback.is_active() && SERVICE_LOOKUPS.iter().any(|path| parts.uri.path().starts_with(path))) {
             api.http.require_ready()?;
         }
-        if let Some(datacenter) = parameters.text("dc")
-            && datacenter != &*api.http.datacenter
-        {
-            return Err(ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, "No path to datacenter"));
+        let region = parameters.text("dc").map(|name| region_named(&api.http.reader, &api.http.datacenter, name));
+        let no_path = |_| ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, "No path to datacenter");
+        let region = region.transpose().map_err(no_path)?.unwrap_or_default();
+        let is_of_services =
+            SERVICE_LOOKUPS.iter().chain(&OTHERS_ABROAD).any(|path| parts.uri.path().starts_with(path));
+        if region != LookupRegion::Home && !is_of_services {
+            let text = "not implemented: only the services of another datacenter are known here; ask an agent there";
+            return Err(ErrorResponse::new(StatusCode::NOT_IMPLEMENTED, text));
         }
         let is_pretty = parameters.flag("pretty")?;
         let scope = match parameters.value("ns") {
             Some(NAMESPACE_DEFAULT) => LookupScope::of(None, parameters.value("group")),
             _ => parameters.scope("ns"),
         };
-        Ok(Self { parameters, scope, blocking, is_pretty })
+        Ok(Self { parameters, scope: scope.in_region(region), blocking, is_pretty })
     }
 }
 
@@ -85,10 +93,10 @@ impl ConsulQuery {
         index: u64,
         body: impl FnOnce() -> Bytes,
     ) -> Response {
-        if !self.parameters.has_only(&CACHEABLE_PARAMETERS) {
+        let subject = subject.within(&self.scope);
+        if subject.subject == WatchedSubject::Abroad || !self.parameters.has_only(&CACHEABLE_PARAMETERS) {
             return with_index(index, body());
         }
-        let subject = subject.within(&self.scope);
         let cached = api.indexes.cached_response(subject, kind);
         let (index, body) = cached.unwrap_or_else(|| api.indexes.cache_response(subject, kind, body));
         with_index(index, body)

@@ -8,6 +8,7 @@ mod write;
 mod xml;
 mod xml_body;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use axum::Router;
@@ -21,11 +22,13 @@ use self::listing::{EurekaListing, listed};
 pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
 use super::state::HttpState;
+use super::warning_log::{WarningLog, shortened};
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::regions::region_named;
 use crate::http::content_negotiation::quality;
 use crate::http::error_response::{ErrorResponse, json, with_type};
 use crate::http::query::QueryString;
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ServiceInstance};
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
@@ -45,7 +48,8 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
             .route("/vips/{app}", get(vip::<false>))
             .route("/svips/{app}", get(vip::<true>))
     };
-    let api = Arc::new(EurekaApi { http: Arc::clone(http), listing: Mutex::default() });
+    let api =
+        Arc::new(EurekaApi { http: Arc::clone(http), listings: Mutex::default(), warnings: WarningLog::default() });
     // Clients append paths to their configured address, so that address cannot end with a query string. Instead, the
     // parameters can be a part of its path.
     Router::new().nest("/eureka", routes()).nest("/eureka/{parameters}", routes()).with_state(api)
@@ -54,17 +58,44 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
 /// What all requests share.
 struct EurekaApi {
     http: Arc<HttpState>,
-    listing: Mutex<EurekaListing>,
+    listings: Mutex<BTreeMap<LookupRegion, EurekaListing>>,
+    warnings: WarningLog,
 }
 
 impl EurekaApi {
-    /// The instances of a scope, and their recent changes.
-    fn list(&self, scope: &LookupScope) -> (Vec<ServiceInstance>, Vec<listing::ListingChange>) {
-        let mut listing = self.listing.lock().unwrap_or_else(PoisonError::into_inner);
-        listing.follow(&self.http.changes, &self.http.reader);
-        let instances = listing.instances().filter(|one| scope.takes_instance(&one.instance));
-        let changes = listing.changes().filter(|change| scope.takes_instance(&change.instance.instance));
-        (instances.cloned().collect(), changes.cloned().collect())
+    /// The instances that a request asks for, and their recent changes.
+    fn list(
+        &self,
+        named: &EurekaPath,
+        query: Option<&str>,
+    ) -> Result<(Vec<ServiceInstance>, Vec<listing::ListingChange>), ErrorResponse> {
+        let (scope, regions) = (named.scope(&self.http, query)?, self.regions(&named.parameters(query)?));
+        let mut listings = self.listings.lock().unwrap_or_else(PoisonError::into_inner);
+        listings
+            .retain(|region, _| !matches!(region, LookupRegion::Named(name) if !self.http.reader.knows_region(name)));
+        let (mut instances, mut changes) = (Vec::new(), Vec::new());
+        for region in regions {
+            let listing = listings.entry(region.clone()).or_default();
+            listing.follow(&self.http.changes, &self.http.within(&LookupScope::all().in_region(region)));
+            instances.extend(listing.instances().filter(|one| scope.takes_instance(&one.instance)).cloned());
+            changes.extend(listing.changes().filter(|one| scope.takes_instance(&one.instance.instance)).cloned());
+        }
+        Ok((instances, changes))
+    }
+
+    /// This agent's own region, and those of the parameter `regions`. As in Eureka, an unknown one is left out with a
+    /// warning: an error would keep the client from the changes at home.
+    fn regions(&self, parameters: &QueryString) -> BTreeSet<LookupRegion> {
+        let known = |name: &str| {
+            let region = region_named(&self.http.reader, &self.http.datacenter, name).ok();
+            if region.is_none() {
+                let text = format!("a Eureka client asks for the region {:?}, which is not known", shortened(name));
+                self.warnings.warn(&text, &text);
+            }
+            region
+        };
+        let asked = parameters.values("regions").flat_map(|names| names.split(',')).map(str::trim);
+        asked.filter(|name| !name.is_empty()).filter_map(known).chain([LookupRegion::Home]).collect()
     }
 }
 
@@ -154,7 +185,7 @@ async fn apps(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let (all, _) = api.list(&named, query.as_deref())?;
     let apps = EurekaApplications::of(shape::instances(&api.http, &all));
     Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
 }
@@ -166,7 +197,7 @@ async fn delta(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, changes) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let (all, changes) = api.list(&named, query.as_deref())?;
     let mut changed = shape::instances(&api.http, changes.iter().map(|change| &change.instance));
     changed.iter_mut().zip(&changes).for_each(|(info, change)| info.action = change.action);
     let hash_code = shape::hash_code(all.iter().map(shape::status_word));
@@ -227,7 +258,7 @@ async fn vip<const IS_SECURE: bool>(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, _) = api.list(&named.scope(&api.http, query.as_deref())?);
+    let (all, _) = api.list(&named, query.as_deref())?;
     api.http.note_discovery(WatchedSubject::Service(&named.app));
     let mut found = shape::instances(&api.http, &all);
     found.retain(|info| {

@@ -3,6 +3,7 @@
 
 mod format;
 mod process;
+mod sources;
 mod table;
 
 use std::sync::Arc;
@@ -96,5 +97,6 @@ fn whole(page: &mut MetricsPage, http: &HttpState, stats: &Stats) {
     }
     page.family(UNKNOWN);
     page.series(&[], tallies.discoveries_unknown.load(Ordering::Relaxed) as f64);
+    sources::write(page, http);
     process::write(page);
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::Xxh3Default;
 
 use crate::catalog::index::{ResponseHash, ScopedSubject, WatchedSubject};
+use crate::catalog::regions::abroad_hash;
 use crate::catalog::summaries::ServiceSummaries;
 use tidings_core::view::{Service, ViewReader};
 
@@ -19,6 +20,7 @@ pub(super) fn digest(reader: ViewReader) -> Box<ResponseHash> {
             WatchedSubject::Service(name) => {
                 hasher.add(&reader.scoped(scope.clone()).service(name).as_ref().map(service_hash));
             }
+            WatchedSubject::Abroad => return abroad_hash(&reader),
             WatchedSubject::Members => {
                 for member in reader.members().iter() {
                     hasher.add(&(member.peer, &member.name, &member.zone, member.state, &member.software, member.wire));

@@ -145,6 +145,7 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         instance: Some(instance.id.to_string()),
         member_id: Some(owner.to_string()),
         record: Some(record(instance)),
+        origin: instance.origin.clone(),
         ..of_service(name, &instance.service)
     };
     let with_reason = |name, reason: String| EventJson { reason: Some(reason), ..named(name) };

@@ -12,7 +12,7 @@ use crate::catalog::listing::{services_with, with_replaced};
 use crate::http::error_response::ErrorResponse;
 use tidings::registry::Explanation;
 use tidings_core::membership::Member;
-use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::records::{Instance, InstanceStatus, Key};
 
 pub(super) async fn member(
     State(http): State<Arc<HttpState>>,
@@ -41,7 +41,10 @@ pub(super) async fn instance(
     State(http): State<Arc<HttpState>>,
     Path((asked, id)): Path<(String, String)>,
 ) -> Result<Response, ErrorResponse> {
-    let member = super::member(&http, &asked)?;
+    let member = match super::member(&http, &asked) {
+        Ok(member) => member,
+        Err(unknown) => return explain_import(&http, &asked, &id).ok_or(unknown),
+    };
     let services =
         services_with(&http.reader, |one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
     let all = services.iter().flat_map(with_replaced);
@@ -61,6 +64,21 @@ pub(super) async fn instance(
         history: story.steps,
     };
     Ok(ok(&InstanceExplanationJson { instance: InstanceJson::of(&http, found), cause }))
+}
+
+/// The explanation of an import, if `stand_in` is the id of the member that it is shown with.
+fn explain_import(http: &HttpState, stand_in: &str, id: &str) -> Option<Response> {
+    let is_it = |member: &Member, key: &Key| key.as_str() == id && member.peer.id.to_string() == stand_in;
+    let services = services_with(&http.reader, |one| is_it(&one.member, one.instance.id()));
+    let found = services.iter().flat_map(with_replaced).find(|one| is_it(&one.member, &one.instance.id))?;
+    let source = &found.instance.origin.as_ref()?.source;
+    let cause = CauseJson {
+        reason: why_not_serving(&found.instance),
+        told_by: source.to_string(),
+        missing: Some(format!("it is imported from {source}, which alone knows its checks")),
+        history: Vec::new(),
+    };
+    Some(ok(&InstanceExplanationJson { instance: InstanceJson::of(http, found), cause }))
 }
 
 /// Why the status of an instance keeps calls away; `None` if it does not.

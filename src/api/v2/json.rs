@@ -70,6 +70,7 @@ impl InstanceJson {
             unhealthy_reason,
             kept: offered.is_kept(),
             gets_calls: Some(listed.gets_calls),
+            origin: offered.instance.origin.clone(),
             record: record(&offered.instance),
         }
     }

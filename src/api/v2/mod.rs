@@ -15,6 +15,7 @@ mod past_events;
 mod query;
 mod read;
 mod routes;
+mod sources;
 mod tags;
 #[doc(hidden)]
 pub mod types;

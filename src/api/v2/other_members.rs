@@ -78,11 +78,18 @@ fn only_owner(http: &HttpState, id: &Key) -> Result<Arc<Member>, ErrorResponse> 
     }
     let services = http.reader.services();
     let all = services.iter().flat_map(|service| service.packed()).filter(|one| one.instance.id() == id);
-    let (present, lost): (Vec<_>, Vec<_>) = all.partition(|one| one.is_present);
+    let (imports, own): (Vec<_>, Vec<_>) = all.partition(|one| one.instance.origin().is_some());
+    let (present, lost): (Vec<_>, Vec<_>) = own.into_iter().partition(|one| one.is_present);
     let shown: String = id.as_str().chars().take(64).collect();
     match if present.is_empty() { &lost[..] } else { &present[..] } {
         [] if http.knows_nothing() => Err(http.cannot_tell()),
-        [] => Err(ErrorResponse::not_found(format!("no member has an instance {shown:?}"))),
+        [] => Err(match imports.first().and_then(|one| one.instance.origin()) {
+            Some(origin) => {
+                let text = format!("the instance {shown:?} is imported from {}; change it there", origin.source);
+                ErrorResponse::new(StatusCode::CONFLICT, text)
+            }
+            None => ErrorResponse::not_found(format!("no member has an instance {shown:?}")),
+        }),
         [only] => Ok(Arc::clone(&only.member)),
         several => {
             let mut names: Vec<&str> = several.iter().map(|one| &*one.member.name).collect();

@@ -67,6 +67,19 @@ pub(super) const FORCE_FORGET: Parameter = Parameter {
     schema: || json!({ "type": "boolean" }),
 };
 
+pub(super) const DC: Parameter = Parameter {
+    name: "dc",
+    description: "The region to search, if it is not this agent's own. Status 500 if its instances are not known.",
+    schema: || json!({ "type": "string" }),
+};
+
+pub(super) const FAILOVER: Parameter = Parameter {
+    name: "failover",
+    description: "While this region has no healthy instance, answer for the first one in the agent's failover order \
+        that has one. Not together with `dc`.",
+    schema: || json!({ "type": "boolean" }),
+};
+
 pub(super) const NAMESPACE: Parameter = Parameter {
     name: "namespace",
     description: "Only instances in this namespace; `*` for all. By default, only those without a namespace.",

@@ -12,6 +12,7 @@ use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, InstanceStatus, Key, PackedInstance};
+use tidings_core::sources::Origin;
 use tidings_core::view::{Status, ViewReader};
 
 /// An event of the history. Most are pushed out before a client asks for them, so their instances stay packed.
@@ -89,6 +90,14 @@ struct FollowedMember {
     why_out: Option<String>,
     has_drain_timed_out: bool,
     instances: InstanceSet,
+    /// Whether it stands for the node of imports. No event tells of its end.
+    is_stand_in: bool,
+}
+
+impl FollowedMember {
+    fn stand_in(origin: &Origin) -> Self {
+        Self { name: format!("{} of {}", origin.node, origin.source).into(), is_stand_in: true, ..Self::default() }
+    }
 }
 
 /// Why an instance gets no calls, given why the instances of its member get none.
@@ -180,7 +189,8 @@ impl PastEventWriter {
         if old.is_some_and(|old| scoped_name(old) != scoped_name(instance)) {
             self.remove_instance(owner, instance.id(), GoneReason::Withdrawn);
         }
-        let member = self.members.entry(owner).or_default();
+        let stand_in = || instance.origin().map(|origin| FollowedMember::stand_in(&origin)).unwrap_or_default();
+        let member = self.members.entry(owner).or_insert_with(stand_in);
         let before = member.instances.replace(instance.clone()).map(|old| why_out(member.why_out.as_ref(), &old));
         self.write_transition(owner, instance, before);
     }
@@ -217,10 +227,14 @@ impl PastEventWriter {
             }
             _ if is_drained => ("instance_drained", "was withdrawn after a drain"),
             Some(_) => ("instance_removed", "is no longer listed"),
+            None if self.members[&owner].is_stand_in => ("instance_removed", "is no longer listed"),
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),
         };
         self.write_instance(KeptEvent::new(event, what), owner, &instance, -isize::from(why_out.is_none()));
+        if self.members[&owner].is_stand_in && self.members[&owner].instances.is_empty() {
+            self.members.remove(&owner);
+        }
     }
 
     /// Writes an event of an instance, and one of its service if that gains its first or loses its last instance.

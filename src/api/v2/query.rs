@@ -1,13 +1,18 @@
 //! The query parameters that requests to `/v2` have in common.
 
 use axum::extract::FromRequestParts;
+use axum::http::StatusCode;
 use axum::http::request::Parts;
 
+use super::V2Api;
+use crate::api::state::HttpState;
+use crate::api::warning_log::shortened;
+use crate::catalog::regions::{UnknownRegion, region_named};
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::{BlockingQuery, QueryString, WAIT_DEFAULT, WAIT_MAX, parse_duration};
 use tidings::select::Filter;
 use tidings_core::view::ServiceInstance;
-use tidings_core::view::scope::LookupScope;
+use tidings_core::view::scope::{LookupRegion, LookupScope};
 
 /// The query string of a request to `/v2`. A middleware has already refused parameters that the route does not have.
 pub(super) struct V2Query {
@@ -35,12 +40,31 @@ impl V2Query {
     }
 }
 
-impl<S: Sync> FromRequestParts<S> for V2Query {
+impl FromRequestParts<V2Api> for V2Query {
     type Rejection = ErrorResponse;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ErrorResponse> {
-        Self::of(QueryString::from_request_parts(parts, state).await?)
+    async fn from_request_parts(parts: &mut Parts, api: &V2Api) -> Result<Self, ErrorResponse> {
+        let query = Self::of(QueryString::from_request_parts(parts, api).await?)?;
+        let region = region(&query.parameters, &api.http)?;
+        Ok(Self { scope: query.scope.in_region(region), ..query })
     }
+}
+
+fn region(query: &QueryString, http: &HttpState) -> Result<LookupRegion, ErrorResponse> {
+    let name = match (query.value("dc").filter(|name| !name.is_empty()), flag(query, "failover")?) {
+        (None, false) => return Ok(LookupRegion::Home),
+        (None, true) => return Ok(LookupRegion::Failover),
+        (Some(_), true) => return Err(ErrorResponse::bad_request("give dc or failover=true, not both")),
+        (Some(name), false) => name,
+    };
+    region_named(&http.reader, &http.datacenter, name).map_err(|why| {
+        let why = match why {
+            UnknownRegion::NoGateway => "no member imports it; an agent does with --peer",
+            UnknownRegion::NoSnapshot => "its gateways have not reached it yet; tidings sources says why",
+        };
+        let text = format!("nothing is known of the region {:?}: {why}", shortened(name));
+        ErrorResponse::new(StatusCode::INTERNAL_SERVER_ERROR, text).with_code("unknown_region")
+    })
 }
 
 /// A boolean parameter: only `true` or `false`. An absent parameter is false.

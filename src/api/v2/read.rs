@@ -174,7 +174,7 @@ pub(super) async fn service(
         if knows_nothing {
             return Err(api.http.cannot_tell());
         }
-        let others = api.http.reader.service(&name).map_or(0, |service| service.len());
+        let others = api.http.within(&query.scope.whole_region()).service(&name).map_or(0, |service| service.len());
         let known = match others {
             0 => format!("no instance of {name:?} is known"),
             _ => format!(
@@ -222,7 +222,7 @@ pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Resul
 const UNHASHED_MEMBER_KEYS: &[&str] = &["evidence_ms", "is_self", "tags", "restarting", "ended"];
 
 /// The same for an instance.
-const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls"];
+const UNHASHED_INSTANCE_KEYS: &[&str] = &["evidence_ms", "kept", "gets_calls", "origin"];
 
 /// A fingerprint that is equal at members with the same view. Gives each instance to `show`, in an order that is the
 /// same at every member.

@@ -7,7 +7,7 @@ use axum::http::Method;
 use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
-use super::{events, explain, forget, history, livez, measure, openapi, read, readyz, tags, write};
+use super::{events, explain, forget, history, livez, measure, openapi, read, readyz, sources, tags, write};
 
 /// The operations with one tag of the OpenAPI document.
 pub(super) struct OperationGroup {
@@ -107,22 +107,26 @@ fn reads() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/services", read::services)
             .about("services", "All services with known instances.")
             .details("A service has one entry for each namespace and group of its instances.")
-            .with(&[NAMESPACE, GROUP, INDEX, WAIT])
-            .answers::<ServicesJson>(),
+            .with(&[NAMESPACE, GROUP, DC, INDEX, WAIT])
+            .answers::<ServicesJson>()
+            .fails(&[500]),
         Operation::new(Method::GET, "/v2/services/{service}", read::service)
             .about("service", "One service and its instances.")
             .details(
                 "Status 404 if the service has no known instance in the requested namespace and group, or 500 if the \
                  agent has reached no other member and cannot tell.",
             )
-            .with(&[SERVICE, NAMESPACE, GROUP, HEALTHY, INSTANCE_TAG, FILTER, INDEX, WAIT])
+            .with(&[SERVICE, NAMESPACE, GROUP, DC, FAILOVER, HEALTHY, INSTANCE_TAG, FILTER, INDEX, WAIT])
             .answers::<ServiceJson>()
             .fails(&[404, 431, 500]),
         Operation::new(Method::GET, "/v2/instances", read::instances)
             .about("instances", "All instances of all services.")
-            .with(&[NAMESPACE, GROUP, OF_MEMBER, HEALTHY, FILTER, INDEX, WAIT])
+            .with(&[NAMESPACE, GROUP, DC, OF_MEMBER, HEALTHY, FILTER, INDEX, WAIT])
             .answers::<InstancesJson>()
-            .fails(&[431]),
+            .fails(&[431, 500]),
+        Operation::new(Method::GET, "/v2/sources", sources::sources)
+            .about("sources", "The regions and registries that the cluster imports, and what this agent exports.")
+            .answers::<SourcesJson>(),
         Operation::new(Method::GET, "/v2/view", read::view)
             .about("view", "The whole view, with a fingerprint for comparing two agents.")
             .answers::<ViewJson>(),

@@ -214,6 +214,15 @@ pub struct ClusterLoadAssignment {
     pub cluster_name: String,
     #[prost(message, repeated, tag = "2")]
     pub endpoints: Vec<LocalityLbEndpoints>,
+    #[prost(message, optional, tag = "4")]
+    pub policy: Option<AssignmentPolicy>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct AssignmentPolicy {
+    /// In percent. A priority keeps all calls while its healthy share, times this, is at least 1.
+    #[prost(message, optional, tag = "3")]
+    pub overprovisioning_factor: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -224,10 +233,14 @@ pub struct LocalityLbEndpoints {
     pub lb_endpoints: Vec<LbEndpoint>,
     #[prost(message, optional, tag = "3")]
     pub load_balancing_weight: Option<u32>,
+    #[prost(uint32, tag = "5")]
+    pub priority: u32,
 }
 
 #[derive(Clone, PartialEq, Message)]
 pub struct XdsLocality {
+    #[prost(string, tag = "1")]
+    pub region: String,
     #[prost(string, tag = "2")]
     pub zone: String,
 }

@@ -7,13 +7,14 @@ use std::sync::Arc;
 use prost::Message;
 
 use super::messages::{
-    AnyMessage, ApiListener, ClusterLoadAssignment, CommonLbConfig, ConfigSource, EdsClusterConfig,
+    AnyMessage, ApiListener, AssignmentPolicy, ClusterLoadAssignment, CommonLbConfig, ConfigSource, EdsClusterConfig,
     HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint, Listener, LocalityLbEndpoints, Rds, Route,
     RouteAction, RouteConfiguration, RouteMatch, UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster,
     XdsEndpoint, XdsLocality, XdsSocketAddress,
 };
 use crate::catalog::changes::Topic;
 use crate::catalog::listing::listed;
+use crate::catalog::regions::{by_priority, region_of};
 use tidings_core::records::{Host, InstanceStatus, check_name};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -68,15 +69,17 @@ impl ResourceType {
             return Some(ResourceSource::ServiceNames(service_names(reader)));
         }
         let (service, scope) = parse_name(name)?;
-        let instances = (self == Self::Endpoints).then(|| reader.scoped(scope).service(service)).flatten();
-        Some(instances.map_or(ResourceSource::Name, ResourceSource::Instances))
+        Some(match self {
+            Self::Endpoints => ResourceSource::Instances(by_priority(reader, &scope, service)),
+            _ => ResourceSource::Name,
+        })
     }
 
     pub(super) fn build(self, name: &str, source: &ResourceSource) -> AnyMessage {
         let value = match (self, source) {
             (_, ResourceSource::ServiceNames(names)) => all_routes(names).encode_to_vec(),
-            (_, ResourceSource::Instances(service)) => endpoints(name, service).encode_to_vec(),
-            (Self::Endpoints, _) => endpoints(name, &Arc::new(Service::empty(name))).encode_to_vec(),
+            (_, ResourceSource::Instances(regions)) => endpoints(name, regions).encode_to_vec(),
+            (Self::Endpoints, _) => endpoints(name, &[]).encode_to_vec(),
             (Self::Cluster, _) => cluster(name).encode_to_vec(),
             (Self::Listener, _) => listener(name).encode_to_vec(),
             (Self::Routes, _) => {
@@ -94,7 +97,8 @@ pub(super) enum ResourceSource {
     /// Only its own name.
     Name,
     ServiceNames(Vec<Arc<str>>),
-    Instances(Arc<Service>),
+    /// The service in each region, by priority.
+    Instances(Vec<Arc<Service>>),
 }
 
 impl ResourceSource {
@@ -102,7 +106,7 @@ impl ResourceSource {
         match (self, other) {
             (Self::Name, Self::Name) => true,
             (Self::ServiceNames(a), Self::ServiceNames(b)) => a == b,
-            (Self::Instances(a), Self::Instances(b)) => Arc::ptr_eq(a, b),
+            (Self::Instances(a), Self::Instances(b)) => a.iter().map(Arc::as_ptr).eq(b.iter().map(Arc::as_ptr)),
             _ => false,
         }
     }
@@ -166,10 +170,33 @@ const HEALTHY: i32 = 1;
 const UNHEALTHY: i32 = 2;
 const DRAINING: i32 = 3;
 
-fn endpoints(name: &str, service: &Arc<Service>) -> ClusterLoadAssignment {
+/// With this, one healthy instance among 10,000 keeps all calls in its region. By default, Envoy begins to send calls
+/// to the next priority when fewer than 72 % are healthy.
+const OVERPROVISIONING_PERCENT: u32 = 1_000_000;
+
+/// Each region is one priority. gRPC clients reject a gap in the priorities, and do not count one without an instance
+/// to call. So only regions that have one are listed, or else only the first.
+fn endpoints(name: &str, regions: &[Arc<Service>]) -> ClusterLoadAssignment {
+    let (mut endpoints, mut taken, mut priority) = (Vec::new(), BTreeSet::new(), 0);
+    for service in regions {
+        let localities = localities(service, &mut taken);
+        if localities.iter().any(|locality| locality.load_balancing_weight.is_some()) {
+            endpoints.extend(localities.into_iter().map(|locality| LocalityLbEndpoints { priority, ..locality }));
+            priority += 1;
+        }
+    }
+    if let Some(first) = regions.first().filter(|_| priority == 0) {
+        endpoints = localities(first, &mut BTreeSet::new());
+    }
+    let policy = (priority > 1).then_some(AssignmentPolicy { overprovisioning_factor: Some(OVERPROVISIONING_PERCENT) });
+    ClusterLoadAssignment { cluster_name: name.to_owned(), endpoints, policy }
+}
+
+/// The instances of one region by zone. `taken` has the addresses that are listed already.
+fn localities(service: &Arc<Service>, taken: &mut BTreeSet<SocketAddr>) -> Vec<LocalityLbEndpoints> {
     let mut instances: Vec<_> = listed(service).collect();
     instances.sort_by_key(|one| !one.gets_calls);
-    let (mut zones, mut taken) = (BTreeMap::<&str, LocalityLbEndpoints>::new(), BTreeSet::new());
+    let mut zones = BTreeMap::<&str, LocalityLbEndpoints>::new();
     for one in &instances {
         // Clients reject all endpoints if one has a host name, no weight, or the address of another.
         let instance = &one.instance;
@@ -180,7 +207,8 @@ fn endpoints(name: &str, service: &Arc<Service>) -> ClusterLoadAssignment {
         }
         let zone = instance.zone.as_deref().unwrap_or(&one.member.zone);
         let locality = zones.entry(zone).or_default();
-        locality.locality.get_or_insert_with(|| XdsLocality { zone: zone.to_owned() });
+        let region = || region_of(one).map(ToString::to_string).unwrap_or_default();
+        locality.locality.get_or_insert_with(|| XdsLocality { region: region(), zone: zone.to_owned() });
         let health_status = match instance.status {
             _ if one.gets_calls => HEALTHY,
             InstanceStatus::Draining => DRAINING,
@@ -198,7 +226,7 @@ fn endpoints(name: &str, service: &Arc<Service>) -> ClusterLoadAssignment {
             load_balancing_weight: Some(instance.weight),
         });
     }
-    ClusterLoadAssignment { cluster_name: name.to_owned(), endpoints: zones.into_values().collect() }
+    zones.into_values().collect()
 }
 
 fn extension(type_name: &str, message: &impl Message) -> AnyMessage {

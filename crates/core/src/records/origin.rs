@@ -50,6 +50,7 @@ pub struct Origin {
     pub node: Arc<str>,
     /// Set while the source is not reached: when it was last heard from, in milliseconds since the Unix epoch. The
     /// instance keeps its last status, and so its calls.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stale_since: Option<u64>,
 }
 

@@ -1,5 +1,5 @@
-//! Lookup scopes: the region, namespace and group in which a lookup searches. All interfaces that return instances use the
-//! same rule.
+//! Lookup scopes: the region, namespace and group in which a lookup searches. All interfaces that return instances use
+//! the same rule.
 
 use std::sync::Arc;
 

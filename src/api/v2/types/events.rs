@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, Key, Origin};
 
-use super::mirrors::RecordJson;
+use super::mirrors::{OriginJson, RecordJson};
 use super::{MemberJson, SplitNamesJson, SplitZonesJson};
 
 /// The names of all events.
@@ -54,6 +54,9 @@ pub struct EventJson {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<RecordJson>")]
     pub record: Option<Arc<Instance>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<OriginJson>")]
+    pub origin: Option<Arc<Origin>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tidings_core::membership::MemberState;
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, Origin};
 
-use super::mirrors::{MemberStateJson, RecordJson};
+use super::mirrors::{MemberStateJson, OriginJson, RecordJson};
 use super::{HEX_16, MemberJson, STALE};
 use crate::compat::json::OldInstanceKeys;
 
@@ -42,6 +42,9 @@ pub struct InstanceJson {
     // An agent of f32790b never has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<OriginJson>")]
+    pub origin: Option<Arc<Origin>>,
     #[schemars(with = "RecordJson")]
     pub record: Arc<Instance>,
     #[serde(flatten)]

@@ -82,3 +82,24 @@ pub(super) struct StoryStepJson {
     /// A description of what happened.
     what: String,
 }
+
+#[derive(JsonSchema)]
+#[schemars(inline, rename_all = "lowercase")]
+pub(super) enum SourceKindJson {
+    Region,
+    Kubernetes,
+    Consul,
+    Etcd,
+}
+
+/// Where an imported instance comes from. Its member is a stand-in, which is not among the members.
+#[derive(JsonSchema)]
+pub(super) struct OriginJson {
+    /// The name of a region, or of the kind.
+    source: String,
+    kind: SourceKindJson,
+    /// The member or node that has the instance there.
+    node: String,
+    /// Present while the source is not reached: the last contact, in milliseconds since the Unix epoch.
+    stale_since: Option<u64>,
+}

@@ -14,6 +14,7 @@ mod measurement;
 mod members;
 mod mirrors;
 mod registrations;
+mod sources;
 
 pub use self::agent::*;
 pub use self::events::*;
@@ -23,6 +24,7 @@ pub use self::keys::*;
 pub use self::measurement::*;
 pub use self::members::*;
 pub use self::registrations::*;
+pub use self::sources::*;
 pub use crate::http::error_response::{ErrorDetailsJson, ErrorJson};
 
 /// The pattern of an id or a hash.

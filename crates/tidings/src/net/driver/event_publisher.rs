@@ -105,6 +105,10 @@ impl EventPublisher {
             }
         }
         log_sources(&self.shared.reader.sources(), imports.sources.as_deref());
+        if let Some(names) = imports.datacenters.as_ref().filter(|names| names.len() > 1) {
+            tracing::warn!(target: NODE_LOG, "agents of this cluster state the data centres {}, but a cluster is one \
+                region: each agent answers with all instances", names.join(", "));
+        }
         self.view.apply_imports(&imports);
         events.extend(imports.local);
         let services = self.view.publish();
