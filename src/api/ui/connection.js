@@ -38,7 +38,7 @@ async function readAll() {
   waiting = mine;
   try {
     const response = ask('/view', { signal: AbortSignal.timeout(ANSWER_MAX * 3) });
-    const [text] = await Promise.all([response.then((answer) => answer.text()), readAgent(), readHistory()]);
+    const [text] = await Promise.all([response.then((answer) => answer.text()), readAgent(), readHistory(), readSources()]);
     if (!first.isDone) performance.mark('tidings-answered');
     takeView(JSON.parse(text));
   } finally {
@@ -47,6 +47,10 @@ async function readAll() {
   }
   draw.soon();
   if (mine.again) soonAll();
+}
+
+async function readSources() {
+  known.sources = (await read('/sources')).sources;
 }
 
 async function readHistory() {
@@ -77,7 +81,7 @@ function soonAll() {
 /** Reads when each member was last heard from. Also shows that the agent still answers. */
 async function readMembers() {
   const before = known.eventsSeen;
-  const answer = await read('/members');
+  const [answer] = await Promise.all([read('/members'), readSources()]);
   if (known.eventsSeen === before && !waiting) {
     known.members.clear();
     for (const member of answer.members ?? []) takeMember(member);

@@ -7,6 +7,7 @@ import { explanationOfInstance, explanationOfMember } from './explanations.js';
 import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
 import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
 import { choose, chosen, filterBy, look, unchoose } from './selection.js';
+import { originText } from './sources.js';
 import { worst } from './states.js';
 import { number, order, shown, span, when } from './text.js';
 
@@ -178,13 +179,14 @@ function detailOfInstance(now) {
             : ' gets no calls',
       ),
     ),
-    actionButtons(instance),
+    instance.origin ? null : actionButtons(instance),
   ];
   if (instance.state !== 'passing') parts.push(...story(explanationOfInstance(instance)), el('h3', '', 'Details'));
   parts.push(
     pairs([
       ['Service', reference(instance.service, () => choose('service', instance.service))],
-      ['Member', reference(instance.member.name, () => choose('member', instance.memberId))],
+      ['Member', instance.origin ? '' : reference(instance.member.name, () => choose('member', instance.memberId))],
+      ['Imported from', originText(instance.origin)],
       ['Address', addressOf(instance), 'is-code'],
       ['Status', [instance.status, shown(instance.record.status?.reason)].filter(Boolean).join(': ')],
       ['Weight', number(instance.weight)],
@@ -199,6 +201,8 @@ function detailOfInstance(now) {
   const meta = metaOf(instance);
   if (meta.length > 0)
     parts.push(el('h3', '', 'Metadata'), pairs(meta.map(([key, value]) => [key, value || '(empty)', 'is-code'])));
+  // An import is changed at its source.
+  if (instance.origin) return { title: label(instance), parts: parts.filter(Boolean) };
   const owner = `--member ${quoted(instance.memberId)}`;
   parts.push(
     ...commands(null, [

@@ -3,7 +3,7 @@
 import { known } from './known.js';
 import { link } from './requests.js';
 import { SERVING, STATES, STATE_WORDS } from './states.js';
-import { MINUTE, count, list, number, order, span } from './text.js';
+import { MINUTE, count, list, number, order, shown, span } from './text.js';
 
 /** Why an instance gets no calls: `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
 function whyOut(instance, member) {
@@ -11,6 +11,9 @@ function whyOut(instance, member) {
   if (!instance.isPresent) return 'down';
   return SERVING.includes(instance.status) ? null : instance.status;
 }
+
+/** The member that an import is shown with. It is not among the members, and only its source judges it. */
+const standIn = (origin) => ({ name: `${shown(origin.node)} (${shown(origin.source)})`, zone: '', state: 'reachable' });
 
 export function facts() {
   const states = Object.fromEntries(STATES.map((state) => [state, 0]));
@@ -28,7 +31,7 @@ export function facts() {
   const instances = [];
   let healthy = 0;
   for (const instance of known.instances.values()) {
-    const member = known.members.get(instance.memberId);
+    const member = instance.origin ? standIn(instance.origin) : known.members.get(instance.memberId);
     // Instances can arrive before their member. They are displayed once it is known.
     if (!member) continue;
     const out = whyOut(instance, member);

@@ -21,6 +21,8 @@ export const known = {
   events: [],
   completeSince: Infinity,
   eventsSeen: 0,
+  /** The sources of imports, as `/v2/sources` has them. */
+  sources: [],
 };
 
 const placeOf = (memberId, id) => `${memberId}\u0000${id}`;
@@ -50,7 +52,7 @@ function serviceOf(record) {
 }
 
 /** Runs for thousands of instances before the page appears. So what only the details need stays in `record`. */
-function takeInstance(memberId, record, isPresent, isKept) {
+function takeInstance(memberId, record, isPresent, isKept, origin) {
   if (typeof record?.id !== 'string') return;
   const key = placeOf(memberId, record.id);
   known.instances.set(key, {
@@ -64,6 +66,7 @@ function takeInstance(memberId, record, isPresent, isKept) {
     tags: Array.isArray(record.tags) ? record.tags.map(shown) : [],
     isPresent,
     isKept,
+    origin,
   });
 }
 
@@ -84,7 +87,7 @@ export function takeView(view) {
   known.instances.clear();
   for (const member of view.members ?? []) takeMember(member);
   for (const listed of view.instances ?? []) {
-    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', listed.kept === true);
+    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', listed.kept === true, listed.origin);
   }
   known.isStale = view.stale === true;
   known.readAt = performance.now();
@@ -112,6 +115,7 @@ export function takeEvent(event) {
         event.record,
         event.event === 'service_up' || before?.isPresent !== false,
         before?.isKept === true,
+        event.origin,
       );
       return false;
     }

@@ -55,6 +55,7 @@ const FILES: &[PageFile] = &[
     module!("page.js"),
     module!("requests.js"),
     module!("selection.js"),
+    module!("sources.js"),
     module!("states.js"),
     module!("table.js"),
     module!("text.js"),

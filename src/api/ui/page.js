@@ -11,6 +11,7 @@ import { drawLink, drawTitle } from './header.js';
 import { drawNotices } from './notices.js';
 import { drawHour, drawMap, drawTiles, listenToMap } from './overview.js';
 import { chosen, filterBy, look, readHash, showOnly, unchoose } from './selection.js';
+import { drawSources } from './sources.js';
 import { drawRows, drawTabs, rows } from './table.js';
 import { drawTroubles } from './troubles.js';
 
@@ -23,6 +24,7 @@ function drawPage(now) {
   drawTroubles(now);
   drawHour();
   drawMap(now);
+  drawSources();
   drawTabs(now);
   drawRows(now);
   drawDetail(now);

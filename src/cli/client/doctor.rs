@@ -27,6 +27,7 @@ use super::http::{ASK_DOCTOR, AgentClient, percent_encoded};
 use super::read::EVERY_SERVICE;
 use super::settings::{ProtocolValues, protocol_of_all};
 use super::show::{member_state, state, text};
+use super::sources::about_sources;
 use crate::cli::output::{jsonl, table};
 
 /// An answer of the agent that takes longer than this is reported as slow.
@@ -73,7 +74,7 @@ pub(in crate::cli) struct DebugArgs {
 
 /// How serious a finding is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Grade {
+pub(super) enum Grade {
     Ok,
     Skipped,
     Warn,
@@ -93,19 +94,19 @@ impl Grade {
 
 /// The findings so far, in the order of the checks.
 #[derive(Default)]
-struct DoctorReport {
+pub(super) struct DoctorReport {
     findings: Vec<Value>,
     /// The number of unreachable members. Other checks ignore these members, because they are reported already.
     unreachable: usize,
 }
 
 impl DoctorReport {
-    fn say(&mut self, result: Grade, check: &str, found: impl Into<String>, next: impl Into<String>) {
+    pub(super) fn say(&mut self, result: Grade, check: &str, found: impl Into<String>, next: impl Into<String>) {
         let (found, next) = (found.into(), next.into());
         self.findings.push(json!({ "result": result.as_str(), "check": check, "found": found, "next": next }));
     }
 
-    fn ok(&mut self, check: &str, found: impl Into<String>) {
+    pub(super) fn ok(&mut self, check: &str, found: impl Into<String>) {
         self.say(Grade::Ok, check, found, "");
     }
 
@@ -178,6 +179,10 @@ async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFailure> {
     examine(&mut report, api, "members", "/v2/members", &[about_members, about_versions]).await?;
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
     examine(&mut report, api, "services", EVERY_SERVICE, &[about_services]).await?;
+    // An agent of a release has no such route.
+    if let Ok(sources) = api.read("/v2/sources").await {
+        about_sources(&mut report, &sources);
+    }
     examine(&mut report, api, "addresses", "/v2/view", &[about_addresses]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     examine(&mut report, api, "counters", "/v2/stats", &[about_stats, about_restart]).await?;
@@ -574,6 +579,7 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         "members",
         "services?namespace=*",
         "instances?namespace=*",
+        "sources",
         "registrations",
         "checks",
         "rtt",

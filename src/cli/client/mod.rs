@@ -14,6 +14,7 @@ mod registration_body;
 mod scenario;
 mod settings;
 mod show;
+mod sources;
 mod tags;
 #[cfg(unix)]
 mod template;
@@ -40,6 +41,7 @@ pub(super) enum ClientCommand {
     Get(read::GetArgs),
     Services(read::ServicesArgs),
     Members(read::MembersArgs),
+    Sources(sources::SourcesArgs),
     Explain(explain::ExplainArgs),
     History(explain::HistoryArgs),
     Doctor(doctor::DoctorArgs),
@@ -75,6 +77,7 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
     match command {
         ClientCommand::Members(args) => read::members(args, output).await,
         ClientCommand::Services(args) => read::services(args, output).await,
+        ClientCommand::Sources(args) => sources::run(args, output).await,
         ClientCommand::Get(args) => read::get(args, output).await,
         ClientCommand::Watch(args) => watch::watch(args, output).await,
         ClientCommand::Registrations(args) => read::registrations(args, output).await,
@@ -115,7 +118,7 @@ struct Common {
     output: Format,
 }
 
-/// The options that select instances of a service by namespace and group.
+/// The options that select instances of a service by region, namespace and group.
 #[derive(Debug, clap::Args)]
 struct ScopeArgs {
     /// Only instances in this namespace; '*' means all namespaces [default: instances without a namespace]
@@ -125,13 +128,22 @@ struct ScopeArgs {
     /// Only instances in this group; '*' means all groups [default: instances without a group]
     #[arg(long, value_name = "NAME")]
     group: Option<String>,
+
+    /// The instances in this other region [default: those in the agent's own]
+    #[arg(long, value_name = "REGION")]
+    dc: Option<String>,
+
+    /// While the agent's own region has no healthy instance, those in the next region of its failover order
+    #[arg(long, conflicts_with = "dc")]
+    failover: bool,
 }
 
 impl ScopeArgs {
     /// Returns the options as query parameters.
     fn pairs(&self) -> impl Iterator<Item = (&'static str, String)> {
-        let given = [("namespace", &self.namespace), ("group", &self.group)];
-        given.into_iter().filter_map(|(name, value)| Some((name, value.clone()?)))
+        let given = [("namespace", &self.namespace), ("group", &self.group), ("dc", &self.dc)];
+        let failover = self.failover.then(|| ("failover", "true".to_owned()));
+        given.into_iter().filter_map(|(name, value)| Some((name, value.clone()?))).chain(failover)
     }
 }
 

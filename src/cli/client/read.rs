@@ -52,6 +52,10 @@ pub(in crate::cli) struct ServicesArgs {
     #[command(flatten)]
     common: Common,
 
+    /// Show the services that are imported from this other region
+    #[arg(long, value_name = "REGION")]
+    dc: Option<String>,
+
     /// Show the services again at every change, until interrupted
     #[arg(long, short)]
     watch: bool,
@@ -181,6 +185,7 @@ pub(super) const INSTANCES: &[Column<InstanceJson>] = &[
     column("STATUS", instance_status),
     column("ADDRESS", |row| plain(&row.record.address)),
     column("MEMBER", |row| plain(&row.member)),
+    column("ORIGIN", |row| table::origin(row.origin.as_deref())),
     column("HEARD", |row| age_if_lost(row.member_state, row.evidence_ms)),
     column("VERSION", |row| optional(row.record.version.as_ref())),
     column("WEIGHT", |row| plain(row.record.weight)),
@@ -329,7 +334,12 @@ pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), Cl
 }
 
 pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), CliFailure> {
-    show(args.common.open(output)?, EVERY_SERVICE, args.watch, services_sheet, |_| {}).await
+    show(args.common.open(output)?, &services_in(args.dc.as_deref()), args.watch, services_sheet, |_| {}).await
+}
+
+/// The API path of all services in a region; `None` for the agent's own.
+fn services_in(region: Option<&str>) -> String {
+    region.map_or_else(|| EVERY_SERVICE.to_owned(), |name| format!("{EVERY_SERVICE}&dc={}", percent_encoded(name)))
 }
 
 pub(super) fn service_path(service: &str, pairs: &[(&str, String)]) -> String {
@@ -357,7 +367,9 @@ pub(super) async fn get(args: GetArgs, output: &Output) -> Result<(), CliFailure
         show((api.clone(), screen), &path, args.watch, instances_sheet, |_| {}).await
     };
     match shown {
-        Err(failure) if failure.exit == Exit::NotFound => Err(unknown_service(&api, &args.service).await),
+        Err(failure) if failure.exit == Exit::NotFound => {
+            Err(unknown_service(&api, &args.service, args.scope.dc.as_deref()).await)
+        }
         other => other,
     }
 }
@@ -379,14 +391,15 @@ async fn check(api: &AgentClient, path: &str, service: &str) -> Result<(), CliFa
 }
 
 /// Creates the error for a service without known instances. The message suggests what the user may have meant.
-async fn unknown_service(api: &AgentClient, service: &str) -> CliFailure {
-    let known = api.read::<ServicesJson>(EVERY_SERVICE).await.map(|known| known.services).unwrap_or_default();
+async fn unknown_service(api: &AgentClient, service: &str, region: Option<&str>) -> CliFailure {
+    let known = api.read::<ServicesJson>(&services_in(region)).await.map(|known| known.services).unwrap_or_default();
     if known.iter().any(|known| *known.service == *service) {
         let text = format!("the instances of {service:?} name another namespace or group; --namespace '*' shows all");
         return CliFailure::new(Exit::NotFound, text);
     }
     let next = match spec::nearest(service, known.iter().map(|known| &*known.service)) {
         Some(meant) => format!("did you mean {meant}?"),
+        None if region.is_some() => "it must be in --export of that region's gateways".to_owned(),
         None => "tidings services lists those that are".to_owned(),
     };
     CliFailure::new(Exit::NotFound, format!("no instance of service {service:?} is known; {next}"))

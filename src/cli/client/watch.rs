@@ -1,6 +1,7 @@
 //! The command `tidings watch`.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
@@ -14,6 +15,9 @@ use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, instance_status, missing_index_failure, service_path};
 use super::{Common, ScopeArgs, Screen};
 use crate::cli::output::{jsonl, table};
+
+/// How often the agent is asked for a service that another region does not have yet.
+const LOOK_ABROAD_EVERY: Duration = Duration::from_millis(250);
 
 /// Print the instances of a service, and then each change.
 #[derive(Debug, clap::Args)]
@@ -42,9 +46,13 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
     // A service without instances has no state index. To wait for its first instance, the index of all services is
     // used.
     let mut any = None;
+    let is_abroad = args.scope.dc.is_some() || args.scope.failover;
     loop {
         let asked = async {
-            if let Some(before) = any {
+            if any.is_some() && is_abroad {
+                // No index of this region tells of a service that appears in another.
+                tokio::time::sleep(LOOK_ABROAD_EVERY).await;
+            } else if let Some(before) = any {
                 api.get_newer::<IgnoredAny>(EVERY_SERVICE, Some(before)).await?;
             }
             // The index of all services is read before the instances, so that no change in between is missed.
@@ -116,7 +124,8 @@ fn change_line(screen: &Screen<'_>, change: &str, instance: &Value, api: &AgentC
         "removed" => table::RED,
         _ => table::YELLOW,
     };
-    let InstanceJson { record, member, .. } = instance;
+    let InstanceJson { record, member, origin, .. } = instance;
+    let member = table::with_origin(&member, origin.as_deref());
     let rest = format!("{} {status} {} on {member} weight={}", record.id.as_str(), record.address, record.weight);
     Ok(format!("{} {style}{change:<8}\x1b[0m {}", jsonl::now(), table::printable(&rest)))
 }

@@ -264,7 +264,8 @@ impl ReportedState {
     }
 
     fn offer(&self, owner: NodeId, instance: Arc<Instance>) -> MemberInstance {
-        let member = self.names.get(&owner).cloned().unwrap_or_else(|| Arc::from(owner.to_string()));
+        let node = instance.origin.as_ref().map(|origin| &origin.node);
+        let member = node.or_else(|| self.names.get(&owner)).cloned().unwrap_or_else(|| Arc::from(owner.to_string()));
         MemberInstance { member, member_id: owner, instance }
     }
 

@@ -14,6 +14,7 @@ use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
 use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::settings::estimate::Estimate;
+use tidings_core::sources::Origin;
 
 use super::changes::{ClusterChange, MemberInstance};
 use super::reloaded::Reloaded;
@@ -82,6 +83,8 @@ struct EventLine<'a> {
     stats: Option<BTreeMap<String, u64>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     record: Option<&'a Instance>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    origin: Option<&'a Origin>,
 }
 
 /// How many members of a zone are on each side of a partition.
@@ -114,6 +117,7 @@ impl<'a> EventLine<'a> {
             service: Some(&offer.instance.service),
             instance: Some(offer.instance.id.as_str()),
             record: Some(&offer.instance),
+            origin: offer.instance.origin.as_deref(),
             ..Self::new(event)
         }
     }

@@ -3,6 +3,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use tidings::net::driver::unix_ms;
+use tidings::registry::Origin;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::settings::estimate::Estimate;
@@ -97,10 +99,10 @@ pub(crate) fn line(now: &str, change: &ClusterChange) -> String {
 
 /// The id of an instance, and its service and member unless the id is the default one, which contains them.
 fn instance_name(offer: &MemberInstance) -> String {
-    let Instance { service, id, address, .. } = &*offer.instance;
+    let Instance { service, id, address, origin, .. } = &*offer.instance;
     match format!("{service}@{}:{}", offer.member, address.port) {
-        default if *id.as_str() == default => default,
-        _ => format!("{service} {id} on {}", offer.member),
+        default if *id.as_str() == default && origin.is_none() => default,
+        _ => format!("{service} {id} on {}", with_origin(&offer.member, origin.as_deref())),
     }
 }
 
@@ -120,7 +122,6 @@ fn instance_text(offer: &MemberInstance) -> String {
 }
 
 fn headline(shown: &ShownView, instances: usize) -> String {
-    let count = |n: usize, noun: &str| format!("{n} {noun}{}", if n == 1 { "" } else { "s" });
     let joining = if shown.status == "ready" { String::new() } else { format!(" | {}", shown.status) };
     let insecure = if shown.insecure { " | INSECURE: no key needed" } else { "" };
     printable(&format!(
@@ -174,13 +175,34 @@ fn instance_rows(shown: &ShownView) -> Vec<Vec<Cell>> {
             (instance.group.as_deref().unwrap_or_default().to_owned(), ""),
             status,
             (instance.address.to_string(), ""),
-            (offered.member.to_string(), ""),
+            (with_origin(&offered.member, instance.origin.as_deref()), ""),
             (instance.version.as_deref().unwrap_or_default().to_owned(), ""),
             (instance.weight.to_string(), ""),
             (instance.tags.iter().map(|tag| &**tag).collect::<Vec<_>>().join(","), ""),
         ]
     })
     .collect()
+}
+
+/// A number with its noun, such as `2 members`.
+pub(crate) fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}
+
+/// The source of an import, and for how long it has been stale. Empty for any other instance.
+pub(crate) fn origin(origin: Option<&Origin>) -> Cell {
+    match origin {
+        None => (String::new(), ""),
+        Some(Origin { source, stale_since: None, .. }) => (source.to_string(), ""),
+        Some(Origin { source, stale_since: Some(since), .. }) => {
+            (format!("{source}, stale for {} s", unix_ms().saturating_sub(*since) / 1_000), YELLOW)
+        }
+    }
+}
+
+/// The name of a member, or the node of an import with its [`origin`].
+pub(crate) fn with_origin(member: &str, of: Option<&Origin>) -> String {
+    if of.is_some() { format!("{member} ({})", origin(of).0) } else { member.to_owned() }
 }
 
 fn state_style(state: MemberState) -> &'static str {

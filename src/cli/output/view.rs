@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use tidings::registry::Registry;
 use tidings_core::membership::MemberState;
-use tidings_core::records::Instance;
+use tidings_core::records::{Instance, Origin};
 use tidings_core::view::{KeepReason, Service, Status};
 
 /// The view of one member at one moment.
@@ -58,6 +58,8 @@ pub(crate) struct ShownInstance {
     /// Whether the instance should get traffic: it works, and its member is reachable.
     pub(crate) healthy: bool,
     pub(crate) record: Arc<Instance>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) origin: Option<Arc<Origin>>,
 }
 
 impl ShownView {
@@ -113,6 +115,7 @@ impl ShownService {
             member_state: one.member.state,
             healthy: one.is_healthy(),
             record: one.instance.unpack(),
+            origin: one.instance.origin(),
         });
         Self {
             service: Arc::clone(service.name()),

@@ -35,7 +35,7 @@ pub(crate) struct HttpArgs {
     #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(HTTP_PORT)))]
     pub(crate) http: Option<SocketAddr>,
 
-    /// A file with the tokens for HTTP clients: TOKEN read, TOKEN write or TOKEN export, one per line; # begins a comment
+    /// A file with the tokens for HTTP clients, one per line: TOKEN read, write or export; # begins a comment
     ///
     /// The line `anonymous read` lets clients without a token read.
     /// Other users must not be able to read the file. If it belongs to another user, its group may read it.

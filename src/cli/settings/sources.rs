@@ -38,7 +38,7 @@ pub(crate) struct RegionArgs {
 
     /// The regions to use while this one has no healthy instance of a service, the first choice first, such as us,asia
     ///
-    /// This applies to xDS, to SERVICE.query.consul, to /v1/query/SERVICE/execute, and to /v2 with dc=*.
+    /// This applies to xDS, to SERVICE.query.consul, to /v1/query/SERVICE/execute, and to tidings get --failover.
     #[arg(long, env = "TIDINGS_FAILOVER", value_name = "REGION", value_delimiter = ',', hide_short_help = true)]
     failover: Vec<String>,
 }
