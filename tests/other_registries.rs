@@ -2,6 +2,7 @@
 
 mod registries;
 mod same_answer;
+mod sources;
 pub mod support;
 
 use std::net::SocketAddr;

@@ -6,6 +6,7 @@ use std::error::Error;
 use std::io;
 use std::time::{Duration, UNIX_EPOCH};
 
+use tidings::registry::LookupScope;
 use tidings::select::failover::Failover;
 use tidings::select::{Call, CallError, Failure, ServiceClient};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -21,6 +22,8 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let failover = Failover::single_try().with_per_try(Duration::try_from_secs_f64(timeout.parse()?)?);
     tracing_subscriber::fmt().with_writer(io::stderr).with_ansi(false).init();
     let registry = tidings::Builder::from_env()?.start().await?;
+    // Without `TIDINGS_FAILOVER`, this changes nothing.
+    let registry = registry.scoped(LookupScope::new().failover());
     for rate in rates {
         let (service, per_second) = rate.split_once('=').ok_or(USAGE)?;
         let interval = Duration::from_secs(1).checked_div(per_second.parse()?).ok_or(USAGE)?;

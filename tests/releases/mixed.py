@@ -3,7 +3,7 @@
 
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
 see that. Today's members also change their tags. Halfway, a member of each version crashes, and each version changes
-the key. At last, a tag crosses a member of the release.
+the key. At last, a tag and an import cross a member of the release.
 """
 
 import signal
@@ -120,6 +120,24 @@ def pass_on_tags(commit: str, released: Path) -> None:
     print(f"{commit}: a tag has crossed a member of the release", flush=True)
 
 
+def pass_on_imports(commit: str, released: Path) -> None:
+    """The gateway is stopped before another member joins, so only the released member can pass the import on."""
+    abroad = Member(TODAY, 3, "abroad", "--cluster us --datacenter us --export * --service name=web,addr=:80").ready()
+    old = Member(released, 0, "old", "").ready()
+    gateway = Member(TODAY, 1, "gateway", f"--join {old.gossip} --datacenter eu --peer us=http://{abroad.http}").ready()
+    until("the gateway has the import", lambda: gateway.ask("GET", "/v2/services/web?dc=us")[0] == 200)
+    until("the released member has the records", lambda: gateway.get("/v2/agreement")["agreeing"] == 2)
+    gateway.process.send_signal(signal.SIGSTOP)
+    late = Member(TODAY, 2, "late", f"--join {old.gossip}").ready()
+    until("the import has crossed the released member", lambda: late.ask("GET", "/v2/services/web?dc=us")[0] == 200)
+    if old.get("/v2/view")["instances"] or old.get("/v1/catalog/services"):
+        sys.exit("FAILED: the released member shows an import")
+    gateway.process.send_signal(signal.SIGCONT)
+    for member in (gateway, late, old, abroad):
+        member.stop()
+    print(f"{commit}: an import has crossed a member of the release, which does not show it", flush=True)
+
+
 def upgrade_and_roll_back(commit: str, released: Path) -> None:
     cluster = Cluster(commit, released)
     cluster.change_everywhere()
@@ -143,4 +161,5 @@ if __name__ == "__main__":
     for commit, program in programs.items():
         upgrade_and_roll_back(commit, program)
         pass_on_tags(commit, program)
+        pass_on_imports(commit, program)
     print("the mixed cluster passed")

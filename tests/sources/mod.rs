@@ -1,0 +1,3 @@
+//! Imports from sources, and exports to them.
+
+mod regions;
