@@ -109,6 +109,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its new certificate for HTTPS"
           description: "The old one stays in use until it expires. The log says what is wrong with the files."
+      - alert: TidingsSourceNotReached
+        expr: max by (job, source) (tidings_source_live_importers) == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "no importer reaches the source {{ $labels.source }}"
+          description: "Its instances stay in use, but do not change. tidings sources says why."
       - alert: ServiceWithoutInstances
         expr: >-
           max by (job, service_name, service_namespace, service_group) (service_instances{status="passing"}) == 0

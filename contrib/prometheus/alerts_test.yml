@@ -22,8 +22,17 @@ tests:
       - {series: 'tidings_http_certificate_readings_total{job="tidings", instance="a", result="loaded"}', values: "0x40"}
       - {series: 'tidings_http_certificate_readings_total{job="tidings", instance="b", result="refused"}', values: "0x9 2x30"}
       - {series: 'tidings_http_certificate_readings_total{job="tidings", instance="b", result="loaded"}', values: "0x11 1x28"}
+      - {series: 'tidings_source_live_importers{job="tidings", instance="a", source="us"}', values: "2x9 0x30"}
+      - {series: 'tidings_source_live_importers{job="tidings", instance="a", source="asia"}', values: "1x40"}
     alert_rule_test:
       - {eval_time: 1m, alertname: TidingsIsolated, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TidingsSourceNotReached
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings, source: us}
+            exp_annotations:
+              summary: "no importer reaches the source us"
+              description: "Its instances stay in use, but do not change. tidings sources says why."
       - eval_time: 8m
         alertname: TidingsCertificateRefused
         exp_alerts:
