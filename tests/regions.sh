@@ -1,5 +1,5 @@
 #!/bin/sh
-# Two regions of real agents in network namespaces, under calls through the library, DNS and xDS. Takes about a minute,
+# Two regions of real agents in network namespaces, under calls through the library, DNS and xDS. Takes about two minutes,
 # and needs root. Usage: tests/regions.sh [DIR]; DIR keeps the gRPC client. TIDINGS and TIDINGS_CALLER are the agent and
 # the example day-caller, by default from a debug build.
 set -eu

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import time
 from collections import Counter
+from functools import partial
 from pathlib import Path
 
 from hosts import Host, Network, inside, isolate, shell, wait_for
@@ -33,6 +34,15 @@ def token_for(region: str) -> str:
     return f"opens-the-export-of-{region}"
 
 
+def curl(host: Host, *arguments: str) -> tuple[str, str]:
+    """The status and the body of a response, or of its first second."""
+    command = ["curl", "-s", "-m", "1", "-w", "\n%{http_code}", *arguments]
+    with inside(host.namespace):
+        out = subprocess.run(command, capture_output=True, text=True, check=False, env={"PATH": os.defpath}).stdout
+    body, _, status = out.rpartition("\n")
+    return status, body
+
+
 class Region:
     """Two gateways, a server with its agent, and one more agent."""
 
@@ -46,7 +56,6 @@ class Region:
             "TIDINGS_JOIN": self.reader.ip,
             "TIDINGS_FAILOVER": "eu,us",
         }
-        (network.dir / f"{name}.token").write_text(token_for(name))
         (network.dir / f"{name}.tokens").write_text(f"{token_for(name)} export\n")
         (network.dir / f"{name}.tokens").chmod(0o600)
         self.reader.start(f"{name}-reader", "--xds", "--dns", "127.0.0.1:8600", env=self.env | {"TIDINGS_JOIN": ""})
@@ -63,9 +72,7 @@ class Region:
 
     def start_server(self) -> None:
         self.program = self.run(self.server, f"{self.name}.served", [*PROGRAMS, "server"], {})
-        with inside(self.server.namespace):
-            probe = ["curl", "-s", "http://127.0.0.1/probe"]
-            wait_for("the server listens", lambda: subprocess.run(probe, env={"PATH": os.defpath}).returncode == 0)
+        wait_for("the server listens", lambda: curl(self.server, "http://127.0.0.1/probe")[0] == "200")
         services = {"web": 80, "rpc": 50051, "secret": 81}
         flags = [word for name, port in services.items() for word in ("--service", f"name={name},addr=:{port}")]
         self.server.start(f"{self.name}-server", *flags, env=self.env).wait_until_ready()
@@ -114,12 +121,8 @@ def stay_at(region: Region, other: Region, what: str, seconds: float, act=lambda
 
 
 def ask_gateway(eu: Region, us: Region, path: str, token: str) -> tuple[str, str]:
-    command = ["curl", "-s", "-m", "1", "--cacert", str(eu.network.dir / "cert.pem"), "-w", "\n%{http_code}"]
-    command += ["-H", f"Authorization: Bearer {token}", f"https://{us.gateways[0].ip}:8500{path}"]
-    with inside(eu.reader.namespace):
-        out = subprocess.run(command, capture_output=True, text=True, env={"PATH": os.defpath}).stdout
-    body, _, status = out.rpartition("\n")
-    return status, body
+    url, authority = f"https://{us.gateways[0].ip}:8500{path}", str(eu.network.dir / "cert.pem")
+    return curl(eu.reader, "--cacert", authority, "-H", f"Authorization: Bearer {token}", url)
 
 
 def check_tokens(eu: Region, us: Region) -> None:
@@ -140,7 +143,7 @@ def check_gateways(eu: Region, us: Region) -> None:
             region.start_gateway(gateway)
             region.wait_for_both_gateways()
     for gateway in (*eu.gateways, *us.gateways):
-        stay_at(us, eu, f"{gateway.ip} is paused", 6, lambda: gateway.process.send_signal(signal.SIGSTOP))
+        stay_at(us, eu, f"{gateway.ip} is paused", 6, partial(gateway.process.send_signal, signal.SIGSTOP))
         gateway.process.send_signal(signal.SIGCONT)
         eu.wait_for_both_gateways()
         us.wait_for_both_gateways()
@@ -182,7 +185,9 @@ def main() -> None:
         names = ",".join(f"IP:{net}.{n}" for net in NETS.values() for n in (1, 2))
         shell(f"""cd {network.dir}; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
             -subj /CN=gateways -addext subjectAltName={names} -addext basicConstraints=critical,CA:FALSE \
-            -keyout key.pem -out cert.pem 2>/dev/null; touch eu.token us.token; echo {token_for("us")} >us.token""")
+            -keyout key.pem -out cert.pem 2>/dev/null""")
+        for region in NETS:
+            (network.dir / f"{region}.token").write_text(token_for(region))
         eu, us = Region(network, "eu", "us"), Region(network, "us", "eu")
         eu.wait_for_both_gateways()
         us.wait_for_both_gateways()
