@@ -17,8 +17,6 @@ mod operations;
 mod peer;
 mod prometheus;
 pub(crate) mod state;
-#[cfg(any(feature = "etcd", feature = "zookeeper"))]
-mod stored_value;
 mod ui;
 pub(crate) mod v2;
 mod warning_log;

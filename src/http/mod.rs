@@ -13,7 +13,11 @@
 //! The APIs of ZooKeeper and Nacos have addresses of their own. [`crate::dns`] answers DNS queries.
 
 pub mod auth;
-pub mod body;
+pub mod body {
+    //! Reads JSON bodies as Consul's clients write them: keys in upper or lower case, with or without underscores.
+
+    pub use crate::catalog::json_body::{BodyError, JsonBody, parse};
+}
 mod certificate;
 pub(crate) mod config;
 pub(crate) mod content_negotiation;

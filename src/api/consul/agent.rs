@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde_json::json;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::conversion::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, uuid, worst};
+use super::conversion::{uuid, worst};
 use super::filter::{CHECKS, INSTANCES};
 use super::query::ConsulQuery;
 use super::shape::{ConsulCheck, ConsulService, ServiceEntry};
@@ -19,6 +19,7 @@ use super::{ConsulApi, JSON, check_definition, empty_ok, owned, register};
 use crate::api::operations;
 use crate::api::state::HttpState;
 use crate::api::warning_log::shortened;
+use crate::catalog::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE};
 use crate::catalog::consul_original::nearest_name;
 use crate::catalog::index::WatchedSubject;
 use crate::checks::{CheckOutcome, Level};

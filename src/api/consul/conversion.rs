@@ -9,10 +9,10 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::ConsulSummaries;
+use crate::catalog::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
 use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::{ListedInstance, listed, services_with, with_replaced};
-use crate::catalog::metadata::public_meta;
 use crate::catalog::regions::region_of;
 use crate::catalog::spellings::Spellings;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
@@ -23,20 +23,9 @@ use tidings_core::view::{KeepReason, PackedEntry, Service, ServiceInstance, View
 
 /// Id of the check that says whether a member is reachable. Clients of Consul know it.
 pub(super) const MEMBER_CHECK: &str = "serfHealth";
-/// Id of the check that a member has while it is in maintenance.
-pub(super) const MEMBER_MAINTENANCE: &str = "_node_maintenance";
-/// Prefix of the id of the check that an instance has while it is in maintenance. The id of the instance follows.
-pub(super) const SERVICE_MAINTENANCE: &str = "_service_maintenance:";
 /// Prefix of the id of a check that marks an instance as critical if it gets no calls although its other checks
 /// pass. The id of the instance follows.
 const SERVICE_STATUS: &str = "_service_status:";
-
-/// Metadata key for the version of an instance. Consul has no field for the version, nor for the zone, the group and
-/// the protocol.
-pub(super) const META_VERSION: &str = "tidings-version";
-pub(super) const META_ZONE: &str = "tidings-zone";
-pub(super) const META_GROUP: &str = "tidings-group";
-pub(super) const META_PROTOCOL: &str = "tidings-protocol";
 
 /// Converts the current members, instances and checks to Consul's shapes.
 pub(super) struct ConsulShapes {
@@ -348,21 +337,11 @@ fn tagged_addresses(instance: &Instance) -> BTreeMap<Cow<'_, str>, ConsulAddress
     instance.addresses.iter().map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress::of(at))).collect()
 }
 
-/// The metadata of an instance, with the fields that Consul lacks.
+/// The metadata of an instance, without what its node shows.
 fn service_meta(instance: &Instance) -> BTreeMap<&str, &str> {
-    let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect();
+    let mut meta = consul_meta(instance);
     for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
         meta.remove(mark);
-    }
-    for (key, value) in [
-        (META_VERSION, &instance.version),
-        (META_ZONE, &instance.zone),
-        (META_GROUP, &instance.group),
-        (META_PROTOCOL, &instance.protocol),
-    ] {
-        if let Some(value) = value {
-            meta.entry(key).or_insert(value);
-        }
     }
     meta
 }

@@ -3,7 +3,6 @@
 //! Only the latest state of each key is kept, so a slow watcher costs no memory. Revisions are microseconds since the
 //! Unix epoch, so that they go on growing after a restart.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::{Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,14 +10,15 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
-use super::entry::{EtcdEntry, NO_LEASE, stated_status};
 use super::messages::{KeyValue, ResponseHeader};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
+use crate::catalog::etcd_entry::stated_status;
+use crate::catalog::etcd_keys::KeySource;
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
-use crate::catalog::prefixes::{PREFIX_BYTES_MAX, PrefixTable, ValueFormat};
+use crate::catalog::prefixes::{PREFIX_BYTES_MAX, PrefixTable};
+use tidings_core::records::InstanceStatus;
 use tidings_core::records::limits::{HOST_BYTES_MAX, NAME_BYTES_MAX};
-use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
@@ -218,33 +218,6 @@ impl Keyspace {
         }
         self.latest_revisions.push_back(self.header.revision);
         self.header.revision
-    }
-}
-
-/// The instance that a key shows.
-#[derive(Clone, Copy)]
-enum KeySource<'a> {
-    Put(&'a Instance, EtcdEntry<'a>),
-    Generated(&'a Instance, ValueFormat),
-}
-
-impl<'a> KeySource<'a> {
-    /// The keys of an instance. One that was put has only its own, so it stays within its prefix.
-    fn all_of(instance: &'a Instance, prefixes: &'a PrefixTable) -> impl Iterator<Item = (Cow<'a, str>, Self)> {
-        let put = EtcdEntry::of(instance).map(|entry| (entry.key.into(), Self::Put(instance, entry)));
-        let generated = put.is_none().then(|| prefixes.keys_of(instance)).into_iter().flatten();
-        put.into_iter().chain(generated.map(move |(key, format)| (key.into(), Self::Generated(instance, format))))
-    }
-
-    const fn is_generated(self) -> bool {
-        matches!(self, Self::Generated(..))
-    }
-
-    fn value_and_lease(self) -> (Cow<'a, str>, i64) {
-        match self {
-            Self::Put(instance, entry) => (entry.value_for_readers(instance), entry.lease),
-            Self::Generated(instance, format) => (format.value_of(instance).into(), NO_LEASE),
-        }
     }
 }
 

@@ -7,13 +7,13 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
-use super::entry::{EtcdEntry, NO_LEASE, service_of};
 use super::keyspace::KeyRange;
 use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
     ResponseOp, TxnRequest, TxnResponse,
 };
 use super::{EtcdApi, lease, needs_consensus, not_joined};
+use crate::catalog::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::catalog::listing::listed;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;

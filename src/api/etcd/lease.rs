@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use tonic::Status;
 
-use super::entry::{EtcdEntry, NO_LEASE, stated_status};
 use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest};
 use super::{EtcdApi, not_joined};
 use crate::api::state::HttpState;
+use crate::catalog::etcd_entry::{EtcdEntry, NO_LEASE, stated_status};
 use crate::checks::CHECK_SPAN_MAX;
 use crate::connections::ClientOrigin;
 use crate::http::error_response::ErrorResponse;

@@ -4,10 +4,13 @@
 //! all keys from its view. The module is public only for tests and fuzzing.
 
 mod agents;
-pub mod entry;
+pub mod entry {
+    //! Turns a key and its value into a service instance, and back.
+
+    pub use crate::catalog::etcd_entry::EtcdEntry;
+}
 mod keyspace;
 mod kv;
-mod layout;
 mod lease;
 pub mod messages;
 mod watch;

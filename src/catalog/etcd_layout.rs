@@ -1,4 +1,4 @@
-//! Reads the service and the name of an instance from a key, as the known clients lay them out.
+//! Reads the service and the name of an instance from a key of etcd, as the known clients lay them out.
 
 use tidings_core::records::check_name;
 

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use serde_json::Value;
 
-use crate::http::body::{JsonBody, as_text};
+use super::json_body::{JsonBody, as_text};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, limits};
 
 /// The words of `health` that take an instance out, and those that only warn. Any other word is passing.
@@ -12,7 +12,7 @@ const CRITICAL_WORDS: [&str; 7] = ["unhealthy", "critical", "down", "fail", "fai
 const WARNING_WORDS: [&str; 3] = ["warn", "warning", "degraded"];
 
 /// The instance of a value, without an id. `name` is the last part of its key. `None` if neither holds an address.
-pub(super) fn instance(service: &str, name: &str, value: &str) -> Option<Instance> {
+pub(crate) fn instance(service: &str, name: &str, value: &str) -> Option<Instance> {
     let in_key = || from_address(service, name);
     let json = serde_json::from_str::<Value>(value).unwrap_or_default();
     let Ok(fields) = JsonBody::of(&json) else { return from_address(service, value).or_else(in_key) };

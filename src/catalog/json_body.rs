@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Map, Value};
 
-use super::query::parse_duration;
+use tidings_core::grammar::parse_go_span;
 
 /// A JSON object whose keys are found in any spelling.
 #[derive(Clone, Copy, Debug)]
@@ -87,7 +87,7 @@ impl<'a> JsonBody<'a> {
             None => return Ok(None),
             Some(Value::String(text)) if text.is_empty() => return Ok(None),
             Some(value @ Value::String(text)) => {
-                parse_duration(text).ok_or_else(|| wrong(name, "a span of time such as 10s or 1m30s", value))?
+                parse_go_span(text).ok_or_else(|| wrong(name, "a span of time such as 10s or 1m30s", value))?
             }
             Some(Value::Number(number)) => Duration::from_nanos(number.as_u64().ok_or_else(|| {
                 BodyError(format!("{name} is a span of time such as 10s, or a number of nanoseconds, not {number}"))
@@ -183,7 +183,6 @@ impl<'a> JsonBody<'a> {
 }
 
 /// A value of metadata as text. Clients also put numbers and booleans there.
-#[cfg(any(feature = "etcd", feature = "zookeeper", feature = "nacos"))]
 pub(crate) fn as_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }

@@ -1,9 +1,9 @@
-//! Turns a key and its value into a service instance, and back.
+//! Turns a key of etcd and its value into a service instance, and back.
 
 use std::borrow::Cow;
 
-use super::layout::KeyParts;
-use crate::api::stored_value;
+use super::etcd_layout::KeyParts;
+use super::stored_value;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum size of a value, in bytes.
@@ -15,14 +15,18 @@ const VALUE: &str = "tidings-etcd-value";
 const LEASE: &str = "tidings-etcd-lease";
 
 /// The lease of a key that lasts until it is deleted.
-pub(super) const NO_LEASE: i64 = 0;
+pub(crate) const NO_LEASE: i64 = 0;
 
 /// A key with its value and its lease.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EtcdEntry<'a> {
+    /// The whole key.
     pub key: &'a str,
+    /// The value as the client wrote it.
     pub value: &'a str,
+    /// The id of the lease; 0 for none.
     pub lease: i64,
+    /// The TTL of the lease.
     pub ttl_s: u32,
 }
 
@@ -76,12 +80,13 @@ impl<'a> EtcdEntry<'a> {
 }
 
 /// The status that the value of an instance states.
-pub(super) fn stated_status(instance: &Instance) -> InstanceStatus {
+#[cfg(feature = "etcd")]
+pub(crate) fn stated_status(instance: &Instance) -> InstanceStatus {
     instance.meta.get(VALUE).map_or(InstanceStatus::Passing, |value| stored_value::status(value))
 }
 
 /// The service that a key names; `None` if it is no key of an instance.
-pub(super) fn service_of(key: &str) -> Option<&str> {
+pub(crate) fn service_of(key: &str) -> Option<&str> {
     KeyParts::of(key).map(|parts| parts.service)
 }
 
