@@ -285,19 +285,21 @@ until_true 'tidings services | grep web'
 kill \$!
 wait \$! || true
 unset TIDINGS_HTTP_ADDR
-$(block from-consul 'Do you use only services?')
 { sleep 1; curl --silent 127.0.0.1:8500/v1/agent/services >/dev/null; } &
 {
-$(block from-consul 'Do you use only services?' 2 | sed 's/timeout 60/timeout 3/') || true
+$(block from-consul 'Do you use only services?' | sed 's/timeout 60/timeout 3/') || true
 } | grep agent/services
 $(settings from-consul "1. Start an agent beside Consul's")
 $(block from-consul "1. Start an agent beside Consul's" 2)
-$(block from-consul '2. Import the services')
-$(block from-consul '2. Import the services' 3)
 until_true 'tidings get web | grep passing && tidings get db | grep passing'
-$(block from-consul '2. Import the services' 4)
-[ \"\$(list 8500)\" = \"\$(list 8510)\" ]
-$(block from-consul '4. Switch the clients') | grep web"
+$(block from-consul '2. Switch the programs') | grep web
+$(block from-consul '3. Move the services of files')
+$(block from-consul '3. Move the services of files' 2)
+until_true 'tidings registrations | grep -c passing | grep 2'
+list() { curl -s 127.0.0.1:\$1/v1/health/service/web?passing | jq -c 'map(.Service.Tags | sort)'; }
+until_true '[ \$(list 8500) = \$(list 8510) ]'
+curl -sf -X PUT -d '{\"Name\": \"moved\"}' 127.0.0.1:8510/v1/agent/service/register
+until_true 'consul catalog services | grep moved'"
 
 step "container.md"
 # Podman takes the commands of Docker. Its images are made of files of this system, and everything that it writes is in

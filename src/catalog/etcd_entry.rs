@@ -82,7 +82,11 @@ impl<'a> EtcdEntry<'a> {
 /// The status that the value of an instance states.
 #[cfg(feature = "etcd")]
 pub(crate) fn stated_status(instance: &Instance) -> InstanceStatus {
-    instance.meta.get(VALUE).map_or(InstanceStatus::Passing, |value| stored_value::status(value))
+    instance
+        .meta
+        .get(VALUE)
+        .or(instance.meta.get(super::metadata::IMPORTED_ETCD_VALUE))
+        .map_or(InstanceStatus::Passing, |value| stored_value::status(value))
 }
 
 /// The service that a key names; `None` if it is no key of an instance.

@@ -26,8 +26,11 @@ pub(crate) const ZOOKEEPER_DATA: &str = "tidings-zookeeper-data";
 pub(crate) const NACOS: &str = "tidings-nacos";
 pub(crate) const NACOS_WEIGHT: &str = "tidings-nacos-weight";
 
+/// The key with the value that an import has in etcd. It is the only private one that an import keeps.
+pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
+
 /// The keys of private metadata. Members of f32790b write and read the first three.
-const PRIVATE_KEYS: [&str; 12] = [
+const PRIVATE_KEYS: [&str; 13] = [
     "tidings-etcd-value",
     "tidings-etcd-lease",
     "tidings-eureka",
@@ -40,6 +43,7 @@ const PRIVATE_KEYS: [&str; 12] = [
     ZOOKEEPER_DATA,
     NACOS,
     NACOS_WEIGHT,
+    IMPORTED_ETCD_VALUE,
 ];
 
 /// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
@@ -93,7 +97,9 @@ pub(crate) fn public_record(instance: &Instance) -> Cow<'_, Instance> {
 
 /// Removes what only this cluster's own agents may say of an instance, before it is exported or imported.
 pub(crate) fn remove_private_meta(instance: &mut Instance) {
-    instance.meta.retain(|key, _| !is_private(key) && **key != *Instance::LEASE_EXPIRED);
+    instance
+        .meta
+        .retain(|key, _| **key == *IMPORTED_ETCD_VALUE || (!is_private(key) && **key != *Instance::LEASE_EXPIRED));
 }
 
 /// The set of ids in which the id of this instance is unique. `None` if it is unique only within its member.

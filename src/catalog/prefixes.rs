@@ -55,9 +55,13 @@ impl PrefixTable {
     }
 
     /// All rules.
-    #[cfg(feature = "zookeeper")]
     pub(crate) fn rules(&self) -> &[PrefixRule] {
         &self.longest_first
+    }
+
+    /// Whether a key is below one of the prefixes.
+    pub(crate) fn covers(&self, key: &str) -> bool {
+        self.rule_of(key).is_some()
     }
 
     fn rule_of(&self, key: &str) -> Option<&PrefixRule> {

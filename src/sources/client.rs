@@ -270,7 +270,6 @@ impl SourceResponse {
     }
 
     /// The whole body.
-    #[expect(dead_code, reason = "for Kubernetes and other registries")]
     pub(crate) async fn json<T: DeserializeOwned>(mut self) -> Result<T, SourceError> {
         while self.read_more(BODY_SILENCE_MAX).await? {}
         parse(&self.unread)

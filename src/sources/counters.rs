@@ -32,7 +32,6 @@ impl SourceCounters {
     }
 
     /// Changes the state of the export to this registry.
-    #[expect(dead_code, reason = "for exports to other registries")]
     pub(super) fn change_export(&self, registry: &'static str, change: impl FnOnce(&mut ExportState)) {
         change(self.lock().exports.entry(registry).or_default());
     }

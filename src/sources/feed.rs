@@ -26,7 +26,6 @@ const LOG_PROBLEM_EVERY: Duration = Duration::from_secs(60);
 /// Takes what a source gives. The link is live from a snapshot until the source fails.
 pub(crate) struct Feed(mpsc::Sender<SourceEvent>);
 
-#[expect(dead_code, reason = "for Kubernetes and other registries")]
 impl Feed {
     /// Replaces all imports.
     pub(crate) async fn snapshot(&self, all: Vec<Import>) {

@@ -2,9 +2,13 @@
 //! those of its cluster. `tidings_core::sources` has the rules; this module has the connections.
 
 mod client;
+mod consul;
 mod counters;
+mod etcd;
 pub(crate) mod export;
 mod feed;
+mod mirror;
+mod other_registry;
 pub(crate) mod peer;
 mod source;
 
@@ -16,8 +20,13 @@ use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 pub use self::client::{SourceAccess, SourceError, SourceUrl};
+pub use self::consul::{CONSUL_EXPORTS_MAX, CONSUL_SERVICES_MAX, ConsulConfig};
 pub use self::counters::SourceCounters;
+use self::etcd::EtcdSource;
+pub use self::etcd::{ETCD_EXPORTS_MAX, EtcdConfig, EtcdUser};
 pub use self::export::ExportedServices;
+pub use self::mirror::REGISTRY_ENTRIES_MAX;
+use self::other_registry::{OtherRegistry, OwnCluster};
 pub use self::peer::PeerRegion;
 use self::source::Source;
 use crate::catalog::changes::Changes;
@@ -43,6 +52,12 @@ pub struct SourcesConfig {
     pub datacenter: Option<Arc<str>>,
     /// The other regions that this agent imports.
     pub peers: Vec<PeerRegion>,
+    /// The name of this cluster, which marks what it exports to other registries.
+    pub cluster: Arc<str>,
+    /// The Consul that runs beside this cluster.
+    pub consul: Option<ConsulConfig>,
+    /// The etcd that runs beside this cluster.
+    pub etcd: Option<EtcdConfig>,
 }
 
 /// The running imports and exports. Dropping this ends them at once.
@@ -86,6 +101,14 @@ impl Sources {
         };
         for peer in config.peers {
             tasks.import(&peer.name, SourceKind::Region, peer.access.clone(), peer.clone())?;
+        }
+        if let Some(ConsulConfig { access, exported }) = config.consul {
+            let source: consul::ConsulSource = tasks.other_registry("consul", &config.cluster, exported)?;
+            tasks.import("consul", SourceKind::Consul, access, source)?;
+        }
+        if let Some(EtcdConfig { access, user, prefixes, exported }) = config.etcd {
+            let registry = tasks.other_registry("etcd", &config.cluster, exported)?;
+            tasks.import("etcd", SourceKind::Etcd, access, EtcdSource { registry, user, prefixes })?;
         }
         Ok(Self { counters: tasks.counters, closing: tasks.closing, runtime: tasks.runtime.into_inner() })
     }
@@ -139,8 +162,18 @@ impl SourceTasks {
         Ok(())
     }
 
+    fn other_registry<E>(
+        &self,
+        name: &'static str,
+        cluster: &Arc<str>,
+        exported: ExportedServices,
+    ) -> io::Result<OtherRegistry<E>> {
+        let (registry, fallback) = (self.registry.clone(), self.fallback.clone());
+        let own = OwnCluster { name: Arc::clone(cluster), registry, fallback, changes: self.changes()? };
+        Ok(OtherRegistry::new(name, own, exported, self.counters.clone()))
+    }
+
     /// The changes of the view.
-    #[expect(dead_code, reason = "for exports to other registries")]
     fn changes(&self) -> io::Result<Arc<Changes>> {
         let _inside = self.runtime()?.enter();
         Ok(Arc::clone(self.changes.get_or_init(|| Changes::start(&self.registry, self.fallback.clone()))))

@@ -125,8 +125,8 @@ class Servers:
             words += ["--join", "127.0.0.1:7900"]
         return self.start(f"tidings{n}", words, lambda: ask(TIDINGS + n, "/readyz").status == 200)
 
-    def consul(self, n: int) -> subprocess.Popen[bytes]:
-        """Starts the Consul agent nN. n1 is the server."""
+    def consul(self, n: int, **more: object) -> subprocess.Popen[bytes]:
+        """Starts the Consul agent nN. n1 is the server. `more` are further settings."""
         config = {
             "node_name": f"n{n}",
             "bind_addr": f"127.0.0.{n}",
@@ -135,6 +135,7 @@ class Servers:
             "performance": {"raft_multiplier": 1},
             "ports": {"http": CONSUL + n, "dns": CONSUL + DNS_OFFSET + n},
             **({"server": True, "bootstrap": True} if n == 1 else {"retry_join": ["127.0.0.1"]}),
+            **more,
         }
         (self.work / f"consul{n}.json").write_text(json.dumps(config))
         words = ["consul", "agent", "-config-file", f"consul{n}.json"]
@@ -142,9 +143,9 @@ class Servers:
         node = f"/v1/catalog/node/n{n}"
         return self.start(f"consul{n}", words, lambda: ask(CONSUL + n, node).body["Node"]["TaggedAddresses"])
 
-    def etcd(self) -> subprocess.Popen[bytes]:
+    def etcd(self, *more: str) -> subprocess.Popen[bytes]:
         """Starts etcd at ETCD_PORT."""
-        words = ["etcd", "--data-dir", "etcd"]
+        words = ["etcd", "--data-dir", "etcd", *more]
         return self.start("etcd", words, lambda: ask(ETCD_PORT, "/health").body["health"] == "true")
 
     def stop(self) -> None:

@@ -1,3 +1,6 @@
 //! Imports from sources, and exports to them.
 
+mod beside;
+mod consul;
+mod etcd;
 mod regions;

@@ -141,8 +141,7 @@ impl HttpArgs {
         (plan.apis.zookeeper, plan.apis.nacos) = (self.zookeeper, self.nacos);
         plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
         plan.apis.deregister_after = self.deregister_after;
-        plan.apis.prefixes = PrefixTable::new(self.map_prefix.clone())
-            .map_err(|why| CliFailure::new(Exit::Usage, format!("--map-prefix: {why}")))?;
+        plan.apis.prefixes = self.prefixes()?;
         plan.tokens = self.tokens()?;
         if let (Some(certificate), Some(key)) = (&self.http_cert, &self.http_key) {
             plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
@@ -152,6 +151,11 @@ impl HttpArgs {
             tls::https(certificate, key, self.xds_client_ca.as_deref()).map_err(|error| refused(&error.into()))?;
         }
         Ok(Some(plan))
+    }
+
+    pub(crate) fn prefixes(&self) -> Result<PrefixTable, CliFailure> {
+        PrefixTable::new(self.map_prefix.clone())
+            .map_err(|why| CliFailure::new(Exit::Usage, format!("--map-prefix: {why}")))
     }
 
     /// Reads the token file. `None` if `--http-tokens` is not set.

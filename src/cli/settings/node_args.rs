@@ -20,6 +20,7 @@ use tidings_core::settings::profile::Profile;
 use super::dns::DnsArgs;
 use super::http::HttpArgs;
 use super::isolation::IsolationArgs;
+use super::other_registries::OtherRegistryArgs;
 use super::sources::RegionArgs;
 use super::{check, config, spec, tags};
 use crate::cli::exit::{CliFailure, Exit};
@@ -241,6 +242,9 @@ pub(crate) struct NodeArgs {
 
     #[command(flatten)]
     pub(crate) regions: RegionArgs,
+
+    #[command(flatten)]
+    pub(crate) other_registries: OtherRegistryArgs,
 }
 
 impl NodeArgs {

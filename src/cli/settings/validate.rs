@@ -22,7 +22,7 @@ use crate::cli::Cli;
 use crate::cli::exit::{CliFailure, Exit};
 
 /// Settings that are refused without others, because they would protect or serve nothing.
-const NEEDS: [(&str, &[&str]); 13] = [
+const NEEDS: &[(&str, &[&str])] = &[
     ("http_cert", &["http_key"]),
     ("http_key", &["http_cert"]),
     ("xds_client_ca", &["http_cert", "http_key"]),
@@ -36,6 +36,18 @@ const NEEDS: [(&str, &[&str]); 13] = [
     ("nacos", &["http"]),
     ("export", &["http"]),
     ("peer_ca", &["peer"]),
+    ("export_consul", &["import_consul"]),
+    ("import_consul_token_file", &["import_consul"]),
+    ("import_consul_ca", &["import_consul"]),
+    ("import_consul_cert", &["import_consul", "import_consul_key"]),
+    ("import_consul_key", &["import_consul", "import_consul_cert"]),
+    ("import_etcd", &["map_prefix"]),
+    ("export_etcd", &["import_etcd"]),
+    ("import_etcd_user", &["import_etcd", "import_etcd_password_file"]),
+    ("import_etcd_password_file", &["import_etcd", "import_etcd_user"]),
+    ("import_etcd_ca", &["import_etcd"]),
+    ("import_etcd_cert", &["import_etcd", "import_etcd_key"]),
+    ("import_etcd_key", &["import_etcd", "import_etcd_cert"]),
 ];
 
 /// The beginnings of settings that only get a warning without one of some others, because that does no harm.
@@ -87,7 +99,12 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     }
     args.regions.failover_order(args.http.datacenter()).map_err(blame(shown, &["failover"]))?;
     let sources = args.regions.plan(args.http.datacenter());
-    let sources = sources.map_err(blame(shown, &["peer", "peer_token_file", "peer_ca"]))?;
+    let mut sources = sources.map_err(blame(shown, &["peer", "peer_token_file", "peer_ca"]))?;
+    let (others, is_insecure) = (&args.other_registries, args.keys.is_insecure());
+    sources.cluster = args.cluster.as_str().into();
+    sources.consul = others.consul(is_insecure).map_err(blame(shown, &["import_consul", "export_consul"]))?;
+    sources.etcd =
+        others.etcd(args.http.prefixes()?, is_insecure).map_err(blame(shown, &["import_etcd", "export_etcd"]))?;
     let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
@@ -127,12 +144,12 @@ fn is_set(shown: &[ConfigEntry], key: &str) -> bool {
 }
 
 fn check_needs(shown: &[ConfigEntry]) -> Result<(), CliFailure> {
-    if is_set(shown, "map_prefix") && !is_set(shown, "etcd") && !is_set(shown, "zookeeper") {
+    if is_set(shown, "map_prefix") && !["etcd", "zookeeper", "import_etcd"].iter().any(|key| is_set(shown, key)) {
         let next = "add --etcd or --zookeeper or the same in the file, or remove map_prefix";
         let text = format!("map_prefix is set ({}) without etcd or zookeeper; {next}", origin(shown, "map_prefix"));
         return Err(CliFailure::new(Exit::Usage, text));
     }
-    for (key, needed) in NEEDS.into_iter().filter(|(key, _)| is_set(shown, key)) {
+    for (key, needed) in NEEDS.iter().filter(|(key, _)| is_set(shown, key)) {
         let missing: Vec<&str> = needed.iter().copied().filter(|other| !is_set(shown, other)).collect();
         if missing.is_empty() {
             continue;

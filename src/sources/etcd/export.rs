@@ -1,0 +1,213 @@
+//! Puts the instances of the cluster into an etcd.
+//!
+//! All exporters write the same keys under the same lease. Each one writes a change when it sees it. Any other
+//! difference is repaired only after a while, because another exporter may have seen a change first.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use super::EtcdSource;
+use super::api::{EtcdClient, Streamed, encoded, number};
+use super::entries::{lease_of, leases_of};
+use crate::catalog::etcd_keys::KeySource;
+use crate::sources::client::SourceError;
+use crate::sources::mirror::TwinKey;
+use crate::sources::other_registry::{ChangedNames, registered_here};
+
+/// The most keys that are exported to etcd.
+pub const ETCD_EXPORTS_MAX: usize = 10_000;
+
+const LEASE_TTL: Duration = Duration::from_secs(10);
+const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(2);
+
+/// How long the keys of a service must have rested before they are repaired.
+const REPAIR_AFTER: Duration = Duration::from_millis(500);
+
+/// How soon a service is tried again that could not be exported whole.
+const PROBLEM_RETRY_AFTER: Duration = Duration::from_secs(2);
+
+/// The most keys in one request. etcd takes 128 operations, and 1.5 MiB.
+const BATCH_KEYS_MAX: usize = 16;
+
+/// Exports until the lease is lost.
+pub(super) async fn run(source: &EtcdSource, etcd: &EtcdClient<'_>) -> Result<Infallible, SourceError> {
+    let own = &source.registry.own;
+    own.require_view()?;
+    let lease = lease_of(&own.name, &source.registry.exported, &source.prefixes);
+    if !keep_alive(etcd, lease).await? {
+        let request = json!({ "ID": lease.to_string(), "TTL": LEASE_TTL.as_secs() });
+        // Another exporter may have been faster.
+        if let Err(error) = etcd.call::<IgnoredAny>("lease/grant", &request).await
+            && !keep_alive(etcd, lease).await?
+        {
+            return Err(error);
+        }
+    }
+    let export = EtcdExport {
+        source,
+        etcd,
+        lease,
+        own_leases: leases_of(&own.name),
+        written: BTreeMap::new(),
+        count: 0,
+        repairs: BTreeMap::new(),
+        problems: BTreeMap::new(),
+    };
+    tokio::select! {
+        failed = keep_lease(etcd, lease) => failed,
+        failed = export.run() => failed,
+    }
+}
+
+async fn keep_lease(etcd: &EtcdClient<'_>, lease: i64) -> Result<Infallible, SourceError> {
+    loop {
+        sleep(KEEP_ALIVE_EVERY).await;
+        if !keep_alive(etcd, lease).await? {
+            return Err(SourceError::new("the lease of the export has ended"));
+        }
+    }
+}
+
+/// Returns whether the lease exists.
+async fn keep_alive(etcd: &EtcdClient<'_>, lease: i64) -> Result<bool, SourceError> {
+    #[derive(Deserialize)]
+    struct GatewayLease {
+        #[serde(rename = "TTL", default, deserialize_with = "number")]
+        ttl: i64,
+    }
+    let answer: Streamed<GatewayLease> = etcd.call("lease/keepalive", &json!({ "ID": lease.to_string() })).await?;
+    Ok(answer.result()?.ttl > 0)
+}
+
+/// Keys with their values.
+type Keys = BTreeMap<String, String>;
+
+struct EtcdExport<'a> {
+    source: &'a EtcdSource,
+    etcd: &'a EtcdClient<'a>,
+    lease: i64,
+    own_leases: Range<i64>,
+    /// The keys of each service as this exporter has last written them, and how many that are.
+    written: BTreeMap<Arc<str>, Keys>,
+    count: usize,
+    /// When to compare a service with the mirror.
+    repairs: BTreeMap<Arc<str>, Instant>,
+    /// The services that are not exported whole, and why.
+    problems: BTreeMap<Arc<str>, String>,
+}
+
+impl EtcdExport<'_> {
+    async fn run(mut self) -> Result<Infallible, SourceError> {
+        let registry = &self.source.registry;
+        let mut changes = registry.changes_to_export();
+        loop {
+            let ChangedNames { here, there } = changes.next(REPAIR_AFTER / 2).await?;
+            for name in here.union(&there).filter(|name| registry.exported.has(name)) {
+                self.repairs.insert(Arc::clone(name), Instant::now() + REPAIR_AFTER);
+                self.export_service(name, false).await?;
+            }
+            // An exporter that is cut off would undo the work of the others again and again.
+            if !registry.own.is_in_doubt() {
+                let now = Instant::now();
+                let due: Vec<_> =
+                    self.repairs.iter().filter(|(_, at)| **at <= now).map(|(name, _)| Arc::clone(name)).collect();
+                for name in due {
+                    self.repairs.remove(&name);
+                    self.export_service(&name, true).await?;
+                }
+            }
+            let problem = self.problems.first_key_value().map(|(name, why)| format!("{name}: {why}"));
+            registry.show_export(self.count, problem);
+        }
+    }
+
+    /// Writes what has changed in the cluster. A repair also writes what differs in the mirror.
+    async fn export_service(&mut self, name: &Arc<str>, is_repair: bool) -> Result<(), SourceError> {
+        self.source.registry.own.require_view()?;
+        let before = self.written.remove(name).unwrap_or_default();
+        self.count -= before.len();
+        let mut wanted = self.wanted(name);
+        let mut problem = None;
+        while self.count + wanted.len() > ETCD_EXPORTS_MAX && wanted.pop_last().is_some() {
+            problem = Some(format!("the limit is {ETCD_EXPORTS_MAX} keys; export fewer services"));
+        }
+        for batch in self.operations(name, &before, &wanted, is_repair).chunks(BATCH_KEYS_MAX) {
+            match self.etcd.call::<IgnoredAny>("kv/txn", &json!({ "success": batch })).await {
+                Ok(_) => {}
+                // The user may lack the rights for some services only.
+                Err(error) if error.status().is_some() => problem = Some(error.to_string()),
+                Err(error) => return Err(error),
+            }
+        }
+        self.count += wanted.len();
+        self.written.extend((!wanted.is_empty()).then(|| (Arc::clone(name), wanted)));
+        if let Some(problem) = problem {
+            self.source.registry.count_export_failure();
+            self.problems.insert(Arc::clone(name), problem);
+            self.repairs.insert(Arc::clone(name), Instant::now() + PROBLEM_RETRY_AFTER);
+        } else if is_repair {
+            self.problems.remove(name);
+        }
+        Ok(())
+    }
+
+    /// The keys below the prefixes that this agent's own API of etcd would list for the instances that get calls.
+    fn wanted(&self, name: &str) -> Keys {
+        let EtcdSource { registry, prefixes, .. } = self.source;
+        let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
+        let mut wanted = Keys::new();
+        for one in
+            registered_here(&service).filter(|one| one.gets_calls && !registered.contains(&TwinKey::of(&one.instance)))
+        {
+            for (key, source) in KeySource::all_of(&one.one.instance, prefixes).filter(|(key, _)| prefixes.covers(key))
+            {
+                wanted.entry(key.into_owned()).or_insert_with(|| source.value_and_lease().0.into_owned());
+            }
+        }
+        wanted
+    }
+
+    /// The puts come first, so that a service is not empty while its instances are replaced.
+    fn operations(&self, name: &str, before: &Keys, wanted: &Keys, is_repair: bool) -> Vec<Value> {
+        let mirror = self.source.registry.mirror();
+        let there: BTreeMap<_, _> =
+            mirror.exported(name).filter(|(_, one)| self.own_leases.contains(&one.lease)).collect();
+        let needs_put = |(key, value): &(&String, &String)| {
+            let lease_there = there.get(key).filter(|one| one.value == **value).map(|one| one.lease);
+            // A key is taken over from another lease only once, because its exporter may still run.
+            if before.get(*key) == Some(value) {
+                is_repair && lease_there.is_none()
+            } else {
+                lease_there != Some(self.lease)
+            }
+        };
+        let strays = there.keys().copied().filter(|key| is_repair && !before.contains_key(*key));
+        let ended = before.keys().chain(strays).filter(|key| !wanted.contains_key(*key));
+        let puts = wanted.iter().filter(needs_put).map(|(key, value)| self.put(key, value));
+        puts.chain(ended.map(|key| self.if_exported(key, &json!({ "request_delete_range": { "key": encoded(key) } }))))
+            .collect()
+    }
+
+    /// Puts a key, unless a client of etcd has it.
+    fn put(&self, key: &str, value: &str) -> Value {
+        let put =
+            json!({ "request_put": { "key": encoded(key), "value": encoded(value), "lease": self.lease.to_string() } });
+        let is_absent = json!({ "key": encoded(key), "target": "CREATE", "result": "EQUAL", "create_revision": "0" });
+        json!({ "request_txn": { "compare": [is_absent], "success": [put], "failure": [self.if_exported(key, &put)] } })
+    }
+
+    /// An operation that takes place only if an exporter of this cluster has the key.
+    fn if_exported(&self, key: &str, operation: &Value) -> Value {
+        let lease_is = |result, lease: i64| json!({ "key": encoded(key), "target": "LEASE", "result": result, "lease": lease.to_string() });
+        let compare = [lease_is("GREATER", self.own_leases.start - 1), lease_is("LESS", self.own_leases.end)];
+        json!({ "request_txn": { "compare": compare, "success": [operation] } })
+    }
+}
