@@ -8,7 +8,7 @@ use tidings_core::swim::NOTICED_WITHIN;
 use tidings_core::time::Time;
 
 use crate::world::check::is_sampled;
-use crate::world::{HostIndex, World};
+use crate::world::{ClusterHosts, HostIndex, World};
 
 /// So many members must run freely: one that suspects, and a quorum of helpers.
 const FREE_MIN: usize = 4;
@@ -39,8 +39,9 @@ impl DeadMembers {
             if waited < NOTICED_WITHIN {
                 break;
             }
-            let free = free_members(world);
-            let are_enough = free.len() >= FREE_MIN && free.len() * FREE_ONE_IN >= truth.running().count();
+            let cluster = world.cluster_of(crash.host);
+            let free = free_members(cluster);
+            let are_enough = free.len() >= FREE_MIN && free.len() * FREE_ONE_IN >= cluster.running().count();
             if !are_enough || waited < limit(free[0].1) {
                 break;
             }
@@ -64,8 +65,9 @@ fn limit(node: &Node) -> Duration {
 }
 
 /// The members that have run SWIM without a fault of their own for [`NOTICED_WITHIN`].
-fn free_members(world: &World) -> Vec<(HostIndex, &Node)> {
-    let free = world.running().filter(|(host, _)| world.ground_truth().has_run_freely_for(*host, NOTICED_WITHIN));
+fn free_members(cluster: ClusterHosts<'_>) -> Vec<(HostIndex, &Node)> {
+    let truth = cluster.world.ground_truth();
+    let free = cluster.running().filter(|(host, _)| truth.has_run_freely_for(*host, NOTICED_WITHIN));
     let nodes = free.filter_map(|(host, process)| Some((host, process.as_tidings()?)));
     nodes.filter(|(_, node)| node.swim_group().next().is_some()).collect()
 }

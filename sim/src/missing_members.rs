@@ -50,7 +50,7 @@ impl Outages {
         let mut still = BTreeMap::new();
         for &observer in &healthy {
             let Some(node) = world.node(observer).and_then(|node| node.as_tidings()) else { continue };
-            for &host in healthy.iter().filter(|host| **host != observer) {
+            for &host in healthy.iter().filter(|host| **host != observer && world.layout().joins(observer, **host)) {
                 let id = world.node(host).expect("healthy hosts run").peer().id;
                 let state = node.reachability(id).map(|known| known.state);
                 if !matches!(state, Some(MemberState::Reachable | MemberState::Suspect)) {

@@ -105,8 +105,9 @@ impl<'a> ScenarioCluster<'a> {
     }
 
     fn start_one(&mut self) -> Result<(), String> {
-        let seeds: Vec<HostIndex> = (0..self.scenario.topology.seeds).collect();
-        let is_only_seed = seeds.len() == 1 && self.world.host_count() == 0;
+        let (layout, next) = (self.world.layout(), self.world.host_count());
+        let seeds: Vec<HostIndex> = layout.hosts(layout.of(next)).take(self.scenario.topology.seeds).collect();
+        let is_only_seed = seeds == [next];
         let host = self.world.add_node(if is_only_seed { &[] } else { &seeds });
         self.programs.start(host, &mut self.world)
     }
@@ -226,7 +227,8 @@ impl<'a> ScenarioCluster<'a> {
         let ends = step.lasts.map(|lasts| self.world.now() + lasts.0);
         if let WorldFault::Cut(from, to) = fault {
             let (begin, end) = (self.world.now(), ends.unwrap_or(self.end));
-            self.cuts.add(OneWayCut { pairs: pairs(from, to).collect(), begin, end });
+            let within_clusters = pairs(from, to).filter(|(from, to)| self.world.layout().joins(*from, *to));
+            self.cuts.add(OneWayCut { pairs: within_clusters.collect(), begin, end });
         }
         match (fault, ends) {
             (WorldFault::Crash(hosts) | WorldFault::Kill(hosts), Some(ends)) => {
@@ -362,7 +364,8 @@ impl<'a> ScenarioCluster<'a> {
         // Seed hosts are spared, because restarted members join through them.
         let (truth, seeds) = (self.world.ground_truth(), self.scenario.topology.seeds);
         let running = truth.running().map(|(host, _)| host).filter(|&host| truth.runs_normally(host));
-        let candidates: Vec<HostIndex> = running.filter(|host| *host >= seeds).collect();
+        let candidates: Vec<HostIndex> =
+            running.filter(|host| !self.world.layout().is_among_first(*host, seeds)).collect();
         let Some(&host) = candidates.choose(&mut self.rng) else { return Ok(()) };
         WorldFault::Crash(vec![host]).inject(&mut self.world).map_err(|error| error.to_string())?;
         self.plan(self.world.now() + down_for, PlannedAction::Restart(vec![host], RestartWith::Data));

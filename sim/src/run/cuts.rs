@@ -26,12 +26,12 @@ impl OneWayCuts {
     /// The hosts that a cut kept from receiving anything from more than half of the members. Their views may rightly
     /// differ from those of healthy members.
     pub(super) fn deaf(&self, world: &World) -> BTreeSet<HostIndex> {
-        let most = world.running().count() / 2;
+        let most = |host| world.cluster_of(host).running().count() / 2;
         let mut deaf = BTreeSet::new();
         for cut in &self.0 {
             let mut unheard: BTreeMap<HostIndex, usize> = BTreeMap::new();
             cut.pairs.iter().for_each(|(_, to)| *unheard.entry(*to).or_default() += 1);
-            deaf.extend(unheard.into_iter().filter(|(_, count)| *count > most).map(|(host, _)| host));
+            deaf.extend(unheard.into_iter().filter(|(host, count)| *count > most(*host)).map(|(host, _)| host));
         }
         deaf
     }

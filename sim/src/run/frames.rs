@@ -31,23 +31,17 @@ impl RunFrames {
         let ids: Vec<Option<_>> = (0..world.host_count()).map(|host| Some(world.node(host)?.peer().id)).collect();
         let mut seen = vec![0_u32; ids.len()];
         let places: BTreeMap<_, usize> = ids.iter().enumerate().filter_map(|(host, id)| Some(((*id)?, host))).collect();
-        let mut observers = 0_u32;
         for (host, node) in world.running() {
-            observers += 1;
             for peer in node.live_members() {
                 if let Some(&place) = places.get(&peer.id).filter(|place| **place != host) {
                     seen[place] += 1;
                 }
             }
         }
-        let others = f64::from(observers.saturating_sub(1).max(1));
+        let others: Vec<usize> = world.clusters().map(|cluster| cluster.running().skip(1).count().max(1)).collect();
+        let percent = |host| (f64::from(seen[host]) / others[world.layout().of(host)] as f64 * 100.0).round() as i8;
         self.at_s.push(seconds(world.now()));
-        self.believed.push(
-            ids.iter()
-                .zip(seen)
-                .map(|(id, seen)| if id.is_none() { -1 } else { (f64::from(seen) / others * 100.0).round() as i8 })
-                .collect(),
-        );
+        self.believed.push((0..ids.len()).map(|host| if ids[host].is_none() { -1 } else { percent(host) }).collect());
     }
 
     /// Adds a fault, a repair or the end of all faults. It is left out if one of its kind is less than `apart` earlier,

@@ -8,7 +8,7 @@ use tidings_core::time::Time;
 
 use crate::process::Process;
 use crate::world::check;
-use crate::world::{HostIndex, World};
+use crate::world::{ClusterHosts, HostIndex, World};
 
 type InstanceVersions = BTreeMap<(Owner, Key), Version>;
 
@@ -52,7 +52,7 @@ impl HealingWatch {
         if is_for_good || self.view_changes_seen.replace(world.view_changes()) == Some(world.view_changes()) {
             return;
         }
-        let is_whole = members_are_right(world) && self.all_have_caught_up(world);
+        let is_whole = world.clusters().all(members_are_right) && self.all_have_caught_up(world);
         self.whole_since = is_whole.then(|| self.whole_since.unwrap_or_else(|| world.now()));
     }
 
@@ -65,12 +65,12 @@ impl HealingWatch {
         if self.behind.is_empty() {
             return true;
         }
-        let registered = world.ground_truth().registered_records();
+        let registered: Vec<_> = world.clusters().map(ClusterHosts::registered_records).collect();
         // Members with equal fingerprints list the same, so thousands of them cost one comparison.
         let mut caught_up = None;
         while let Some(&host) = self.behind.last() {
             if let Some(node) = world.node(host).filter(|node| caught_up != Some(node.digest())) {
-                if !self.has_caught_up(node, &registered) {
+                if !self.has_caught_up(node, &registered[world.layout().of(host)]) {
                     break;
                 }
                 caught_up = Some(node.digest());
@@ -93,8 +93,8 @@ fn instances(records: impl IntoIterator<Item = check::ListedRecord>) -> impl Ite
     records.into_iter().filter(|(_, key, _)| !key.is_member()).map(|(owner, key, version)| ((owner, key), version))
 }
 
-fn members_are_right(world: &World) -> bool {
-    let mut fingerprints = world.running().map(|(_, node)| node.digest().reachable);
+fn members_are_right(cluster: ClusterHosts<'_>) -> bool {
+    let mut fingerprints = cluster.running().map(|(_, node)| node.digest().reachable);
     let Some(first) = fingerprints.next() else { return true };
-    fingerprints.all(|other| other == first) && first == check::true_members(world)
+    fingerprints.all(|other| other == first) && first == cluster.true_members()
 }

@@ -127,13 +127,19 @@ impl RunMetrics {
         let is_healthy = |host: &HostIndex| !truth.is_anomalous(*host) && !deaf.contains(host);
         let healthy: BTreeSet<HostIndex> = world.running().map(|(host, _)| host).filter(is_healthy).collect();
         self.record("state_changes_per_min_max", marks.changes_per_minute_max(&healthy) as f64);
-        self.record_time("two_minds_max_ms", marks.disagreement_max(&healthy, now));
-        let share = |(host, since)| Some(marks.unreachable_share(log.start_on(host)?, &healthy, since, end));
+        let by_cluster: Vec<BTreeSet<HostIndex>> = world
+            .clusters()
+            .map(|cluster| cluster.running().map(|(host, _)| host).filter(is_healthy).collect())
+            .collect();
+        let beside = |host| &by_cluster[world.layout().of(host)];
+        let disagreements = by_cluster.iter().map(|healthy| marks.disagreement_max(healthy, now));
+        self.record_time("two_minds_max_ms", disagreements.max().unwrap_or_default());
+        let share = |(host, since)| Some(marks.unreachable_share(log.start_on(host)?, beside(host), since, end));
         if let Some(least) = truth.anomalous().filter_map(share).min_by(f64::total_cmp) {
             self.record("faulty_marked_share_min", least);
         }
         let turns = truth.holds().filter_map(|(host, from, to)| {
-            Some(marks.detection_and_recovery(log.start_on(host)?, &healthy, (from, to), end.max(to)))
+            Some(marks.detection_and_recovery(log.start_on(host)?, beside(host), (from, to), end.max(to)))
         });
         let (out, back): (Vec<Duration>, Vec<Duration>) = turns.unzip();
         self.record_quantiles("held_marked_after", out);

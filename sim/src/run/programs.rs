@@ -64,8 +64,7 @@ impl<'a> ScenarioPrograms<'a> {
     fn change(&mut self, host: HostIndex, world: &mut World) -> Result<(), String> {
         let Some(key) = world.registered(host).next().cloned() else { return Ok(()) };
         let changed = self.next_instance(key.as_str(), self.workload.record_bytes.0)?;
-        let observers: BTreeSet<HostIndex> =
-            world.running().map(|(other, _)| other).filter(|other| *other != host).collect();
+        let observers: BTreeSet<HostIndex> = world.ground_truth().others(host).collect();
         let owner = world.node(host).expect("it runs").peer().id;
         let now = world.now();
         world.report_log_mut().follow(now, owner, key, self.serial, observers);

@@ -7,8 +7,8 @@ use tidings_core::time::Time;
 use super::metrics::RunMetrics;
 use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
-use crate::world::World;
 use crate::world::check;
+use crate::world::{ClusterHosts, World};
 
 /// Only its owner can correct a forged record. The owner has this time for it after the end of a cut.
 const FORGERY_CORRECTED_WITHIN: Duration = Duration::from_secs(60);
@@ -33,12 +33,12 @@ pub(super) struct ViewSampler {
 impl ViewSampler {
     /// Counts the wrong views, and the members that suspect a partition. The last sample was `every` ago.
     pub(super) fn sample(&mut self, world: &World, every: Duration) {
-        let members = check::true_members(world);
+        let members: Vec<u64> = world.clusters().map(ClusterHosts::true_members).collect();
         let mut running = 0_u32;
         let mut wrong = 0_u64;
-        for (_, node) in world.running() {
+        for (host, node) in world.running() {
             running += 1;
-            wrong += u64::from(node.digest().reachable != members);
+            wrong += u64::from(node.digest().reachable != members[world.layout().of(host)]);
         }
         self.node_s += f64::from(running) * every.as_secs_f64();
         self.wrong_view_node_s += wrong as f64 * every.as_secs_f64();

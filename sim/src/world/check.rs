@@ -9,7 +9,6 @@ use std::fmt::Write;
 
 use tidings_core::detector::{AWAITED_MAX, INDIRECT_PROBES_MAX, SUSPICIONS_MAX};
 use tidings_core::membership::join::CONTACTS_MAX;
-use tidings_core::membership::roster::fingerprint_of;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::exchange::CONVERSATIONS_MAX;
 use tidings_core::node::{ORPHANS_MAX, QueueLengths};
@@ -18,7 +17,7 @@ use tidings_core::records::{Key, Owner, Version};
 
 use crate::link::DATAGRAM_BYTES_MAX;
 use crate::process::Process;
-use crate::world::{HostIndex, World};
+use crate::world::{ClusterHosts, HostIndex, World};
 
 #[doc(hidden)]
 pub use crate::compat::paths::check::*;
@@ -204,12 +203,14 @@ pub fn queues_are_bounded(queues: &QueueLengths) -> Result<(), String> {
 /// Whether the views of all running nodes have equal fingerprints. This compares the same as [`all_views_equal`], but
 /// does not explain a difference, and is fast enough to be called after every event.
 pub fn views_agree(world: &World) -> bool {
-    let mut fingerprints = world.running().map(|(_, node)| {
-        let digest = node.digest();
-        (digest.records, digest.members, digest.reachable)
-    });
-    let Some(first) = fingerprints.next() else { return true };
-    fingerprints.all(|other| other == first)
+    world.clusters().all(|cluster| {
+        let mut fingerprints = cluster.running().map(|(_, node)| {
+            let digest = node.digest();
+            (digest.records, digest.members, digest.reachable)
+        });
+        let Some(first) = fingerprints.next() else { return true };
+        fingerprints.all(|other| other == first)
+    })
 }
 
 /// Convergence condition: all running nodes have the same records and the same members.
@@ -217,8 +218,13 @@ pub fn views_agree(world: &World) -> bool {
 /// # Errors
 /// The error names the hosts whose view differs from the view that most hosts have, and the differences.
 pub fn all_views_equal(world: &World) -> Result<(), String> {
+    world.clusters().try_for_each(views_are_equal_in)
+}
+
+fn views_are_equal_in(cluster: ClusterHosts<'_>) -> Result<(), String> {
+    let world = cluster.world;
     let mut camps: BTreeMap<(u64, u64, u64), Vec<HostIndex>> = BTreeMap::new();
-    for (host, node) in world.running() {
+    for (host, node) in cluster.running() {
         let digest = node.digest();
         camps.entry((digest.records, digest.members, digest.reachable)).or_default().push(host);
     }
@@ -312,7 +318,12 @@ pub fn no_node_has_stopped(world: &World) -> Result<(), String> {
 /// # Errors
 /// The error names the first host with a different view, and the difference.
 pub fn events_add_up_to_the_views(world: &World) -> Result<(), String> {
-    let told: Vec<_> = world.running().filter_map(|(host, node)| Some((host, node, world.event_view(host)?))).collect();
+    world.clusters().try_for_each(events_add_up_in)
+}
+
+fn events_add_up_in(cluster: ClusterHosts<'_>) -> Result<(), String> {
+    let told = cluster.running().filter_map(|(host, node)| Some((host, node, cluster.world.event_view(host)?)));
+    let told: Vec<_> = told.collect();
     let Some((first, _, model)) = told.first() else { return Ok(()) };
     for (host, node, shadow) in &told {
         let known = shadow.check_complete(&node.present_members(), &node.present_records());
@@ -327,18 +338,16 @@ pub fn events_add_up_to_the_views(world: &World) -> Result<(), String> {
 /// # Errors
 /// The error names the first host whose view lacks members, and those members.
 pub fn running_members_are_listed(world: &World) -> Result<(), String> {
-    let members = running_starts(world);
-    for (host, node) in nodes_to_compare(world) {
-        if lists_exactly_members(node, &members) {
-            continue;
+    compare_views(world, running_starts, |host, node, members| {
+        if lists_exactly_members(node, members) {
+            return Ok(());
         }
         let seen = listed_starts(node);
         fail_if_any(
             &format!("host {host}: members missing from the view"),
             members.difference(&seen).map(start_in_words),
-        )?;
-    }
-    Ok(())
+        )
+    })
 }
 
 /// Convergence condition: no running node lists a member that does not run.
@@ -349,22 +358,24 @@ pub fn running_members_are_listed(world: &World) -> Result<(), String> {
 /// # Errors
 /// The error names the first host that lists such members, and those members.
 pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
-    let members = running_starts(world);
-    for (host, node) in nodes_to_compare(world) {
+    compare_views(world, running_starts, |host, node, members| {
         let what = format!("host {host}: members in the view that do not run");
-        fail_if_any(&what, listed_starts(node).difference(&members).map(start_in_words))?;
+        fail_if_any(&what, listed_starts(node).difference(members).map(start_in_words))?;
         if members.len() > 1 && node.as_tidings().is_some_and(|node| node.partition_since().is_none()) {
-            fail_if_any(&what, stopped_members_listed(node, &members).iter().map(start_in_words))?;
+            fail_if_any(&what, stopped_members_listed(node, members).iter().map(start_in_words))?;
         }
-    }
-    Ok(())
+        Ok(())
+    })
 }
 
 /// The largest number of members that a running node still counts as present although their processes have ended.
 /// Members that the node counts as unreachable are included.
 pub fn stopped_members_listed_max(world: &World) -> usize {
-    let members = running_starts(world);
-    nodes_to_compare(world).map(|(_, node)| stopped_members_listed(node, &members).len()).max().unwrap_or(0)
+    let counts = world.clusters().flat_map(|cluster| {
+        let members = running_starts(cluster);
+        nodes_to_compare(cluster).map(move |(_, node)| stopped_members_listed(node, &members).len())
+    });
+    counts.max().unwrap_or(0)
 }
 
 fn stopped_members_listed(node: &Process, members: &BTreeSet<(NodeId, u64)>) -> Vec<(NodeId, u64)> {
@@ -376,15 +387,13 @@ fn stopped_members_listed(node: &Process, members: &BTreeSet<(NodeId, u64)>) -> 
 /// # Errors
 /// The error names the first host whose view lacks instances, and those instances.
 pub fn registered_records_are_listed(world: &World) -> Result<(), String> {
-    let records = world.ground_truth().registered_records();
-    for (host, node) in nodes_to_compare(world) {
-        if lists_exactly_instances(node, &records) {
-            continue;
+    compare_views(world, ClusterHosts::registered_records, |host, node, records| {
+        if lists_exactly_instances(node, records) {
+            return Ok(());
         }
         let seen = listed_instances(node);
-        fail_if_any(&format!("host {host}: lost"), records.difference(&seen).map(|(owner, key)| named(*owner, key)))?;
-    }
-    Ok(())
+        fail_if_any(&format!("host {host}: lost"), records.difference(&seen).map(|(owner, key)| named(*owner, key)))
+    })
 }
 
 /// Convergence condition: no running node lists an instance that is not registered at a running node.
@@ -392,16 +401,14 @@ pub fn registered_records_are_listed(world: &World) -> Result<(), String> {
 /// # Errors
 /// The error names the first host that lists such instances, and those instances.
 pub fn nothing_else_is_listed(world: &World) -> Result<(), String> {
-    let records = world.ground_truth().registered_records();
-    for (host, node) in nodes_to_compare(world) {
-        if lists_exactly_instances(node, &records) {
-            continue;
+    compare_views(world, ClusterHosts::registered_records, |host, node, records| {
+        if lists_exactly_instances(node, records) {
+            return Ok(());
         }
         let seen = listed_instances(node);
         let what = format!("host {host}: listed, but not registered");
-        fail_if_any(&what, seen.difference(&records).map(|(owner, key)| named(*owner, key)))?;
-    }
-    Ok(())
+        fail_if_any(&what, seen.difference(records).map(|(owner, key)| named(*owner, key)))
+    })
 }
 
 /// Checks all of [`CONVERGENCE_CHECKS`] except [`all_views_equal`], which is faster and can be called before this
@@ -419,22 +426,34 @@ pub fn views_are_true(world: &World) -> Result<(), String> {
 
 /// The fingerprint that the member list of a node has if it contains exactly the running members.
 pub fn true_members(world: &World) -> u64 {
-    world.running().fold(0, |sum, (_, node)| sum.wrapping_add(fingerprint_of(&node.peer(), 0)))
+    world.clusters().map(ClusterHosts::true_members).fold(0, u64::wrapping_add)
+}
+
+/// Compares the views in each cluster with what is true of that cluster. Returns the first error.
+fn compare_views<'a, T>(
+    world: &'a World,
+    truth_of: impl Fn(ClusterHosts<'a>) -> T,
+    compare: impl Fn(HostIndex, &Process, &T) -> Result<(), String>,
+) -> Result<(), String> {
+    world.clusters().try_for_each(|cluster| {
+        let truth = truth_of(cluster);
+        nodes_to_compare(cluster).try_for_each(|(host, node)| compare(host, node, &truth))
+    })
 }
 
 /// The running nodes whose views are compared in detail. In a large world these are one node of each group with equal
 /// fingerprints, and every [sampled](is_sampled) host in case the fingerprints are wrong.
-fn nodes_to_compare(world: &World) -> impl Iterator<Item = (HostIndex, &Process)> {
+fn nodes_to_compare(cluster: ClusterHosts<'_>) -> impl Iterator<Item = (HostIndex, &Process)> {
     let mut camps = BTreeSet::new();
-    world.running().filter(move |(host, node)| {
+    cluster.running().filter(move |(host, node)| {
         let digest = node.digest();
         let is_first = camps.insert((digest.records, digest.members, digest.reachable));
-        is_first || is_sampled(*host, world.host_count())
+        is_first || is_sampled(*host, cluster.world.host_count())
     })
 }
 
-fn running_starts(world: &World) -> BTreeSet<(NodeId, u64)> {
-    world.running().map(|(_, node)| start_of(&node.peer())).collect()
+fn running_starts(cluster: ClusterHosts<'_>) -> BTreeSet<(NodeId, u64)> {
+    cluster.running().map(|(_, node)| start_of(&node.peer())).collect()
 }
 
 /// Whether a node's view has exactly these members. Written for speed, because thousands of nodes are checked in a row.

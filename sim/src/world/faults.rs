@@ -266,8 +266,7 @@ impl World {
         self.invariants.log_forged_gossip(self.net.now);
         let liar = self.hosts[host].node.as_ref().expect("it runs").peer();
         let truth = self.ground_truth();
-        let others = truth.running().map(|(other, _)| other);
-        let others: Vec<HostIndex> = others.filter(|other| *other != host && truth.runs_normally(*other)).collect();
+        let others: Vec<HostIndex> = truth.others(host).filter(|other| truth.runs_normally(*other)).collect();
         let Some(&victim) = others.choose(&mut self.net.rng) else { return };
         let victim_peer = self.hosts[victim].node.as_ref().expect("it runs").peer();
         let key = self.hosts[victim].registered.first().cloned().unwrap_or_else(Key::member);

@@ -7,8 +7,8 @@ use std::time::Duration;
 use tidings_core::records::{Key, Owner};
 use tidings_core::time::Time;
 
-use super::HostIndex;
 use super::host::{ProcessPause, SimulatedHost};
+use super::{ClusterLayout, HostIndex};
 use crate::link::NetworkLinks;
 use crate::process::Process;
 
@@ -28,6 +28,7 @@ const REPORT_DELAY_MAX: Duration = Duration::from_secs(2);
 pub struct GroundTruth<'a> {
     pub(super) hosts: &'a [SimulatedHost],
     pub(super) link: &'a NetworkLinks,
+    pub(super) layout: ClusterLayout,
     pub(super) now: Time,
 }
 
@@ -143,9 +144,9 @@ impl<'a> GroundTruth<'a> {
         reach * 2 < self.others(host).count()
     }
 
-    /// The other hosts whose nodes run and are not leaving.
-    fn others(self, host: HostIndex) -> impl Iterator<Item = HostIndex> {
-        self.running().map(|(other, _)| other).filter(move |other| *other != host)
+    /// The other hosts of the same cluster whose nodes run and are not leaving.
+    pub(crate) fn others(self, host: HostIndex) -> impl Iterator<Item = HostIndex> {
+        self.running().map(|(other, _)| other).filter(move |other| *other != host && self.layout.joins(host, *other))
     }
 
     /// All instances that are registered at running nodes.

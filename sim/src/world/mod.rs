@@ -2,6 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `cluster` | which hosts form a cluster |
 //! | `config` | the configuration of a world |
 //! | `event` | the planned events |
 //! | `host` | a host: its address, its clock, and the events that wait for its process |
@@ -15,6 +16,7 @@
 //! | `counters` | traffic counters, and what became of each datagram |
 
 pub mod check;
+mod cluster;
 mod config;
 mod counters;
 mod event;
@@ -54,6 +56,7 @@ use invariants::InvariantChecker;
 use transport::Transport;
 
 pub use crate::link::machine::Machine;
+pub(crate) use cluster::{ClusterHosts, ClusterLayout};
 pub use config::{HostSoftware, WorldConfig};
 pub use counters::{HostTraffic, WorldCounters};
 pub use ground_truth::GroundTruth;
@@ -90,6 +93,7 @@ pub struct World {
     events_processed_at: Time,
     drains: Vec<FinishedDrain>,
     hosts: HostTable,
+    layout: ClusterLayout,
     invariants: InvariantChecker,
     trace: Trace,
     report_log: ReportLog,
@@ -109,6 +113,7 @@ impl World {
             events_processed_at: Time::ZERO,
             drains: Vec::new(),
             hosts: HostTable::default(),
+            layout: ClusterLayout::default(),
             invariants: InvariantChecker::default(),
             trace: Trace::new(),
             report_log: ReportLog::new(),
@@ -161,7 +166,7 @@ impl World {
 
     /// What is really the case now, whatever the members believe.
     pub fn ground_truth(&self) -> GroundTruth<'_> {
-        GroundTruth { hosts: &self.hosts, link: &self.net.link, now: self.net.now }
+        GroundTruth { hosts: &self.hosts, link: &self.net.link, layout: self.layout, now: self.net.now }
     }
 
     /// Whether a member sent forged gossip within the last minute. Until its false statements are corrected, views may
@@ -548,7 +553,7 @@ impl World {
     }
 
     fn handle_node_event(&mut self, index: HostIndex, event: Event) {
-        let truth = GroundTruth { hosts: &self.hosts, link: &self.net.link, now: self.net.now };
+        let truth = GroundTruth { hosts: &self.hosts, link: &self.net.link, layout: self.layout, now: self.net.now };
         self.report_log.log_event(self.net.now, index, &event, truth);
         match event {
             Event::Ready => self.hosts[index].ready_at = Some(self.net.now),

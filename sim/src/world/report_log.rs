@@ -11,7 +11,7 @@ use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
 use super::reachability_log::ReachabilityLog;
-use crate::world::{GroundTruth, HostIndex};
+use crate::world::{ClusterLayout, GroundTruth, HostIndex};
 
 /// First character of a tag that marks a change of an instance, so that the log can measure how long the change takes
 /// to reach all members. The rest of the tag is a number that grows with each change.
@@ -104,6 +104,7 @@ pub struct CanarySpread {
 /// What the nodes of a world have reported, compared with the truth.
 #[derive(Default, Debug)]
 pub struct ReportLog {
+    layout: ClusterLayout,
     hosts: BTreeMap<StartKey, HostIndex>,
     running: BTreeMap<HostIndex, StartKey>,
     losses: Vec<ProcessCrash>,
@@ -127,6 +128,11 @@ impl ReportLog {
     /// A log without entries.
     pub fn new() -> Self {
         Self::default()
+    }
+
+    /// A log without entries, in which only the members of the same cluster must learn of a crash or a canary.
+    pub(super) fn of_clusters(layout: ClusterLayout) -> Self {
+        Self { layout, ..Self::default() }
     }
 
     /// When each node counted each member as unreachable or down, and as reachable again.
@@ -190,8 +196,13 @@ impl ReportLog {
 
     /// Records that the member on host `by` sends a canary now, which all other running members should receive.
     pub(crate) fn log_canary_sent(&mut self, now: Time, by: HostIndex) {
-        let waiting = self.running.keys().copied().filter(|host| *host != by).collect();
+        let waiting = self.others(by);
         self.canaries.push(CanarySpread { at: now, received: Vec::new(), waiting });
+    }
+
+    /// The other hosts of the same cluster on which a process runs.
+    fn others(&self, host: HostIndex) -> BTreeSet<HostIndex> {
+        self.running.keys().copied().filter(|other| *other != host && self.layout.joins(host, *other)).collect()
     }
 
     /// Records that a node received a canary, which must be the latest one, and the travel time `told` that the node
@@ -229,7 +240,7 @@ impl ReportLog {
         if has_left {
             return;
         }
-        let waiting: BTreeSet<HostIndex> = self.running.keys().copied().collect();
+        let waiting = self.others(host);
         self.open.insert(start, self.losses.len());
         let mut crash = ProcessCrash { host, at: now, first: None, last: None, start, waiting };
         // Members that count it as unreachable already have nothing more to report.
