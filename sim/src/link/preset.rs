@@ -18,9 +18,10 @@ pub enum Preset {
     /// A data centre: 0.2 to 2 ms one way, no loss, one datagram in a thousand duplicated, unlimited bandwidth.
     #[default]
     Lan,
-    /// A region of three zones: round trips of 0.5 ms within a zone, and of 1.2 to 2 ms between zones.
+    /// One region with three zones: round trips of 0.5 ms within a zone, and of 1.2 to 2 ms between zones.
     Region3,
-    /// Five regions on four continents, with round trips as between public cloud regions, and 0.1 % loss.
+    /// One cluster over five regions on four continents, with round trips as between public cloud regions, and 0.1 %
+    /// loss. It is a hard test, and no advice: far regions should have a cluster each.
     Wan5,
     /// Phones: a median delay of 60 ms one way with a long tail, 1 % loss in bursts, 10 Mbit/s.
     Mobile,

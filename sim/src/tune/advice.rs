@@ -9,6 +9,11 @@ use super::measure::rare_pauses;
 use super::search::TuneQuestion;
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};
+use crate::link::Network;
+use crate::units::Span;
+
+/// A longer round trip leads to another region. The zones of one region are a few milliseconds apart.
+const REGION_RTT_MAX: Span = Span::from_millis(20);
 
 /// The interval and the timeout for a cluster, and all measurements that led to them. `Display` is for a terminal.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -78,7 +83,8 @@ impl TuneAdvice {
         nearest: Vec<NearestSettings>,
     ) -> Self {
         let scenario = answer.scenario(&question.scenario);
-        let mut notes = rare_pauses(&question.scenario);
+        let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
+        notes.extend(rare_pauses(&question.scenario));
         if question.scenario.tuning.has_detect_within() {
             notes.push(
                 "The settings below replace detect_within. Remove it, or a member may refuse to start.".to_owned(),
@@ -129,4 +135,17 @@ impl TuneAdvice {
     pub(crate) fn answer_row(&self) -> &AdviceRow {
         self.candidates.iter().find(|row| row.is_answer).expect("the answer was measured, and a file is checked")
     }
+}
+
+/// Advises against one cluster if its members are far apart. No settings make up for that.
+fn far_regions(network: &Network) -> Option<String> {
+    let longest = network.rtt.iter().flatten().max().map_or_else(|| network.round_trip().smoothed, |rtt| rtt.0);
+    (longest > REGION_RTT_MAX.0).then(|| {
+        format!(
+            "Round trips take up to {} ms. If they cross regions, do not run one cluster: it notices crashes late, and \
+             loss between regions takes healthy members out. Run a cluster in each region, connect them with gateways \
+             (docs/regions.md), and tune each by itself.",
+            longest.as_millis()
+        )
+    })
 }
