@@ -29,14 +29,17 @@ const STATISTICS: [(&str, &str); 7] = [
 const ENDINGS: [(&[&str], &str); 10] = [
     (
         &["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms"],
-        "arrival canary_off canary_told canary_took detect_first detect_last drain held_cleared_after \
-         held_marked_after",
+        "arrival arrival_everywhere canary_off canary_told canary_took detect_first detect_last drain \
+         held_cleared_after held_marked_after returned_after",
     ),
     (&["_ms"], "avoided_last heal joined settled"),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
     (&["_min"], "faulty_marked_share"),
-    (&["_min", "_max"], "read_healthy read_healthy_after read_stale read_stale_after"),
+    (
+        &["_min", "_max"],
+        "failover_place imports_fresh imports_stale read_healthy read_healthy_after read_stale read_stale_after",
+    ),
     (&["_p95"], "told_in_moments"),
     (&["_p50", "_p99"], "canary_told_to_took"),
     (&["_mean"], "bytes_in_worst_s packets_at_end packets_in_worst_s streams_per_min"),

@@ -78,6 +78,12 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("refused-for-a-moment", include_str!("../scenarios/refused-for-a-moment.toml")),
     ("region-loss", include_str!("../scenarios/region-loss.toml")),
     ("region-split", include_str!("../scenarios/region-split.toml")),
+    ("regions", include_str!("../scenarios/regions.toml")),
+    ("regions-cut", include_str!("../scenarios/regions-cut.toml")),
+    ("regions-dead-gateway", include_str!("../scenarios/regions-dead-gateway.toml")),
+    ("regions-failover", include_str!("../scenarios/regions-failover.toml")),
+    ("regions-lossy", include_str!("../scenarios/regions-lossy.toml")),
+    ("regions-one-lost", include_str!("../scenarios/regions-one-lost.toml")),
     ("rejected-for-long", include_str!("../scenarios/rejected-for-long.toml")),
     ("replaced-at-once", include_str!("../scenarios/replaced-at-once.toml")),
     ("restart-storm", include_str!("../scenarios/restart-storm.toml")),
@@ -105,6 +111,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("split-again", include_str!("../scenarios/split-again.toml")),
     ("start-on-a-busy-machine", include_str!("../scenarios/start-on-a-busy-machine.toml")),
     ("start-up-split", include_str!("../scenarios/start-up-split.toml")),
+    ("steady-changes", include_str!("../scenarios/steady-changes.toml")),
     ("steady-loss", include_str!("../scenarios/steady-loss.toml")),
     ("sudden-loss", include_str!("../scenarios/sudden-loss.toml")),
     ("ten-crashes-of-1000", include_str!("../scenarios/ten-crashes-of-1000.toml")),
@@ -186,6 +193,7 @@ pub fn short() -> Vec<(&'static str, Scenario)> {
             && scenario.lasts.0 <= SHORT_LASTS
             && registered(scenario) <= SHORT_REGISTERED
             && scenario.mode == ModeName::Tidings
+            && scenario.regions().is_none()
             && scenario.known_to_fail.is_none()
     };
     let mut short: Vec<_> = all.filter(|(_, scenario)| is_short(scenario)).collect();

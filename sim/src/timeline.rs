@@ -153,6 +153,11 @@ impl Step {
         if self.lasts.is_some() && !(self.goes_on() || ["crash", "kill"].contains(&act)) {
             return Err(format!("{act} happens at once and cannot have lasts"));
         }
+        if let (Some(take), Some(regions)) = (&self.take_address, scenario.regions())
+            && !regions.layout().joins(take.host, take.of)
+        {
+            return Err(format!("take_address: hosts {} and {} must be in the same region", take.host, take.of));
+        }
         if self.busy.is_some() && scenario.topology.network.machine().is_none() {
             return Err("busy needs network = \"loopback\", where all hosts share a machine".to_owned());
         }

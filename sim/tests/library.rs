@@ -1,7 +1,7 @@
 //! Runs a few scenarios of the library with one seed each, on every push. `tidings-sim run all` runs the whole library.
 
-use tidings_sim::library;
 use tidings_sim::run::{RunOptions, run};
+use tidings_sim::{library, sweep};
 
 /// The seed that every push tries.
 const SEED: u64 = 1;
@@ -79,4 +79,23 @@ fn only_the_member_behind_a_cut_avoids_the_other() {
 fn most_of_a_service_is_kept_if_it_crashes_and_gone_if_it_goes() {
     must_hold("mass-drop");
     must_hold("scale-to-zero");
+}
+
+#[test]
+fn regions_outlast_a_cut_and_the_loss_of_a_gateway_or_a_region() {
+    must_hold("regions-cut");
+    must_hold("regions-dead-gateway");
+    must_hold("regions-one-lost");
+}
+
+#[test]
+fn loss_between_regions_delays_changes_abroad_and_leaves_each_region_alone() {
+    for loss in ["60%", "100%"] {
+        let point = [("regions.loss", loss), ("topology.nodes", "12")].map(|(path, value)| (path.into(), value.into()));
+        let text = library::text("regions-lossy").expect("it is in the library");
+        let scenario = sweep::at_point(text, "regions-lossy", &point).expect("it is valid");
+        let outcome = run(&scenario, SEED, RunOptions::default());
+        assert!(outcome.is_pass() && outcome.figures["arrival_everywhere_max_ms"] > 1_000.0, "{outcome:#?}");
+        assert_eq!(outcome, run(&scenario, SEED, RunOptions::default()));
+    }
 }

@@ -36,7 +36,10 @@ fn report(changes: &[&[(&str, &str)]]) -> String {
 
 #[test]
 fn every_metric_has_an_explanation_and_every_explanation_a_metric() {
-    let outcome = run(&Scenario::parse(EVERYTHING, "test").expect("it is valid"), 1, RunOptions::default());
+    let mut outcome = run(&Scenario::parse(EVERYTHING, "test").expect("it is valid"), 1, RunOptions::default());
+    let mut regions = library::scenario("regions-failover").expect("it is in the library");
+    regions.workload.changes_per_s = 1.0;
+    outcome.figures.extend(run(&regions, 1, RunOptions::default()).figures);
     let explain = |name: &String| meaning(name).unwrap_or_else(|| panic!("glossary.txt lacks {name}")).explanation;
     let used: BTreeSet<&str> = outcome.figures.keys().map(explain).collect();
     let never: Vec<String> = metrics().filter(|name| !outcome.figures.contains_key(name)).collect();

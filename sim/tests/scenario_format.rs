@@ -43,7 +43,7 @@ fn every_example_of_the_reference_passes_and_every_step_has_one() {
 fn the_reference_names_every_key() {
     // The error for an unknown key lists the known ones.
     let tables = ["", "[topology]", "[topology.link]", "[topology.link.burst]", "[[topology.pairs]]", "[workload]"];
-    for table in tables.into_iter().chain(["[foca]", "[settle]", "[[expect]]", "[[timeline]]"]) {
+    for table in tables.into_iter().chain(["[regions]", "[foca]", "[settle]", "[[expect]]", "[[timeline]]"]) {
         let error = Scenario::parse(&format!("{table}\nunknown = 1"), "x").expect_err("there is no such key").what;
         let known: Vec<&str> = error.split('`').skip(3).step_by(2).collect();
         let missing: Vec<_> = known.iter().filter(|key| !REFERENCE.contains(&format!("`{key}`"))).collect();
@@ -97,6 +97,40 @@ fn a_random_scenario_is_read_as_it_was_written() {
         let written = fuzz::draw(seed, &[]).to_toml();
         let read = Scenario::parse(&written, "x").unwrap_or_else(|error| panic!("{error}\n{written}"));
         assert_eq!(read.to_toml(), written);
+    }
+}
+
+#[test]
+fn regions_are_read_as_lists_or_as_text_and_are_written_again() {
+    let written = parse("[regions]\nnames = [\"a\", \"b\"]\nrtt = [\"80ms\"]\nfailover = [\"b\"]").to_toml();
+    assert!(written.contains("[regions]\nnames = [\"a\", \"b\"]\nrtt = [\"80ms\"]"), "{written}");
+    assert_eq!(parse("[regions]\nnames = \"a, b\"\nrtt = \"80ms\"\nfailover = \"b\"").to_toml(), written);
+    assert_eq!(Scenario::parse(&written, "x").expect("it is read again").to_toml(), written);
+}
+
+#[test]
+fn a_mistake_in_the_regions_is_reported_with_its_line() {
+    for (tail, expected) in [
+        (
+            "[region]",
+            "x:4: unknown field `region`, expected one of `mode`, `lasts`, `known_to_fail`, `drawn`, `topology`, `regions`",
+        ),
+        ("[regions]\nnames = \"eu\"", "x:5: there must be 2 to 8 regions, not 1"),
+        ("[regions]\nnames = \"eu, eu\"", "x:5: names has \"eu\" twice"),
+        ("[regions]\nnames = \"eu, US\"", "x:5: write the region \"US\" in lower case"),
+        ("[regions]\nnames = \"eu, a.b\"", "x:5: a region has 1 to 63 letters"),
+        ("[regions]\nnames = \"eu, us\"", "x:4: rtt needs one round trip for each pair (eu to us), not 3"),
+        ("[regions]\nrtt = \"1ms, 2h, 1ms\"", "x:5: rtt must be 0s to"),
+        ("[regions]\nfailover = \"moon\"", "x:5: no region \"moon\""),
+        ("[regions]\ngateways = 0", "x:5: gateways must be 1 to 8, not 0"),
+        ("[regions]\ngateways = 3", "x:3: the gateways and seeds of 3 regions need 9 nodes, not 6"),
+        ("network = \"wan5\"\n[regions]", "x:5: the regions are the zones"),
+        ("[regions]\n[[timeline]]\njoin = 995", "x:6: with join there are 1001 hosts; the limit is 1000"),
+        ("[regions]\n[workload]\ninstances = 2000", "x:6: with instances there are 12000 instances"),
+        ("[regions]\n[[timeline]]\ntake_address = { host = 0, of = 1 }", "x:5: take_address: hosts 0 and 1 must be"),
+    ] {
+        let error = Scenario::parse(&format!("{HEAD}{tail}"), "x").expect_err(tail).to_string();
+        assert!(error.starts_with(expected), "{tail:?}: {error}");
     }
 }
 

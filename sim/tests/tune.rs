@@ -103,6 +103,15 @@ fn two_members_that_pause_get_figures_and_are_told_to_remove_detect_within() {
 }
 
 #[test]
+fn only_far_zones_are_told_to_run_a_cluster_each() {
+    for (rtt, is_far) in [("90ms", true), ("2ms", false)] {
+        let (_, text) =
+            sim(Path::new("."), &format!("tune --nodes 4 --zones 2 --rtt {rtt} --pauses 2s/5s --candidates 1"));
+        assert!(text.contains("# Flags") && text.contains("Run a cluster in each region") == is_far, "{text}");
+    }
+}
+
+#[test]
 fn a_search_that_fails_leaves_no_file_and_a_wrong_path_is_found_before_it() {
     let dir = tempfile::tempdir().expect("a directory");
     assert_eq!(sim(dir.path(), "tune --time-max 0s --out a.json --html a.html").0, 2);
@@ -122,6 +131,7 @@ fn a_wrong_question_ends_with_2_and_the_right_form() {
         ("--detect-within 1ms", "detect_within must be"),
         ("--time-max 0s", "--time-max allows more"),
         ("missing.toml", "missing.toml"),
+        ("regions", "remove [regions], and describe one region"),
     ] {
         let (code, text) = sim(Path::new("."), &format!("tune {flags}"));
         assert!(code == 2 && text.contains(expected), "{flags}: {code}, {text}");

@@ -188,6 +188,7 @@ impl RunComparison<'_> {
 fn settings_of(scenario: &Scenario, seed: u64) -> BTreeMap<String, String> {
     let (mut tree, tuning) = (json!(scenario), scenario.tuning.tuning());
     tree["tuning"] = SETTINGS.iter().map(|setting| (setting.name, setting.value(&tuning).to_string())).collect();
+    tree["regions"] = json!(scenario.regions());
     tree["seed"] = seed.into();
     leaves("", &tree).into_iter().collect()
 }

@@ -293,6 +293,21 @@ impl NetworkLinks {
         Ok(())
     }
 
+    /// From now on, the links between two zones have the properties `config`, in both directions.
+    pub(crate) fn set_between(&mut self, one: usize, other: usize, config: LinkConfig) -> Result<(), String> {
+        self.profiles.push(LinkClass::new(config)?);
+        self.between.resize(self.zones.len(), vec![0; self.zones.len()]);
+        self.between[one][other] = self.profiles.len() - 1;
+        self.between[other][one] = self.profiles.len() - 1;
+        Ok(())
+    }
+
+    /// Roughly the round trip between two hosts, as TCP would estimate it.
+    pub(crate) fn typical_round_trip(&self, one: usize, other: usize) -> Duration {
+        let one_way = |from, to| self.profiles[self.class(from, to)].typical + self.extra_delay(from, to);
+        one_way(one, other) + one_way(other, one)
+    }
+
     /// From now on, every link loses datagrams with this probability, in addition to its own loss.
     ///
     /// # Panics

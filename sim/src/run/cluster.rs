@@ -73,9 +73,13 @@ impl<'a> ScenarioCluster<'a> {
             receive_buffer: scenario.topology.receive_buffer,
             ..WorldConfig::new(seed)
         };
+        let mut world = World::new(config);
+        if let Some(regions) = scenario.regions() {
+            world.set_regions(regions);
+        }
         Self {
             scenario,
-            world: World::new(config),
+            world,
             rng: Xoshiro256PlusPlus::seed_from_u64(seed ^ 0x7363_656e_6172_696f),
             groups: BTreeMap::new(),
             agenda: Queue::new(),
@@ -116,6 +120,10 @@ impl<'a> ScenarioCluster<'a> {
     pub(super) fn plan_timeline(&mut self) {
         let (begin, span) = (self.world.now(), self.scenario.lasts.0);
         (self.begin, self.end) = (begin, begin + span);
+        self.world.begin_timeline();
+        if self.scenario.regions().is_some_and(|regions| regions.loss.0 > 0.0) {
+            self.faults_until = self.end;
+        }
         for (index, step) in self.scenario.timeline.iter().enumerate() {
             if step.get_ref().goes_on() && step.get_ref().lasts.is_none() {
                 self.faults_until = self.faults_until.max(self.end);

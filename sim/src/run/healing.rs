@@ -8,7 +8,7 @@ use tidings_core::time::Time;
 
 use crate::process::Process;
 use crate::world::check;
-use crate::world::{ClusterHosts, HostIndex, World};
+use crate::world::{ClusterHosts, HostIndex, RegisteredInstances, World};
 
 type InstanceVersions = BTreeMap<(Owner, Key), Version>;
 
@@ -25,6 +25,8 @@ pub(super) struct HealingWatch {
     published: InstanceVersions,
     /// The hosts that are not yet known to have all of `published`.
     behind: Vec<HostIndex>,
+    /// What other regions must show of `published`.
+    exported: RegisteredInstances,
     view_changes_seen: Option<u64>,
     whole_since: Option<Time>,
 }
@@ -41,6 +43,7 @@ impl HealingWatch {
             stays,
             published: published.collect(),
             behind: world.running().map(|(host, _)| host).collect(),
+            exported: world.registered_in_regions().clone(),
             view_changes_seen: None,
             whole_since: None,
         }
@@ -52,7 +55,9 @@ impl HealingWatch {
         if is_for_good || self.view_changes_seen.replace(world.view_changes()) == Some(world.view_changes()) {
             return;
         }
-        let is_whole = world.clusters().all(members_are_right) && self.all_have_caught_up(world);
+        let is_whole = world.clusters().all(members_are_right)
+            && self.all_have_caught_up(world)
+            && world.imports_have_caught_up(&self.exported).is_ok();
         self.whole_since = is_whole.then(|| self.whole_since.unwrap_or_else(|| world.now()));
     }
 
@@ -90,7 +95,10 @@ impl HealingWatch {
 }
 
 fn instances(records: impl IntoIterator<Item = check::ListedRecord>) -> impl Iterator<Item = ((Owner, Key), Version)> {
-    records.into_iter().filter(|(_, key, _)| !key.is_member()).map(|(owner, key, version)| ((owner, key), version))
+    records
+        .into_iter()
+        .filter(|(_, key, _)| check::is_instance(key))
+        .map(|(owner, key, version)| ((owner, key), version))
 }
 
 fn members_are_right(cluster: ClusterHosts<'_>) -> bool {

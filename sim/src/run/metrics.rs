@@ -10,7 +10,7 @@ use crate::glossary;
 use crate::report::quantile;
 use crate::world::check;
 use crate::world::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
-use crate::world::{HostIndex, World};
+use crate::world::{HostIndex, ShownImports, World};
 
 /// The metrics of a run by name. A name ends in its unit, if there is one.
 #[derive(Default)]
@@ -158,6 +158,43 @@ impl RunMetrics {
         self.record_time("avoided_last_ms", times().max().map_or(Duration::ZERO, |at| at.since(begin)));
     }
 
+    /// Records how the answers in all regions have changed since the timeline began. Records nothing without regions.
+    pub(super) fn record_answers(&mut self, world: &World) {
+        let Some(counts) = world.answer_counts() else { return };
+        for (name, count) in [
+            ("answers_changed", counts.changed),
+            ("local_dropped", counts.local_dropped),
+            ("imports_dropped", counts.imports_dropped),
+            ("imports_marked_stale", counts.imports_marked_stale),
+            ("imports_reverted", counts.imports_reverted),
+            ("failovers", counts.failovers),
+            ("failover_gaps", counts.failover_gaps),
+            ("failover_returns", counts.returns.len() as u64),
+            ("changes_seen_everywhere", counts.arrivals.len() as u64),
+        ] {
+            self.record(name, count as f64);
+        }
+        self.record_quantiles("arrival_everywhere", counts.arrivals.iter().copied());
+        self.record_quantiles("returned_after", counts.returns.iter().copied());
+    }
+
+    /// Records what the views show of other regions now. Records nothing without regions.
+    pub(super) fn record_imports(&mut self, world: &World) {
+        let views = world.shown_imports();
+        let counts = |count: fn(&ShownImports) -> usize| views.iter().map(count).collect::<Vec<_>>();
+        self.record_range("imports_fresh", &counts(|view| view.fresh));
+        self.record_range("imports_stale", &counts(|view| view.stale));
+        self.record_range("failover_place", &counts(|view| view.failover_place));
+    }
+
+    /// Records the smallest and the largest of `counts`, or nothing if there are none.
+    fn record_range(&mut self, name: &str, counts: &[usize]) {
+        if let (Some(&least), Some(&most)) = (counts.iter().min(), counts.iter().max()) {
+            self.record(format!("{name}_min"), least as f64);
+            self.record(format!("{name}_max"), most as f64);
+        }
+    }
+
     /// Records how many healthy and how many stale instances the programs' views list now, over all services. `when`
     /// becomes part of the metric names. Records nothing if no host keeps a view.
     pub(super) fn record_views(&mut self, world: &World, readers: usize, when: &str) {
@@ -168,12 +205,10 @@ impl RunMetrics {
             healthy.push(services.iter().map(|service| service.healthy().len()).sum::<usize>());
             stale.push(services.iter().map(|service| service.stale().count()).sum::<usize>());
         }
-        for (name, values) in [("read_healthy", healthy), ("read_stale", stale)] {
-            if let (Some(&least), Some(&most)) = (values.iter().min(), values.iter().max()) {
-                self.record(format!("{name}{when}_min"), least as f64);
-                self.record(format!("{name}{when}_max"), most as f64);
-                self.record("mass_drops", world.mass_drops() as f64);
-            }
+        self.record_range(&format!("read_healthy{when}"), &healthy);
+        self.record_range(&format!("read_stale{when}"), &stale);
+        if !healthy.is_empty() {
+            self.record("mass_drops", world.mass_drops() as f64);
         }
     }
 }

@@ -178,6 +178,7 @@ impl<'a> Runner<'a> {
         self.follow_agenda()?;
         self.traffic.record(&self.cluster.world, self.scenario.lasts.0, &mut self.metrics);
         self.metrics.record_views(&self.cluster.world, self.scenario.workload.readers, "");
+        self.metrics.record_imports(&self.cluster.world);
         self.end_phase(Phase::Lasted);
         self.settle_and_measure()?;
         self.end_phase(Phase::Settled);
@@ -383,6 +384,7 @@ impl<'a> Runner<'a> {
             metrics.record("ejections_per_hour", world.report_log().ejections() as f64 / hours);
         }
         metrics.record_members(world);
+        metrics.record_answers(world);
         metrics.record_avoided(world, self.cluster.begin);
         metrics.record_reachability(world, &self.cluster.cuts.deaf(world), self.cluster.end);
         metrics.record_views(world, self.scenario.workload.readers, "_after");

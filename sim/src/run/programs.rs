@@ -8,7 +8,7 @@ use tidings_core::records::{Endpoint, Instance, Key};
 use super::metrics::RunMetrics;
 use crate::scenario::Workload;
 use crate::world::report_log::FOLLOWED_TAG_PREFIX;
-use crate::world::{HostIndex, World};
+use crate::world::{HostIndex, World, check};
 
 /// Something that a program does during the timeline.
 #[derive(Clone, Copy, Debug)]
@@ -34,9 +34,9 @@ impl<'a> ScenarioPrograms<'a> {
         Self { workload, serial: 0, lookups: 0, wrong_lookups: 0, calls: 0, lost_calls: 0 }
     }
 
-    /// Registers the instances that each program registers at its start (`workload.instances`).
+    /// Registers the instances that each program registers at its start (`workload.instances`). A gateway has none.
     pub(super) fn start(&mut self, host: HostIndex, world: &mut World) -> Result<(), String> {
-        if world.node(host).is_none_or(|node| node.as_tidings().is_none()) {
+        if world.node(host).is_none_or(|node| node.as_tidings().is_none()) || world.is_gateway(host) {
             return Ok(());
         }
         for index in 0..self.workload.instances {
@@ -88,7 +88,7 @@ impl<'a> ScenarioPrograms<'a> {
         let living: BTreeSet<_> = world.running().map(|(_, node)| node.peer().id).collect();
         let listed = world.node(host).expect("it runs").live_records();
         self.lookups += 1;
-        let is_wrong = listed.iter().any(|(owner, key, _)| !key.is_member() && !living.contains(&owner.id));
+        let is_wrong = listed.iter().any(|(owner, key, _)| check::is_instance(key) && !living.contains(&owner.id));
         self.wrong_lookups += u64::from(is_wrong);
     }
 

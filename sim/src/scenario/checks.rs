@@ -3,16 +3,19 @@
 use std::fmt::Display;
 
 use tidings_core::records::table::{RECORDS_MAX, RECORDS_PER_OWNER_MAX};
+use tidings_core::sources::{IMPORTS_MAX, parse_region};
 
 use super::limits::{
     ALL_METADATA_BYTES_MAX, CLOCK_STEP_SECS_MAX, EFFECTS_MAX, EVERY_MIN, FACTOR_MAX, INSTANCE_COPIES_MAX, LASTS_MAX,
-    METADATA_BYTES_MAX, PACKET_DELAY_MAX, SCENARIO_HOSTS_MAX, WORKLOAD_ACTIONS_MAX,
+    METADATA_BYTES_MAX, PACKET_DELAY_MAX, REGION_HOSTS_MAX, SCENARIO_HOSTS_MAX, SCENARIO_REGIONS_MAX,
+    WORKLOAD_ACTIONS_MAX,
 };
 use super::{Expect, ModeName, Scenario};
 use crate::hosts::{HostSelector, KnownHosts};
 use crate::link::{LinkConfig, Network, NetworkLinks};
 use crate::timeline::Step;
 use crate::units::{Size, Span};
+use crate::world::RegionsConfig;
 
 const AT_ONCE: Span = Span::from_secs(0);
 
@@ -27,10 +30,13 @@ type Checked<T = ()> = Result<T, ScenarioMistake>;
 /// Returns the first mistake of the scenario.
 pub(super) fn check(scenario: &Scenario) -> Checked {
     check_waits(scenario)?;
+    scenario.regions().map_or(Ok(()), |regions| check_regions(scenario, regions))?;
     check_topology(scenario)?;
     check_foca(scenario)?;
     let known = check_groups(scenario)?;
-    let mut load = ScenarioLoad { hosts: known.count as f64, ..ScenarioLoad::default() };
+    // With regions, each must be able to import all others.
+    let instances_max = scenario.regions().map_or(RECORDS_MAX, |_| IMPORTS_MAX);
+    let mut load = ScenarioLoad { hosts: known.count as f64, instances_max, ..ScenarioLoad::default() };
     check_workload(scenario, &mut load)?;
     for (path, step) in steps(scenario) {
         check_step(scenario, &path, step)?;
@@ -72,6 +78,54 @@ fn check_topology(scenario: &Scenario) -> Checked {
     NetworkLinks::new(&network).map(drop).map_err(|what| mistake("topology.rtt", what))
 }
 
+fn check_regions(scenario: &Scenario, regions: &RegionsConfig) -> Checked {
+    let (topology, count) = (&scenario.topology, regions.names.len());
+    if !(2..=SCENARIO_REGIONS_MAX).contains(&count) {
+        return Err(mistake(
+            "regions.names",
+            format!("there must be 2 to {SCENARIO_REGIONS_MAX} regions, not {count}"),
+        ));
+    }
+    check_region_names("regions.names", &regions.names, &regions.names)?;
+    check_region_names("regions.failover", &regions.failover, &regions.names)?;
+    if regions.rtt.len() != regions.pairs().count() {
+        let pairs = regions.pairs().map(|(one, other)| format!("{} to {}", regions.names[one], regions.names[other]));
+        let (pairs, given) = (pairs.collect::<Vec<_>>().join(", "), regions.rtt.len());
+        return Err(mistake("regions.rtt", format!("rtt needs one round trip for each pair ({pairs}), not {given}")));
+    }
+    regions.rtt.iter().try_for_each(|rtt| within("regions.rtt", *rtt, AT_ONCE, PACKET_DELAY_MAX))?;
+    within("regions.gateways", regions.gateways, 1, SCENARIO_REGIONS_MAX)?;
+    let least = regions.gateways.max(topology.seeds).saturating_mul(count);
+    if topology.nodes < least {
+        let what = format!("the gateways and seeds of {count} regions need {least} nodes, not {}", topology.nodes);
+        return Err(mistake("topology.nodes", what));
+    }
+    at_most("topology.nodes", "hosts in regions", topology.nodes as f64, REGION_HOSTS_MAX)?;
+    if topology.zones.is_some() || topology.rtt.is_some() || !topology.network.network().zones.is_empty() {
+        let what = "the regions are the zones, so [topology] must have no zones, no rtt and no network with zones";
+        return Err(mistake("regions", what));
+    }
+    if scenario.mode == ModeName::Foca {
+        return Err(mistake("mode", "plain foca has no gateways: remove mode or [regions]"));
+    }
+    Ok(())
+}
+
+fn check_region_names(path: &str, names: &[String], known: &[String]) -> Checked {
+    for (index, region) in names.iter().enumerate() {
+        if *parse_region(region).map_err(|what| mistake(path, what))? != **region {
+            return Err(mistake(path, format!("write the region {region:?} in lower case, and without spaces")));
+        }
+        if !known.contains(region) {
+            return Err(mistake(path, format!("no region {region:?}; the regions are {known:?}")));
+        }
+        if names[..index].contains(region) {
+            return Err(mistake(path, format!("{} has {region:?} twice", name(path))));
+        }
+    }
+    Ok(())
+}
+
 fn check_link(path: &str, link: &LinkConfig) -> Checked {
     within(&format!("{path}.delay"), link.delay.longest_named(), AT_ONCE, PACKET_DELAY_MAX)?;
     within(&format!("{path}.reorder_by"), link.reorder_by, AT_ONCE, PACKET_DELAY_MAX)?;
@@ -104,9 +158,10 @@ fn check_groups(scenario: &Scenario) -> Checked<KnownHosts> {
         })?;
         known.groups.insert(name.clone(), size);
     }
+    let hosts_max = scenario.regions().map_or(SCENARIO_HOSTS_MAX, |_| REGION_HOSTS_MAX);
     for (path, step) in steps(scenario) {
         let hosts = known.count as f64 + step.join.unwrap_or(0) as f64 * step.times_within(scenario.lasts);
-        at_most(&format!("{path}.join"), "hosts", hosts, SCENARIO_HOSTS_MAX)?;
+        at_most(&format!("{path}.join"), "hosts", hosts, hosts_max)?;
         known.count = hosts as usize;
     }
     Ok(known)
@@ -183,6 +238,7 @@ struct ScenarioLoad {
     hosts: f64,
     effects: f64,
     instances: f64,
+    instances_max: usize,
     metadata_bytes: f64,
 }
 
@@ -207,7 +263,7 @@ impl ScenarioLoad {
     fn add_instances(&mut self, path: &str, count: f64, each: Size) -> Checked {
         self.instances += count;
         self.metadata_bytes += count * each.0 as f64;
-        at_most(path, "instances", self.instances, RECORDS_MAX)?;
+        at_most(path, "instances", self.instances, self.instances_max)?;
         at_most(path, "copies of instances, one on each host", self.instances * self.hosts, INSTANCE_COPIES_MAX)?;
         at_most(path, "bytes of metadata", self.metadata_bytes, ALL_METADATA_BYTES_MAX.0)
     }

@@ -8,6 +8,12 @@ use crate::units::{Size, Span};
 /// Maximum number of hosts, those that join later included. Memory grows with the square of their number.
 pub const SCENARIO_HOSTS_MAX: usize = 10_000;
 
+/// Maximum number of regions, and of the gateways in each. Every gateway has a connection to every other region.
+pub const SCENARIO_REGIONS_MAX: usize = 8;
+
+/// Maximum number of hosts of a scenario with regions. Each keeps a program's view, whose answers are followed.
+pub const REGION_HOSTS_MAX: usize = 1_000;
+
 /// Maximum duration of the timeline, and of each wait before and after it: 30 days.
 pub const LASTS_MAX: Span = Span::from_secs(30 * 86_400);
 

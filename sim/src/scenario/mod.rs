@@ -19,7 +19,7 @@ use crate::hosts::HostSelector;
 use crate::link::{LinkConfig, Network, Preset};
 use crate::timeline;
 use crate::units::{Share, Size, Span};
-use crate::world::HostSoftware;
+use crate::world::{HostSoftware, RegionsConfig};
 
 pub use settings::TuningSpec;
 
@@ -27,6 +27,9 @@ pub use settings::TuningSpec;
 pub use crate::compat::paths::scenario::*;
 
 /// A scenario file after parsing and validation.
+///
+/// The table `[regions]` goes with [`tuning`](Self::tuning). Only [`parse`](Self::parse) reads it, and only
+/// [`to_toml`](Self::to_toml) writes it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -260,7 +263,14 @@ impl Scenario {
 
     /// The scenario as the text of a TOML file.
     pub fn to_toml(&self) -> String {
-        toml::to_string(self).expect("every part of a scenario has a form in TOML")
+        const HAS_FORM: &str = "every part of a scenario has a form in TOML";
+        let regions = self.regions().map(|regions| toml::to_string(regions).expect(HAS_FORM));
+        toml::to_string(self).expect(HAS_FORM) + &regions.map(|keys| format!("\n[regions]\n{keys}")).unwrap_or_default()
+    }
+
+    /// The regions. `None` if all hosts form one cluster.
+    pub(crate) const fn regions(&self) -> Option<&RegionsConfig> {
+        self.tuning.regions.as_ref()
     }
 
     /// The network that the topology describes.
@@ -279,6 +289,9 @@ impl Scenario {
         }
         if let Some(jitter) = topology.jitter {
             network.jitter = jitter;
+        }
+        if let Some(regions) = self.regions() {
+            network.zones.clone_from(&regions.names);
         }
         network
     }

@@ -10,6 +10,7 @@ use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting, SettingValue};
 
 use crate::units::Span;
+use crate::world::RegionsConfig;
 
 /// The settings from which the others are derived. As in `tidings.toml`, they may also stand at the top level.
 pub(crate) const DERIVING: [&str; 2] = ["profile", "detect_within"];
@@ -21,6 +22,8 @@ pub struct TuningSpec {
     detect_within: Option<Span>,
     explicit: Vec<(&'static Setting, SettingValue)>,
     resolved: Tuning,
+    /// The table `[regions]`. It is kept here because [`Scenario`](super::Scenario) is a closed type of a release.
+    pub(super) regions: Option<RegionsConfig>,
 }
 
 impl TuningSpec {

@@ -82,6 +82,9 @@ impl TuneWorld {
         if scenario.mode != ModeName::Tidings {
             return Err("tune finds settings of tidings, so the scenario must not have mode = \"foca\"".to_owned());
         }
+        if scenario.regions().is_some() {
+            return Err("tune finds the settings of one cluster: remove [regions], and describe one region".to_owned());
+        }
         if scenario.lasts.is_zero() {
             return Err("the scenario has no timeline to measure; give it lasts = \"120s\"".to_owned());
         }

@@ -49,6 +49,11 @@ pub(crate) const fn is_sampled(host: HostIndex, host_count: usize) -> bool {
     host_count <= CHECKED_ALL_MAX || (host.is_multiple_of(CHECKED_EVERY) && host < CHECKED_BELOW)
 }
 
+/// Whether the record with this key is an instance that a program of the cluster has registered.
+pub(crate) fn is_instance(key: &Key) -> bool {
+    !key.is_member() && !key.is_of_source()
+}
+
 /// Invariant: no datagram is so large that it would have to be fragmented.
 ///
 /// # Errors
@@ -302,6 +307,16 @@ pub const CONVERGENCE_CHECKS: &[ConvergenceCheck] = &[
         guaranteed_by: "a node reports every change of its view to its program, in order",
         check: events_add_up_to_the_views,
     },
+    ConvergenceCheck {
+        name: "every view shows the other regions as they are",
+        guaranteed_by: "each connection between gateways begins with a snapshot, and members follow a live gateway",
+        check: |world| world.imports_have_caught_up(world.registered_in_regions()),
+    },
+    ConvergenceCheck {
+        name: "calls have returned from a failover",
+        guaranteed_by: "a view returns to its own region once that has been healthy for some seconds",
+        check: World::calls_are_at_home,
+    },
 ];
 
 /// Convergence condition: no node has stopped with a fatal error.
@@ -467,7 +482,7 @@ fn lists_exactly_members(node: &Process, members: &BTreeSet<(NodeId, u64)>) -> b
 /// Whether a node lists exactly these instances. Written for speed, like `lists_exactly_members`.
 fn lists_exactly_instances(node: &Process, records: &BTreeSet<(Owner, Key)>) -> bool {
     let listed = node.live_records();
-    let instances = listed.iter().filter(|(_, key, _)| !key.is_member());
+    let instances = listed.iter().filter(|(_, key, _)| is_instance(key));
     instances.map(|(owner, key, _)| (owner, key)).eq(records.iter().map(|(owner, key)| (owner, key)))
 }
 
@@ -477,7 +492,7 @@ fn listed_starts(node: &Process) -> BTreeSet<(NodeId, u64)> {
 }
 
 fn listed_instances(node: &Process) -> BTreeSet<(Owner, Key)> {
-    let listed = node.live_records().into_iter().filter(|(_, key, _)| !key.is_member());
+    let listed = node.live_records().into_iter().filter(|(_, key, _)| is_instance(key));
     listed.map(|(owner, key, _)| (owner, key)).collect()
 }
 

@@ -7,6 +7,7 @@ use tidings_core::membership::NodeId;
 
 use super::HostIndex;
 use super::host::SimulatedHost;
+use super::regions::GatewayEvent;
 
 /// A planned event of the simulation.
 #[derive(Debug)]
@@ -46,6 +47,10 @@ pub(super) enum WorldEvent {
         host: HostIndex,
         start: u32,
     },
+    Gateway {
+        host: HostIndex,
+        event: GatewayEvent,
+    },
     /// An event that waited for a free processor, and is now processed.
     ProcessorReady(Box<Self>),
 }
@@ -57,12 +62,15 @@ impl WorldEvent {
             Self::Datagram { to, .. } => hosts[*to].node.is_some(),
             Self::Wake { host, number } => hosts[*host].wake.number == *number,
             Self::Request { .. } | Self::Response { .. } | Self::PortClosed { .. } | Self::Disconnected { .. } => true,
-            Self::StreamDeadline { .. } | Self::Exit { .. } | Self::ProcessorReady(_) => false,
+            Self::StreamDeadline { .. } | Self::Exit { .. } | Self::Gateway { .. } | Self::ProcessorReady(_) => false,
         }
     }
 
     /// Whether the event comes from a timer, and not from the network.
     pub(super) const fn is_timer(&self) -> bool {
-        matches!(self, Self::Wake { .. } | Self::Exit { .. } | Self::StreamDeadline { .. })
+        match self {
+            Self::Gateway { event, .. } => !matches!(event, GatewayEvent::Arrival(_)),
+            _ => matches!(self, Self::Wake { .. } | Self::Exit { .. } | Self::StreamDeadline { .. }),
+        }
     }
 }

@@ -8,7 +8,7 @@ use tidings_core::effect::{Event, GoneReason};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::records::{Instance, Key, Owner};
 
-use super::check::{fail_if_any, is_sampled};
+use super::check::{fail_if_any, is_instance, is_sampled};
 
 /// Every host with a number below this has an [`EventView`]. Of the other hosts only the sampled ones have one, because
 /// each `EventView` holds every record.
@@ -118,7 +118,7 @@ impl EventView {
         fail_if_any("members reported, but not known", unknown.map(|(id, epoch)| format!("{id}#{epoch}")))?;
         // Instances are compared only if the node reported the latest start of their owner that it knows.
         let is_told = |owner: NodeId| known.contains_key(&owner) && known.get(&owner) == told.get(&owner);
-        let listed = listed.iter().filter(|(owner, key, _)| !key.is_member() && is_told(owner.id));
+        let listed = listed.iter().filter(|(owner, key, _)| is_instance(key) && is_told(owner.id));
         let listed: BTreeSet<(NodeId, &Key)> = listed.map(|(owner, key, _)| (owner.id, key)).collect();
         let offered: BTreeSet<(NodeId, &Key)> =
             self.present_instances().map(|(owner, key, _)| (owner, key)).filter(|(owner, _)| is_told(*owner)).collect();
@@ -135,7 +135,7 @@ impl EventView {
     /// node reported and that it knows.
     pub fn check_complete(&self, members: &[Peer], listed: &[(Owner, Key, u64)]) -> Result<(), String> {
         self.check_against(members, listed)?;
-        let instances = listed.iter().filter(|(_, key, _)| !key.is_member()).count();
+        let instances = listed.iter().filter(|(_, key, _)| is_instance(key)).count();
         let (told, known) = ((self.present().len(), self.present_instances().count()), (members.len(), instances));
         if told == known { Ok(()) } else { Err(format!("reported (members, instances) {told:?}, knows {known:?}")) }
     }

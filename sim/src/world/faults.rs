@@ -42,8 +42,7 @@ impl World {
             connects || (other.node.is_some() && addrs.contains(&other.addr))
         };
         let others: Vec<_> = (0..self.hosts.len()).filter(|&other| is_connected(&self.hosts[other])).collect();
-        self.stop(host);
-        self.hosts[host].refuses = true;
+        self.exit(host);
         for other in others {
             self.net.send_notice(host, other, WorldEvent::Disconnected { to: other, from: id });
         }
@@ -273,7 +272,7 @@ impl World {
         let (lie, number) = (self.net.rng.random_range(0..FALSE_STATEMENTS.len()), self.net.rng.random());
         self.trace.fault(self.net.now, &format!("{host} says of {victim}: {}", FALSE_STATEMENTS[lie]));
         let elsewhere = self.hosts[*others.choose(&mut self.net.rng).expect("there is the victim")].addr;
-        let bytes = forge(lie, &self.config.cluster, &liar, (&victim_peer, &key), elsewhere, number);
+        let bytes = forge(lie, &self.cluster_name(host), &liar, (&victim_peer, &key), elsewhere, number);
         for other in others.sample(&mut self.net.rng, 3).copied().collect::<Vec<_>>() {
             // A node that rejects the datagram counts it in its own counters.
             let _ = self.handle_input(other, Input::Datagram { from: liar.addr, bytes: &bytes });
@@ -374,6 +373,7 @@ impl World {
         self.record_cut_end(0..self.hosts.len());
         self.net.link.heal();
         self.net.link.clear_loss();
+        self.gateways.set_loss(0.0);
         self.set_busy(0.0);
         for host in 0..self.hosts.len() {
             self.hosts[host].is_disk_full = false;

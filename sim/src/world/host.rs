@@ -8,10 +8,11 @@ use std::time::Duration;
 use tidings_core::effect::{Datagram, Event, Fatal, GoneReason};
 use tidings_core::membership::{Epoch, NodeId};
 use tidings_core::records::{Key, Owner};
+use tidings_core::sources::ImportChanges;
 use tidings_core::time::Time;
-use tidings_core::view::View;
+use tidings_core::view::{Service, View};
 
-use super::check::{HighestVersions, WithdrawnVersions};
+use super::check::{HighestVersions, WithdrawnVersions, is_instance};
 use super::event_view::EventView;
 use super::{HostIndex, HostTraffic, WorldEvent};
 use crate::process::Process;
@@ -24,6 +25,9 @@ const PORT: u16 = 7_900;
 
 /// Number of hosts per /24 network; their addresses differ in the last byte only.
 const HOSTS_PER_NET: usize = 250;
+
+/// Wall-clock time at the start of the simulation, in seconds. Epochs are derived from the wall clock.
+const WALL_BEGIN_SECS: i64 = 1_000_000;
 
 /// How long a process takes to read a datagram from its socket.
 const READ_IN: Duration = Duration::from_micros(10);
@@ -160,17 +164,33 @@ impl SimulatedHost {
         }
     }
 
-    /// Applies new events of the node to the two views that are built from events: `view` and `event_view`.
-    pub(super) fn apply_events(&mut self, now: Time, events: &[Event]) {
-        if let Some(view) = self.view.as_mut().filter(|_| !events.is_empty()) {
-            view.set_time(now);
-            events.iter().for_each(|event| view.apply(event));
-            view.publish();
-            if events.iter().any(|event| matches!(event, Event::Ready)) {
-                view.set_ready();
-            }
-        }
+    /// Applies new events of the node to the two views that are built from events: `view` and `event_view`. If that
+    /// publishes `view`, returns the local services that have changed.
+    pub(super) fn apply_events(&mut self, now: Time, events: &[Event]) -> Option<Vec<Arc<Service>>> {
         events.iter().for_each(|event| self.apply_to_event_view(event));
+        let unix_ms = self.view.as_ref().map(|_| self.unix_ms(now))?;
+        let view = self.view.as_mut()?;
+        let imports = match &mut self.node {
+            Some(Process::Tidings(node)) => node.take_import_changes(self.clock.local(now), || unix_ms),
+            _ => ImportChanges::default(),
+        };
+        if events.is_empty() && imports.is_empty() && !view.has_due_returns(now) {
+            return None;
+        }
+        view.set_time(now);
+        events.iter().for_each(|event| view.apply(event));
+        view.apply_imports(&imports);
+        let changed = view.publish();
+        if events.iter().any(|event| matches!(event, Event::Ready)) {
+            view.set_ready();
+        }
+        Some(changed)
+    }
+
+    /// What the wall clock shows, in milliseconds since the Unix epoch. It does not go below zero.
+    pub(super) fn unix_ms(&self, now: Time) -> u64 {
+        let begin_ms = i128::from(WALL_BEGIN_SECS + self.wall_offset_secs) * 1_000;
+        u64::try_from(begin_ms.saturating_add_unsigned(now.since(Time::ZERO).as_millis())).unwrap_or(0)
     }
 
     fn apply_to_event_view(&mut self, event: &Event) {
@@ -195,10 +215,10 @@ impl SimulatedHost {
         Owner { id: self.id, epoch: self.epoch }
     }
 
-    /// Whether the node on this host may have a record `key` of its own: its member record, or an instance that is
-    /// registered or `pending`.
+    /// Whether the node on this host may have a record `key` of its own: its member record, that of a gateway, or an
+    /// instance that is registered or `pending`.
     pub(super) fn may_list(&self, key: &Key) -> bool {
-        key.is_member() || self.registered.contains(key) || self.pending.as_ref() == Some(key)
+        !is_instance(key) || self.registered.contains(key) || self.pending.as_ref() == Some(key)
     }
 }
 

@@ -28,6 +28,11 @@ impl InvariantChecker {
         self.view_changes
     }
 
+    /// Counts a change of a program's view. Time alone can mark imports as stale, or end a failover.
+    pub(super) const fn log_view_change(&mut self) {
+        self.view_changes += 1;
+    }
+
     /// Ends the checks of views, which may hold forged statements from now on. The checks at the end of a run require
     /// that all forged statements have been corrected.
     pub(super) const fn log_forged_gossip(&mut self, now: Time) {

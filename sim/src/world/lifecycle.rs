@@ -6,7 +6,6 @@ use rand::RngExt;
 use tidings_core::effect::Input;
 use tidings_core::membership::{Epoch, Generation, Peer};
 use tidings_core::node::{Config, Node};
-use tidings_core::time::Time;
 use tidings_core::view::View;
 
 use super::event_view::EventView;
@@ -18,9 +17,6 @@ use crate::process::Process;
 /// Maximum number of wake-ups of one host at the same simulated time. A node that asks for more would never let time go
 /// on.
 const WAKES_PER_MOMENT_MAX: u32 = 1_000;
-
-/// Wall-clock time at the start of the simulation, in seconds. Epochs are derived from the wall clock.
-const WALL_BEGIN_SECS: i64 = 1_000_000;
 
 impl World {
     pub(super) fn start(&mut self, index: HostIndex) {
@@ -36,7 +32,7 @@ impl World {
                 let mut tuning = tuning.clone();
                 tuning.wire_newest = host.wire_newest.unwrap_or(tuning.wire_newest);
                 let config = Config {
-                    cluster: self.config.cluster.clone(),
+                    cluster: self.cluster_name(index),
                     name,
                     zone: host.zone.clone(),
                     addr,
@@ -60,10 +56,14 @@ impl World {
         };
         self.hosts[index].node = Some(process);
         self.report_log.started(self.net.now, index, id, epoch);
+        self.start_gateway(index);
         self.handle_network_input(index, Input::Wake);
     }
 
     pub(super) fn stop(&mut self, index: HostIndex) {
+        self.stop_gateway(index);
+        self.end_instances(index);
+        self.answers.log_stop(self.net.now, index);
         let host = &mut self.hosts[index];
         if let Some(node) = host.node.take() {
             if !host.is_disk_full {
@@ -79,8 +79,9 @@ impl World {
         self.update_anomaly(index);
     }
 
-    /// Ends the process of a member that has left. Its host goes on, and refuses datagrams from now on.
+    /// Ends a process whose host goes on, closes its connections, and refuses datagrams from now on.
     pub(super) fn exit(&mut self, index: HostIndex) {
+        self.close_exports(index);
         self.stop(index);
         self.hosts[index].refuses = true;
     }
@@ -133,10 +134,9 @@ impl World {
     /// Prepares a host for its next process: derives the epoch from data directory and wall clock, and resets the state
     /// of the last process.
     fn prepare(&mut self, index: HostIndex) {
-        let since_begin = i64::try_from(self.net.now.since(Time::ZERO).as_secs()).unwrap_or(i64::MAX);
+        let failover_order = self.failover_order(index);
         let host = &mut self.hosts[index];
-        let wall = WALL_BEGIN_SECS + since_begin + host.wall_offset_secs;
-        let lawful = Epoch::try_from(wall).unwrap_or(0).max(host.saved_epoch + 1);
+        let lawful: Epoch = (host.unix_ms(self.net.now) / 1_000).max(host.saved_epoch + 1);
         host.epoch = host.forced_epoch.take().unwrap_or(lawful);
         if host.is_disk_full {
             self.net.fates.stale_starts += 1;
@@ -157,6 +157,9 @@ impl World {
         let is_followed = matches!(self.config.mode, HostSoftware::Tidings(_)) && EventView::is_kept_for(index);
         host.event_view = is_followed.then(EventView::default);
         host.view = (index < self.config.views).then(View::new);
+        if let Some(view) = &mut host.view {
+            view.fail_over_to(failover_order);
+        }
         host.fingerprints = (0, 0, 0);
     }
 }

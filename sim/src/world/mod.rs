@@ -11,6 +11,7 @@
 //! | `lifecycle` | start, wake-ups and end of the process on a host |
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
 //! | `faults` | faults of hosts and links |
+//! | `regions` | several clusters, and the gateways between them |
 //! | `ground_truth` | what is really the case: which hosts run, are healthy, and can reach each other |
 //! | `invariants` | the checks after each change of a node's view |
 //! | `counters` | traffic counters, and what became of each datagram |
@@ -28,6 +29,7 @@ mod host_table;
 mod invariants;
 mod lifecycle;
 pub mod reachability_log;
+mod regions;
 pub mod report_log;
 mod transport;
 
@@ -53,6 +55,7 @@ use event::WorldEvent;
 use ground_truth::ANOMALOUS_AFTER_FAULT;
 use host_table::HostTable;
 use invariants::InvariantChecker;
+use regions::{AnswerLog, Gateways};
 use transport::Transport;
 
 pub use crate::link::machine::Machine;
@@ -61,6 +64,7 @@ pub use config::{HostSoftware, WorldConfig};
 pub use counters::{HostTraffic, WorldCounters};
 pub use ground_truth::GroundTruth;
 pub use host::HOSTS_MAX;
+pub(crate) use regions::{RegionsConfig, RegisteredInstances, ShownImports};
 
 #[doc(hidden)]
 pub use crate::compat::paths::world::*;
@@ -94,6 +98,10 @@ pub struct World {
     drains: Vec<FinishedDrain>,
     hosts: HostTable,
     layout: ClusterLayout,
+    /// `None` if all hosts form one cluster.
+    regions: Option<RegionsConfig>,
+    gateways: Gateways,
+    answers: AnswerLog,
     invariants: InvariantChecker,
     trace: Trace,
     report_log: ReportLog,
@@ -114,6 +122,9 @@ impl World {
             drains: Vec::new(),
             hosts: HostTable::default(),
             layout: ClusterLayout::default(),
+            regions: None,
+            gateways: Gateways::default(),
+            answers: AnswerLog::default(),
             invariants: InvariantChecker::default(),
             trace: Trace::new(),
             report_log: ReportLog::new(),
@@ -180,8 +191,12 @@ impl World {
     /// # Errors
     /// If the node rejects the instance. Nothing is registered then.
     pub fn register(&mut self, host: HostIndex, instance: Instance) -> Result<(), InputError> {
-        let key = instance.id.clone();
-        self.handle_change(host, Some(key.clone()), Input::Register(Arc::new(instance)))?;
+        let (key, instance) = (instance.id.clone(), Arc::new(instance));
+        self.handle_change(host, Some(key.clone()), Input::Register(Arc::clone(&instance)))?;
+        if self.regions.is_some() {
+            let others = self.running().map(|(other, _)| other).filter(|other| *other != host).collect();
+            self.answers.log_registration(self.net.now, host, &instance, others);
+        }
         self.hosts[host].registered.insert(key);
         if let Err(what) = self.invariants.check_own(&self.hosts[host]) {
             self.fail(host, what);
@@ -195,6 +210,7 @@ impl World {
     /// If the node rejects the withdrawal. The instance then stays registered.
     pub fn withdraw(&mut self, host: HostIndex, key: &Key) -> Result<(), InputError> {
         let was_there = self.hosts[host].registered.remove(key);
+        self.answers.log_end(key);
         let result = self.handle_change(host, Some(key.clone()), Input::Withdraw(key.clone()));
         if result.is_err() && was_there {
             self.hosts[host].registered.insert(key.clone());
@@ -208,6 +224,7 @@ impl World {
     /// If the node rejects the input.
     pub fn leave(&mut self, host: HostIndex) -> Result<(), InputError> {
         self.hosts[host].is_leaving = true;
+        self.end_instances(host);
         self.hosts[host].registered.clear();
         let start = self.hosts[host].start;
         self.net.queue.push(self.net.now + LEAVE_LINGER, WorldEvent::Exit { host, start });
@@ -221,9 +238,15 @@ impl World {
     /// If the node rejects the input.
     pub fn drain(&mut self, host: HostIndex, within: Duration) -> Result<(), InputError> {
         self.hosts[host].drains_since = Some(self.net.now);
+        self.end_instances(host);
         // A drain publishes new versions of all records of the member. If one of these records is `pending`, the
         // invariant checker takes note of all new versions.
         self.handle_change(host, self.hosts[host].registered.first().cloned(), Input::Drain(within))
+    }
+
+    /// Notes that the instances of `host` should get no more calls.
+    fn end_instances(&mut self, host: HostIndex) {
+        self.hosts[host].registered.iter().for_each(|key| self.answers.log_end(key));
     }
 
     /// Hands an input to a node that makes the node publish records of its own. During this call, the node may or may
@@ -452,6 +475,7 @@ impl World {
             WorldEvent::Request { stream } => self.net.deliver_request(stream, &self.hosts),
             WorldEvent::Response { stream, bytes } => self.net.deliver_response(stream, bytes, &self.hosts),
             WorldEvent::StreamDeadline { stream } => self.net.time_out(stream, &self.hosts),
+            WorldEvent::Gateway { host, event } => return self.handle_gateway_event(host, event),
             WorldEvent::ProcessorReady(happening) => return self.handle_event(*happening),
         };
         if let Some((host, input)) = input {
@@ -521,9 +545,12 @@ impl World {
         }
         let is_sampled = check::is_sampled(index, self.hosts.len());
         let host = &mut self.hosts[index];
-        host.apply_events(self.net.now, &out.events);
+        let published = host.apply_events(self.net.now, &out.events);
         if let Err(what) = self.invariants.check(host, &out.events, is_sampled) {
             self.fail(index, what);
+        }
+        if let Some(at_home) = published {
+            self.handle_publication(index, &at_home);
         }
         for datagram in out.datagrams.drain(..) {
             // The limit applies to tidings only: plain foca is configured for 1,400 bytes.

@@ -360,8 +360,7 @@ impl ReportLog {
         if self.changes.is_empty() {
             return;
         }
-        let serial = instance.tags.iter().find_map(|tag| tag.strip_prefix(FOLLOWED_TAG_PREFIX)?.parse::<u64>().ok());
-        let Some(serial) = serial else { return };
+        let Some(serial) = followed_serial(instance) else { return };
         let subject = (owner, instance.id.clone());
         if self.changes.contains_key(&subject) {
             // A node that lists a later change no longer needs the earlier ones.
@@ -413,6 +412,11 @@ impl ProcessCrash {
             self.last = Some(now);
         }
     }
+}
+
+/// The number of the change that gave this version of an instance, see [`FOLLOWED_TAG_PREFIX`].
+pub(super) fn followed_serial(instance: &Instance) -> Option<u64> {
+    instance.tags.iter().find_map(|tag| tag.strip_prefix(FOLLOWED_TAG_PREFIX)?.parse().ok())
 }
 
 fn start_of(member: &Member) -> StartKey {

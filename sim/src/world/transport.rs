@@ -131,7 +131,9 @@ impl Transport {
     /// for [`WorldEvent::ProcessorReady`].
     pub(super) fn host_of(&self, event: &WorldEvent) -> Option<HostIndex> {
         match event {
-            WorldEvent::Wake { host, .. } | WorldEvent::Exit { host, .. } => Some(*host),
+            WorldEvent::Wake { host, .. } | WorldEvent::Exit { host, .. } | WorldEvent::Gateway { host, .. } => {
+                Some(*host)
+            }
             WorldEvent::Datagram { to, .. }
             | WorldEvent::PortClosed { to, .. }
             | WorldEvent::Disconnected { to, .. } => Some(*to),
