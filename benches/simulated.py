@@ -93,6 +93,10 @@ def short_duration(ms: float) -> str:
     return f"{ms:.1f} ms" if ms < 100 else f"{ms:.0f} ms"
 
 
+def any_duration(ms: float) -> str:
+    return short_duration(ms) if ms < 1000 else duration(ms)
+
+
 def percent(share: float) -> str:
     return f"{share * 100:.3g} %"
 
@@ -118,6 +122,13 @@ PROPAGATION = [
     Column("reported p50", "canary_told_p50_ms", mean, short_duration),
     Column("reported p99", "canary_told_p99_ms", mean, short_duration),
     Column("received", "canaries_heard_share", mean, percent),
+]
+DROPPED = Column("local instances dropped", "local_dropped", sum, whole)
+ARRIVAL = [
+    Column("at home, median", "arrival_p50_ms", mean, short_duration),
+    Column("worst", "arrival_max_ms", max, short_duration),
+    Column("everywhere, median", "arrival_everywhere_p50_ms", mean, any_duration),
+    Column("worst", "arrival_everywhere_max_ms", max, any_duration),
 ]
 # The simulator does not print these two: `run_seed` takes them from the kernel.
 COST = [
@@ -152,6 +163,17 @@ TABLES = [
         Row("one minute, half of 128", "half-split --nodes 128", 3),
         Row("one minute, one of 50", "isolated-and-returned", 5),
         Row("24 hours, a third of 12", "day-long-partition", 1),
+    ]),
+    Table("detection in regions", "clusters, fault", [MEDIAN, WORST, WRONG], [
+        Row(f"{clusters}, {fault}", f"{scenario} {arguments}", 5)
+        for fault, scenario in (("a process ends", "killed-processes"), ("a host falls silent", "crashes"))
+        for clusters, arguments in (("one", "--nodes 30"), ("three", "--nodes 90 --set regions.gateways=2"))
+    ]),
+    Table("changes in regions", "clusters, loss", [*ARRIVAL, DROPPED], [
+        Row("one", "steady-changes", 5),
+        Row("three", "regions --nodes 90", 5),
+        *(Row(f"three, {loss} %", f"regions-lossy --nodes 90 --set regions.loss={loss}%", 3)
+          for loss in (10, 30, 60, 100)),
     ]),
     Table("faulty", "fault", [CHANGES, WRONG, PACKETS], [
         Row("one of 100 loses 80 % of its packets", "lossy-one-percent", 3),
