@@ -286,10 +286,11 @@ impl ChangeIndexes {
 
     /// The slot that holds the current snapshot of a service. `None` if no instance in the scope is known.
     fn slot(&self, name: &str, scope: &LookupScope) -> Option<SlotVersion> {
-        let slot = self.reader.slot(name)?;
+        let reader = self.reader.scoped(scope.clone());
+        let slot = reader.slot(name)?;
         // The version is read before the snapshot, so that the next comparison notices a change in between.
         let version = slot.version();
-        self.reader.scoped(scope.clone()).service(name).map(|_| (slot, version))
+        reader.service(name).map(|_| (slot, version))
     }
 
     /// The current change index of a subject. Data that is read afterwards is at least as new.

@@ -330,6 +330,7 @@ impl DnsZone {
         match region_named(&self.reader, own, label) {
             Ok(region) => (label, Some(region)),
             Err(UnknownRegion::NoSnapshot) => (label, None),
+            Err(_) if self.reader.failover_order().iter().any(|region| **region == *label) => (label, None),
             Err(UnknownRegion::NoGateway) => (own, Some(LookupRegion::Home)),
         }
     }

@@ -67,6 +67,8 @@ pub(crate) fn why_unfit_to_export(registry: &Registry, fallback: &Fallback) -> O
         Some("the agent has not joined its cluster")
     } else if reader.is_isolated() {
         Some("the agent is cut off from its cluster")
+    } else if reader.partition().is_some_and(|split| split.unreachable > split.reachable) {
+        Some("the agent is on the smaller side of a partition")
     } else {
         registry.pulse().standstill().map(|_| "the agent's member stands still")
     }

@@ -4,7 +4,7 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 
 use super::SOURCES_LOG;
 use super::counters::SourceCounters;
@@ -24,7 +24,10 @@ const EVENTS_WAITING_MAX: usize = 16;
 const LOG_PROBLEM_EVERY: Duration = Duration::from_secs(60);
 
 /// Takes what a source gives. The link is live from a snapshot until the source fails.
-pub(crate) struct Feed(mpsc::Sender<SourceEvent>);
+pub(crate) struct Feed {
+    events: mpsc::Sender<SourceEvent>,
+    snapshot_wanted: Arc<Notify>,
+}
 
 impl Feed {
     /// Replaces all imports.
@@ -48,6 +51,11 @@ impl Feed {
         self.give(SourceEvent::Rejected(format!("{what:.96}: {why}"))).await;
     }
 
+    /// Waits until the importer needs a new snapshot.
+    pub(super) async fn snapshot_wanted(&self) {
+        self.snapshot_wanted.notified().await;
+    }
+
     pub(super) async fn failed(&self, why: String) {
         self.give(SourceEvent::Failed(why)).await;
     }
@@ -59,7 +67,7 @@ impl Feed {
             all.iter_mut().for_each(|import| remove_private_meta(&mut import.instance));
         }
         // This fails only if the member has stopped.
-        let _ = self.0.send(event).await;
+        let _ = self.events.send(event).await;
     }
 }
 
@@ -71,13 +79,16 @@ pub(super) fn open(
     counters: SourceCounters,
 ) -> (Feed, impl Future<Output = ()> + Send + use<>) {
     let (feed, events) = mpsc::channel(EVENTS_WAITING_MAX);
-    (Feed(feed), publish(registry.clone(), Importer::new(name, kind), events, counters))
+    let feed = Feed { events: feed, snapshot_wanted: Arc::default() };
+    let snapshot_wanted = Arc::clone(&feed.snapshot_wanted);
+    (feed, publish(registry.clone(), Importer::new(name, kind), events, snapshot_wanted, counters))
 }
 
 async fn publish(
     registry: Registry,
     mut importer: Importer,
     mut events: mpsc::Receiver<SourceEvent>,
+    snapshot_wanted: Arc<Notify>,
     counters: SourceCounters,
 ) {
     let (clock, mut log) = (registry.clock(), ProblemLog::default());
@@ -91,6 +102,9 @@ async fn publish(
         let (state, now) = (importer.state(now), clock.now());
         log.note(now, &state);
         counters.set_import(state.source, importer.counts());
+        if importer.take_wish_for_snapshot(now) {
+            snapshot_wanted.notify_waiters();
+        }
         let wait = importer.next_wake(now).map(|at| at.since(now));
         let event = match wait {
             Some(Duration::ZERO) => events.try_recv().ok(),
@@ -111,7 +125,7 @@ struct ProblemLog(Option<(Time, bool, Arc<str>)>);
 
 impl ProblemLog {
     fn note(&mut self, now: Time, SourceState { source, link, problem, .. }: &SourceState) {
-        let is_live = *link == SourceLink::Live;
+        let is_live = matches!(link, SourceLink::Live | SourceLink::Reconnecting);
         let is_repeated = |(at, was_live, logged): &(Time, bool, Arc<str>)| {
             *was_live == is_live && (now.since(*at) < LOG_PROBLEM_EVERY || (is_live && logged == problem))
         };

@@ -99,8 +99,9 @@ impl Sources {
             runtime: OnceLock::new(),
             changes: OnceLock::new(),
         };
-        for peer in config.peers {
-            tasks.import(&peer.name, SourceKind::Region, peer.access.clone(), peer.clone())?;
+        for PeerRegion { name, access } in config.peers {
+            let source = peer::PeerSource { name: Arc::clone(&name), reader: registry.reader() };
+            tasks.import(&name, SourceKind::Region, access, source)?;
         }
         if let Some(ConsulConfig { access, exported }) = config.consul {
             let source: consul::ConsulSource = tasks.other_registry("consul", &config.cluster, exported)?;

@@ -11,12 +11,17 @@ use super::client::{SourceAccess, SourceClient, SourceError};
 use super::feed::Feed;
 use super::source::Source;
 use tidings_core::sources::{ExportMessage, SILENCE_MAX};
+use tidings_core::view::ViewReader;
 
 /// The route of the export. Its number is the version of the messages.
 pub(crate) const EXPORT_PATH: &str = "/peer/1/export";
 
 /// The header in which a gateway names its region.
 pub(crate) const REGION_HEADER: &str = "x-tidings-datacenter";
+
+/// The header of a gateway that has just started, and knows no other member. It may be the first member of its cluster
+/// after a restart, which the others have yet to find.
+pub(crate) const NEW_HEADER: &str = "x-tidings-new";
 
 /// The longest time from the first packet to the head of the response: three round trips, and some lost packets.
 const CONNECT_MAX: Duration = Duration::from_secs(2);
@@ -33,7 +38,13 @@ pub struct PeerRegion {
     pub access: SourceAccess,
 }
 
-impl Source for PeerRegion {
+/// Follows the gateways of a region.
+pub(super) struct PeerSource {
+    pub(super) name: Arc<str>,
+    pub(super) reader: ViewReader,
+}
+
+impl Source for PeerSource {
     async fn follow(&self, client: &SourceClient, feed: &Feed) -> Result<Infallible, SourceError> {
         let request = Request::get(EXPORT_PATH).body(Bytes::new()).expect("the path is valid");
         let mut response = client.send(request, CONNECT_MAX).await?;
@@ -45,6 +56,10 @@ impl Source for PeerRegion {
                 return Err(SourceError::new(format!("this agent is in {other:.64}, not in {name}; {next}")));
             }
             None => return Err(SourceError::new("this is no gateway of tidings")),
+        }
+        let has_instances = self.reader.sources().iter().any(|source| source.name == *name && source.instances > 0);
+        if has_instances && response.headers().contains_key(NEW_HEADER) {
+            return Err(SourceError::new("this gateway has just started, and knows no other member yet"));
         }
         let mut snapshot = Some(Vec::new());
         while let Some(message) = response.line::<ExportMessage>(SILENCE_MAX).await? {

@@ -23,7 +23,10 @@ pub(super) async fn keep_following(source: impl Source, access: SourceAccess, fe
     let mut redial = Redial::new(access.addresses.len(), first);
     loop {
         let (client, began) = (access.client(redial.address()), Instant::now());
-        let Err(error) = source.follow(&client, &feed).await;
+        let error = tokio::select! {
+            Err(error) = source.follow(&client, &feed) => error,
+            () = feed.snapshot_wanted() => SourceError::new("reading it again, because there is room for more imports"),
+        };
         feed.failed(format!("{}: {error}", client.url())).await;
         tokio::time::sleep(redial.failed(began.elapsed())).await;
     }

@@ -126,7 +126,10 @@ async fn every_interface_stays_at_home_unless_it_asks_for_a_region_or_fails_over
     assert_eq!(eu.in_eureka("vips/web?regions=us,mars", "ipAddr").len(), 2);
     assert_eq!([eu.in_dns("web.service").1, eu.in_dns("web.service.eu").1], [["10.1.0.1"], ["10.1.0.1"]]);
     assert_eq!([eu.in_dns("web.service.us").1, eu.in_dns("mixed.service.us.dc").1], [["10.2.0.1"], ["10.2.0.2"]]);
-    assert_eq!(eu.in_dns("secret.service.us").0, ResponseCode::NXDomain);
+    assert_eq!(
+        [eu.in_dns("secret.service.us").0, eu.in_dns("web.service.asia").0],
+        [ResponseCode::NXDomain, ResponseCode::ServFail]
+    );
     assert_eq!(eu.in_xds().await, [(0, "10.1.0.1".to_owned()), (1, "10.2.0.1".to_owned())]);
     eu.assert_failover_gives("10.1.0.1", "eu").await;
 
@@ -155,11 +158,14 @@ async fn imports_are_not_passed_on_and_outlast_their_gateways_as_stale() {
     until(&mut abroad, |web| web.healthy().len() == 1).await;
     eventually("us knows db", async || second.each("/v2/services?dc=eu", "/services", "/service") == ["db"]).await;
 
+    let listed = || eu.answer("/v1/health/service/web?dc=us").1[0]["Service"]["Weights"]["Passing"].clone();
+    assert_eq!(listed(), 1);
     first.http.close().await;
     soon(web.update(|web| web.weight = 2)).await.unwrap();
     let changed = soon(abroad.changed()).await.unwrap();
     assert!(changed.changed.len() == 1 && changed.now.healthy()[0].instance.weight == 2, "{changed:?}");
     assert_eq!(eu.each("/v2/services?dc=us", "/services", "/service"), ["web"]);
+    assert_eq!(listed(), 2, "the cached answer is that of its own region");
 
     second.http.close().await;
     let is_stale = |web: &Service| web.healthy()[0].instance.origin.as_ref().unwrap().stale_since.is_some();
@@ -167,6 +173,33 @@ async fn imports_are_not_passed_on_and_outlast_their_gateways_as_stale() {
     let source = &eu.answer("/v2/sources").1["sources"][0];
     assert!(source["state"] == "stale" && source["stale_ms"].as_u64() >= Some(3_000), "{source}");
     assert!(eu.get("/metrics").await.contains("tidings_source_instances{source=\"us\"} 1"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_gateway_that_has_restarted_alone_removes_nothing() {
+    let (before, eu) = (gateway("us", member("us-1", &[]).await, &["*"]).await, member("eu-1", &[]).await);
+    register(&before.registry, "web", "10.2.0.1:80").await.keep();
+    let importing = import(&eu, "us", &[&before]).await;
+    let in_us = eu.scoped(LookupScope::new().region("us"));
+    soon(in_us.discover("web", Duration::from_secs(30))).await.unwrap();
+    importing.close().await;
+    let after = gateway("us", member("us-1", &[]).await, &["*"]).await;
+    let _importing = import(&eu, "us", &[&after]).await;
+    eventually("it is refused", async || eu.sources()[0].importers[0].problem.contains("has just started")).await;
+    assert!(in_us.lookup("web").is_ok());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn envoy_keeps_the_cluster_of_a_service_that_is_left_only_abroad() {
+    let us = gateway("us", member("us-1", &[]).await, &["*"]).await;
+    let eu = gateway("eu", soon(builder("eu-1", &[]).failover(["us"]).start()).await.unwrap(), &[]).await;
+    register(&us.registry, "web", "10.2.0.1:80").await.keep();
+    let request =
+        tokio_stream::once(DiscoveryRequest { type_url: ResourceType::Cluster.url().into(), ..Default::default() });
+    let mut clusters = eu.stream::<_, DiscoveryResponse>(ADS, request.chain(tokio_stream::pending())).await.unwrap();
+    assert!(next(&mut clusters).await.resources.is_empty());
+    let _importing = import(&eu.registry, "us", &[&us]).await;
+    assert_eq!(next(&mut clusters).await.resources.len(), 1);
 }
 
 /// Writes a file that only this user can read, and returns its path.

@@ -119,11 +119,11 @@ fn parse_name(name: &str) -> Option<(&str, LookupScope)> {
     Some((service, LookupScope::of(parts.next(), parts.next())))
 }
 
-/// The services without a namespace and group whose names can be host names. Envoy rejects a whole response for one
-/// name that it cannot use.
+/// The services without a namespace and group whose names can be host names, also those that only failover finds. Envoy
+/// rejects a whole response for one name that it cannot use.
 fn service_names(reader: &ViewReader) -> Vec<Arc<str>> {
     let is_host = |name: &&Arc<str>| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    let services = reader.scoped(LookupScope::new()).services();
+    let services = reader.scoped(LookupScope::new().failover()).services();
     services.iter().map(|service| service.name()).filter(is_host).cloned().collect()
 }
 

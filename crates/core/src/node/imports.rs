@@ -2,7 +2,7 @@
 //!
 //! A member follows one importer of each source, as long as that importer answers and reaches the source. Then it
 //! changes to another such importer, and shows only the difference. If there is none, what it shows stays, marked as
-//! stale. So an importer that has fallen behind never brings an instance back.
+//! stale. So an importer that has noticed the failure of its link never brings an instance back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -73,6 +73,11 @@ impl KnownImporter {
 
     fn is_live(&self) -> bool {
         self.answers() && self.state.link == SourceLink::Live
+    }
+
+    /// Whether its imports need no mark as stale.
+    fn is_fresh(&self) -> bool {
+        self.answers() && matches!(self.state.link, SourceLink::Live | SourceLink::Reconnecting)
     }
 
     const fn lost_since(&self) -> Option<u64> {
@@ -200,7 +205,7 @@ impl Node {
         }
         source.followed = owner;
         let stale_since = match chosen {
-            Some(importer) if importer.is_live() => None,
+            Some(importer) if importer.is_fresh() => None,
             _ => source.stale_since.or(chosen.and_then(KnownImporter::lost_since)).or(Some(unix_ms)),
         };
         let Some(shown) = &mut source.shown else { return };
@@ -223,7 +228,7 @@ impl Node {
     fn status_of(&self, name: &Arc<str>, source: &FollowedSource, importers: &[KnownImporter]) -> Option<SourceStatus> {
         let status = |importer: &KnownImporter| ImporterStatus {
             name: self.member_record(importer.owner.id).map(|record| record.name.clone()).unwrap_or_default(),
-            is_live: importer.is_live(),
+            is_live: importer.is_fresh(),
             problem: match importer.answers() {
                 true => Arc::clone(&importer.state.problem),
                 false => format!("the member is {}", importer.member_state).into(),
@@ -254,7 +259,8 @@ impl FollowedSource {
         let whole = || importers.iter().filter(|importer| importer.is_whole);
         let live = followed.filter(|importer| importer.is_live()).or_else(|| whole().find(|one| one.is_live()));
         let has_had_snapshot = |one: &&KnownImporter| self.shown.is_none() && one.state.link != SourceLink::Connecting;
-        live.or(followed).or_else(|| whole().filter(has_had_snapshot).max_by_key(|one| one.lost_since()))
+        live.or(followed)
+            .or_else(|| whole().filter(has_had_snapshot).max_by_key(|one| (one.is_fresh(), one.lost_since())))
     }
 }
 

@@ -7,9 +7,9 @@ use super::tests::{TestNodes, addr, config};
 use super::{ABANDONED_IMPORTS_KEPT, RESERVED_FOR_OWN_INSTANCES};
 use crate::effect::{Event, Input};
 use crate::records::{Instance, InstanceStatus};
-use crate::sources::{IMPORTS_MAX, Import, Importer, STALE_AFTER, SourceEvent, SourceKind};
+use crate::sources::{Export, IMPORTS_MAX, Import, Importer, STALE_AFTER, SourceEvent, SourceKind, Statement};
 use crate::view::scope::LookupScope;
-use crate::view::{FAILOVER_RETURN_AFTER, View};
+use crate::view::{FAILOVER_RETURN_AFTER, LookupError, View};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -125,7 +125,6 @@ fn an_importer_that_has_fallen_behind_brings_nothing_back() {
     cluster.give(3, "us", snapshot(&["a", "b"]));
     cluster.give(2, "us", SourceEvent::Failed("cut".into()));
     cluster.give(3, "us", snapshot(&["b"]));
-    cluster.run(STALE_AFTER + SECOND);
     assert_eq!(cluster.found(region("us")), "b");
     cluster.kill(3);
     assert_eq!(cluster.found(region("us")), "b@9");
@@ -149,6 +148,23 @@ fn a_failed_link_marks_the_imports_after_a_while_and_a_restart_without_a_snapsho
     assert_eq!(cluster.found(region("us")), "a@7");
     cluster.give(2, "us", snapshot(&["b"]));
     assert_eq!(cluster.found(region("us")), "b");
+}
+
+#[test]
+fn an_unknown_region_is_not_ready_and_the_own_one_is_found_by_its_name() {
+    let mut cluster = Cluster::of(2);
+    cluster.at_home(InstanceStatus::Passing);
+    assert_eq!(cluster.view.reader().scoped(region("eu")).lookup("web").err(), Some(LookupError::NotReady));
+    cluster.nodes.handle_input(addr(2), Input::State(Statement::Datacenter("eu".into()))).expect("accepted");
+    cluster.run(SECOND);
+    assert_eq!(cluster.found(region("eu")), "home");
+}
+
+#[test]
+fn of_two_instances_with_one_identity_the_first_is_exported() {
+    let dead = Import { instance: import("a").instance.with_status(InstanceStatus::Critical), ..import("a") };
+    let messages = Export::default().snapshot([("web".into(), vec![import("a"), dead])]);
+    assert_eq!(messages[0].put, [import("a")]);
 }
 
 #[test]
@@ -202,4 +218,8 @@ fn imports_beyond_a_limit_are_counted_and_leave_room_for_own_instances() {
     assert_eq!([sources[0].instances, sources[1].instances], [IMPORTS_MAX, IMPORTS_MAX - left_out]);
     assert_eq!(cluster.importers[&(1, "us")].counts().rejected, left_out as u64 + 1);
     assert!(sources[0].importers[0].problem.contains("the limit is 10000"), "{sources:?}");
+    cluster.give(1, "asia", SourceEvent::Changes { put: Vec::new(), removed: vec![import("1").id()] });
+    let later = cluster.nodes.now() + 30 * SECOND;
+    let wishes = cluster.importers.values_mut().map(|importer| importer.take_wish_for_snapshot(later));
+    assert_eq!(wishes.collect::<Vec<_>>(), [true, false]);
 }

@@ -66,6 +66,8 @@ pub enum SourceLink {
         /// The last contact, in milliseconds since the Unix epoch.
         since: u64,
     },
+    /// Its link has just failed. Its imports are not stale yet, but may lack changes.
+    Reconnecting,
 }
 
 /// What an importer publishes about one source.

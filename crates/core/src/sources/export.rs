@@ -70,7 +70,8 @@ impl Export {
     pub fn changes(&mut self, services: impl IntoIterator<Item = (Arc<str>, Vec<Import>)>) -> Vec<ExportMessage> {
         let (mut put, mut removed) = (Vec::new(), Vec::new());
         for (name, instances) in services {
-            let now: BTreeMap<_, _> = instances.into_iter().map(|import| (import.id(), import)).collect();
+            // Of two members with one name, the earlier in the list counts: a view has the healthy instances first.
+            let now: BTreeMap<_, _> = instances.into_iter().rev().map(|import| (import.id(), import)).collect();
             let mut before = self.sent.remove(&name).unwrap_or_default();
             let changed = now.iter().filter(|(id, import)| before.remove(id).as_ref() != Some(import));
             put.extend(changed.map(|(_, import)| import.clone()));

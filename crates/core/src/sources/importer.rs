@@ -25,6 +25,9 @@ const PROBLEM_EVERY: Duration = Duration::from_secs(2);
 /// How long inputs wait after the member has refused one for its rate limit.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
+/// After imports were left out for a limit, a new snapshot is read this much later at the earliest.
+const REFILL_AFTER: Duration = Duration::from_secs(30);
+
 /// What an importer learns from its source.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SourceEvent {
@@ -75,6 +78,8 @@ pub struct Importer {
     failure: Option<(Time, Arc<str>)>,
     /// The latest entry that was left out since the last snapshot.
     rejection: Arc<str>,
+    /// When an import was first left out for a limit since the last snapshot, and how many imports had room.
+    full: Option<(Time, usize)>,
     stated: Option<(Time, SourceState)>,
     counts: ImporterCounts,
 }
@@ -91,6 +96,7 @@ impl Importer {
             heard_at: None,
             failure: None,
             rejection: Arc::default(),
+            full: None,
             stated: None,
             counts: ImporterCounts::default(),
         }
@@ -102,14 +108,15 @@ impl Importer {
             SourceEvent::Snapshot(all) => {
                 self.counts.snapshots += 1;
                 (self.failure, self.rejection, self.heard_at) = (None, Arc::default(), Some(unix_ms));
-                self.replace(self.imports.keys().cloned().collect(), all);
+                self.full = None;
+                self.replace(now, self.imports.keys().cloned().collect(), all);
             }
             SourceEvent::Service(name, all) => {
                 let first = ImportId { service: Arc::clone(&name), node: Arc::default(), id: Key::member() };
                 let known = self.imports.range(first..).map(|(id, _)| id).take_while(|id| id.service == name);
-                self.replace(known.cloned().collect(), all);
+                self.replace(now, known.cloned().collect(), all);
             }
-            SourceEvent::Changes { put, removed } => self.replace(removed.into_iter().collect(), put),
+            SourceEvent::Changes { put, removed } => self.replace(now, removed.into_iter().collect(), put),
             SourceEvent::Rejected(what) => return self.reject(what),
             SourceEvent::Failed(why) => {
                 self.counts.failures += 1;
@@ -155,6 +162,7 @@ impl Importer {
                 Err(_) if instance.is_none() => {}
                 Err(error) => {
                     self.imports.remove(&id);
+                    self.note_full(now);
                     self.reject_import(&id, error);
                 }
             }
@@ -168,6 +176,13 @@ impl Importer {
         due.into_iter().chain(stale_at).min().map(|at| at.max(self.retry_at))
     }
 
+    /// Whether to connect anew now, because there is room for imports that were left out. A source sends those again
+    /// only in a snapshot.
+    pub fn take_wish_for_snapshot(&mut self, now: Time) -> bool {
+        let len = self.imports.len();
+        self.full.take_if(|(at, fitted)| len < *fitted && now >= *at + REFILL_AFTER).is_some()
+    }
+
     /// What has happened since the start.
     pub const fn counts(&self) -> ImporterCounts {
         self.counts
@@ -179,9 +194,10 @@ impl Importer {
         let link = match self.heard_at {
             None => SourceLink::Connecting,
             Some(since) if failure.is_some_and(|(first, _)| now >= *first + STALE_AFTER) => SourceLink::Lost { since },
+            Some(_) if failure.is_some() => SourceLink::Reconnecting,
             Some(_) => SourceLink::Live,
         };
-        let problem = failure.filter(|_| link != SourceLink::Live).map_or(&self.rejection, |(_, why)| why);
+        let problem = failure.filter(|_| link != SourceLink::Reconnecting).map_or(&self.rejection, |(_, why)| why);
         SourceState { source: Arc::clone(&self.source), kind: self.kind, link, problem: Arc::clone(problem) }
     }
 
@@ -197,16 +213,26 @@ impl Importer {
     }
 
     /// Puts `new` in the place of `old`.
-    fn replace(&mut self, mut old: BTreeSet<ImportId>, new: Vec<Import>) {
+    fn replace(&mut self, now: Time, mut old: BTreeSet<ImportId>, new: Vec<Import>) {
         let new: BTreeMap<_, _> = new.into_iter().map(|import| (import.id(), import)).collect();
         old.retain(|id| !new.contains_key(id));
         old.into_iter().for_each(|id| self.remove(id));
         for (id, import) in new {
-            if let Err(why) = self.put(&id, import) {
+            if self.imports.len() >= IMPORTS_MAX && !self.imports.contains_key(&id) {
+                self.note_full(now);
+                self.reject_import(
+                    &id,
+                    format!("the limit is {IMPORTS_MAX} instances from a source; import fewer services"),
+                );
+            } else if let Err(why) = self.put(&id, import) {
                 self.reject_import(&id, why);
                 self.remove(id);
             }
         }
+    }
+
+    fn note_full(&mut self, now: Time) {
+        self.full = Some((self.full.map_or(now, |(at, _)| at), self.imports.len()));
     }
 
     fn remove(&mut self, id: ImportId) {
@@ -216,9 +242,6 @@ impl Importer {
     }
 
     fn put(&mut self, id: &ImportId, Import { node, mut instance }: Import) -> Result<(), String> {
-        if self.imports.len() >= IMPORTS_MAX && !self.imports.contains_key(id) {
-            return Err(format!("the limit is {IMPORTS_MAX} instances from a source; import fewer services"));
-        }
         check_name("node name", &node).and_then(|()| instance.check()).map_err(|error| error.to_string())?;
         if instance.id.is_member() || instance.address.host.is_wildcard() {
             return Err("it needs an id and an address".to_owned());

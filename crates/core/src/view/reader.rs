@@ -49,8 +49,8 @@ pub enum LookupError {
         /// How many instances are known.
         known: usize,
     },
-    /// The member has not joined yet, and knows no healthy instance so far.
-    #[error("the view is not ready: the member has not joined yet")]
+    /// The member has not joined yet, and knows no healthy instance so far. Or it knows nothing of the wanted region.
+    #[error("the view is not ready: the member has not joined yet, or does not know the region")]
     NotReady,
     /// No join target has answered since the start, and the member has no healthy instance of the service itself.
     #[error("the member is alone: no join target has answered yet")]
@@ -203,7 +203,10 @@ impl ViewReader {
     #[inline(never)]
     fn with_directory<R>(&self, read: impl FnOnce(&ServiceDirectory) -> R) -> Option<R> {
         match (self.scope.lookup_region(), self.shared.failover.get()) {
-            (LookupRegion::Named(name), _) => self.shared.regions.load().get(name).map(|view| read(&view.directory)),
+            (LookupRegion::Named(name), _) => match self.shared.regions.load().get(name) {
+                Some(view) => Some(read(&view.directory)),
+                None => (self.own_region().as_ref() == Some(name)).then(|| read(&self.shared.directory)),
+            },
             (LookupRegion::Failover, Some(failover)) => Some(read(&failover.services)),
             (LookupRegion::Home | LookupRegion::Failover, _) => Some(read(&self.shared.directory)),
         }
@@ -233,7 +236,7 @@ impl ViewReader {
 
     #[cold]
     fn lookup_error(&self, phase: u8, ready: impl FnOnce() -> LookupError) -> LookupError {
-        if phase == JOINING {
+        if phase == JOINING || !self.knows_its_region() {
             LookupError::NotReady
         } else if self.is_alone() {
             LookupError::Alone
@@ -358,6 +361,18 @@ impl ViewReader {
     /// Whether the instances of this other region are known. The name is in lower case.
     pub fn knows_region(&self, name: &str) -> bool {
         self.shared.regions.load().contains_key(name)
+    }
+
+    /// Whether the instances of the region in this reader's scope are known.
+    #[doc(hidden)]
+    pub fn knows_its_region(&self) -> bool {
+        self.with_directory(|_| ()).is_some()
+    }
+
+    /// The name of the member's own region, if the agents of its cluster state exactly one.
+    #[doc(hidden)]
+    pub fn own_region(&self) -> Option<Arc<str>> {
+        if let [only] = &self.shared.datacenters.load()[..] { Some(Arc::clone(only)) } else { None }
     }
 
     /// The other regions in the order in which this member [fails over](LookupScope::failover) to them.

@@ -113,7 +113,8 @@ impl LookupScope {
         Self { namespace: self.namespace.or(&default.namespace), group: self.group.or(&default.group), region }
     }
 
-    /// Selects the instances that gateways import from this other region, and no others. Case does not matter.
+    /// Selects the instances that gateways import from this region, and no others. Case does not matter. The
+    /// `--datacenter` of the cluster's own agents selects the cluster itself.
     #[must_use]
     pub fn region(self, name: &str) -> Self {
         self.in_region(LookupRegion::Named(name.to_ascii_lowercase().into()))

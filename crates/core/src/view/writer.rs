@@ -155,7 +155,11 @@ impl View {
         changes.local.iter().for_each(|report| self.apply_report(report));
         changes.abroad.iter().for_each(|(region, report)| self.regions.apply(region, report));
         changes.sources.iter().for_each(|sources| self.regions.set_sources(sources));
-        changes.datacenters.iter().for_each(|names| self.shared.datacenters.store(Arc::new(names.clone())));
+        if let Some(names) = changes.datacenters.as_ref().filter(|names| **names != **self.shared.datacenters.load()) {
+            self.shared.datacenters.store(Arc::new(names.clone()));
+            // A watch may have named this region before its name was known.
+            self.changed.extend(self.services.keys().cloned());
+        }
     }
 
     /// Whether calls return from a failover at the next [`publish`](Self::publish), once the time is set to `now`.

@@ -45,13 +45,20 @@ impl Hub {
     }
 
     /// Sends services to those that watch them, then events to the listeners. The view must already contain these
-    /// changes.
-    pub(crate) fn publish(&self, services: Vec<Arc<Service>>, events: impl Iterator<Item = Report>) {
+    /// changes. Watches may also name this member's region as `own_region`.
+    pub(crate) fn publish(
+        &self,
+        services: Vec<Arc<Service>>,
+        own_region: Option<Arc<str>>,
+        events: impl Iterator<Item = Report>,
+    ) {
         let listeners = self.lock();
         let Some(listeners) = listeners.as_ref() else { return };
         for service in services {
-            if let Some(watched) = listeners.services.get(&(LookupRegion::Home, Arc::clone(service.name()))) {
-                watched.send_replace(service);
+            for region in [LookupRegion::Home].into_iter().chain(own_region.clone().map(LookupRegion::Named)) {
+                if let Some(watched) = listeners.services.get(&(region, Arc::clone(service.name()))) {
+                    watched.send_replace(Arc::clone(&service));
+                }
             }
         }
         if listeners.events.receiver_count() > 0 {

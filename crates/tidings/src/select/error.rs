@@ -34,7 +34,7 @@ pub enum PickError {
         candidates: usize,
     },
     /// The member has not joined yet, and knows no instance to call so far.
-    #[error("the view is not ready: the member has not joined yet")]
+    #[error("the view is not ready: the member has not joined yet, or does not know the region")]
     NotReady,
     /// None of the member's join targets has answered since its start, and the member knows no instance to call.
     #[error("the member is alone: no join target has answered yet")]

@@ -373,7 +373,7 @@ impl Picker {
     #[cold]
     fn why_no_instance(&self, set: &CandidateSet) -> PickError {
         match set.service() {
-            _ if self.reader.status() == Status::Joining => PickError::NotReady,
+            _ if self.reader.status() == Status::Joining || !self.reader.knows_its_region() => PickError::NotReady,
             _ if self.reader.is_alone() => PickError::Alone,
             _ if self.reader.is_isolated() => PickError::Isolated,
             Some(service) => no_instance_error(service, &self.selector),

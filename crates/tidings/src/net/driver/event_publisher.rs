@@ -105,7 +105,9 @@ impl EventPublisher {
             }
         }
         log_sources(&self.shared.reader.sources(), imports.sources.as_deref());
-        if let Some(names) = imports.datacenters.as_ref().filter(|names| names.len() > 1) {
+        if let Some(names) = imports.datacenters.as_ref().filter(|names| names.len() > 1)
+            && *names != *self.shared.reader.stated_datacenters()
+        {
             tracing::warn!(target: NODE_LOG, "agents of this cluster state the data centres {}, but a cluster is one \
                 region: each agent answers with all instances", names.join(", "));
         }
@@ -127,7 +129,7 @@ impl EventPublisher {
             self.services_changed = true;
         }
         self.shared.hub.publish_abroad(self.view.take_published_abroad());
-        self.shared.hub.publish(services, events.into_iter());
+        self.shared.hub.publish(services, self.shared.reader.own_region(), events.into_iter());
         if is_ready {
             // The status comes last, so that a caller that waits for it finds current data in its watches.
             self.shared.publish_status();
