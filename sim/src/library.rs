@@ -84,6 +84,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("regions-failover", include_str!("../scenarios/regions-failover.toml")),
     ("regions-lossy", include_str!("../scenarios/regions-lossy.toml")),
     ("regions-one-lost", include_str!("../scenarios/regions-one-lost.toml")),
+    ("regions-unfit-gateway", include_str!("../scenarios/regions-unfit-gateway.toml")),
     ("rejected-for-long", include_str!("../scenarios/rejected-for-long.toml")),
     ("replaced-at-once", include_str!("../scenarios/replaced-at-once.toml")),
     ("restart-storm", include_str!("../scenarios/restart-storm.toml")),

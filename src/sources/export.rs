@@ -8,8 +8,8 @@ use crate::catalog::metadata::remove_private_meta;
 use crate::fallback::Fallback;
 use tidings::registry::Registry;
 use tidings_core::records::check_name;
-use tidings_core::sources::{Import, exported};
-use tidings_core::view::{Service, Status};
+use tidings_core::sources::{self, Import, exported};
+use tidings_core::view::Service;
 
 /// The most names in a list of exported services.
 const EXPORTED_NAMES_MAX: usize = 4_096;
@@ -62,14 +62,7 @@ pub(crate) fn own_instances(service: &Arc<Service>) -> Vec<Import> {
 
 /// Why this agent cannot speak for its cluster; `None` if it can. Others would take its empty view for the truth.
 pub(crate) fn why_unfit_to_export(registry: &Registry, fallback: &Fallback) -> Option<&'static str> {
-    let reader = registry.reader();
-    if reader.status() != Status::Ready || reader.is_alone() || fallback.is_active() {
-        Some("the agent has not joined its cluster")
-    } else if reader.is_isolated() {
-        Some("the agent is cut off from its cluster")
-    } else if reader.partition().is_some_and(|split| split.unreachable > split.reachable) {
-        Some("the agent is on the smaller side of a partition")
-    } else {
-        registry.pulse().standstill().map(|_| "the agent's member stands still")
-    }
+    let is_cut_off = || fallback.is_active().then_some("the agent has reached no other member since its start");
+    let stands_still = || registry.pulse().standstill().map(|_| "the agent's member stands still");
+    sources::why_unfit_to_export(&registry.reader()).or_else(is_cut_off).or_else(stands_still)
 }

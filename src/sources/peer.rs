@@ -10,7 +10,7 @@ use http::Request;
 use super::client::{SourceAccess, SourceClient, SourceError};
 use super::feed::Feed;
 use super::source::Source;
-use tidings_core::sources::{ExportMessage, SILENCE_MAX};
+use tidings_core::sources::{ExportMessage, SILENCE_MAX, has_imports};
 use tidings_core::view::ViewReader;
 
 /// The route of the export. Its number is the version of the messages.
@@ -19,8 +19,7 @@ pub(crate) const EXPORT_PATH: &str = "/peer/1/export";
 /// The header in which a gateway names its region.
 pub(crate) const REGION_HEADER: &str = "x-tidings-datacenter";
 
-/// The header of a gateway that has just started, and knows no other member. It may be the first member of its cluster
-/// after a restart, which the others have yet to find.
+/// The header of a gateway that has just started, and knows no other member.
 pub(crate) const NEW_HEADER: &str = "x-tidings-new";
 
 /// The longest time from the first packet to the head of the response: three round trips, and some lost packets.
@@ -57,8 +56,7 @@ impl Source for PeerSource {
             }
             None => return Err(SourceError::new("this is no gateway of tidings")),
         }
-        let has_instances = self.reader.sources().iter().any(|source| source.name == *name && source.instances > 0);
-        if has_instances && response.headers().contains_key(NEW_HEADER) {
+        if has_imports(&self.reader, name) && response.headers().contains_key(NEW_HEADER) {
             return Err(SourceError::new("this gateway has just started, and knows no other member yet"));
         }
         let mut snapshot = Some(Vec::new());

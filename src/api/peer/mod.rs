@@ -2,7 +2,6 @@
 //! lines of JSON. It is the only route that a peer's token opens.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::Router;
 use axum::body::{Body, Bytes};
@@ -19,14 +18,10 @@ use crate::http::counters::GaugeGuard;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::sources::export::{own_instances, why_unfit_to_export};
 use crate::sources::peer::{EXPORT_PATH, NEW_HEADER, REGION_HEADER};
-use tidings_core::sources::{Export, ExportMessage, HEARTBEAT_EVERY, Import};
+use tidings_core::sources::{Export, ExportMessage, HEARTBEAT_EVERY, Import, is_new_and_alone};
 
 /// The most peers that read the export at the same time. Each needs a copy of it.
 const PEERS_MAX: u64 = 64;
-
-/// For this long after its start, a gateway without other members replaces no imports. Members look for a lost one
-/// every few seconds.
-const NEW_FOR: Duration = Duration::from_secs(15);
 
 pub(super) fn router(_: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     Router::new().route(EXPORT_PATH, get(export))
@@ -48,7 +43,7 @@ async fn export(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorRes
         return unavailable(format!("{PEERS_MAX} peers read the export already, which is the limit"));
     }
     let region = HeaderValue::from_str(&http.datacenter).unwrap_or(HeaderValue::from_static("?"));
-    let is_new = http.reader.members().len() == 1 && http.started_at.elapsed() < NEW_FOR;
+    let is_new = is_new_and_alone(&http.reader, http.started_at.elapsed());
     let (lines, mut sent) = mpsc::channel(1);
     tokio::spawn(http.registry.panics().clone().contained("sends the export to a peer", send(http, lines)));
     let body = futures_util::stream::poll_fn(move |context| sent.poll_recv(context));

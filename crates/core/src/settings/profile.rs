@@ -35,7 +35,7 @@ pub enum Profile {
     /// One data centre or one region: round trips of a few milliseconds. The default.
     #[default]
     Lan,
-    /// Distant regions: round trips of up to some hundred milliseconds.
+    /// Slow links: round trips of up to some hundred milliseconds. Far regions are better off with a cluster each.
     Wan,
     /// One machine, as in tests and during development.
     Local,

@@ -7,8 +7,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Import, ImportId, SourceEvent};
+use crate::membership::MemberState;
 use crate::records::{Instance, InstanceStatus};
-use crate::view::ServiceInstance;
+use crate::view::{ServiceInstance, Status, ViewReader};
 
 /// A gateway sends a message at least this often.
 pub const HEARTBEAT_EVERY: Duration = Duration::from_millis(500);
@@ -16,6 +17,10 @@ pub const HEARTBEAT_EVERY: Duration = Duration::from_millis(500);
 /// A peer that has got nothing for this long tries the next gateway. It allows for several lost segments on a round
 /// trip of 300 ms, and leaves time for a new connection before [`STALE_AFTER`](super::STALE_AFTER).
 pub const SILENCE_MAX: Duration = Duration::from_secs(2);
+
+/// For this long after its start, a gateway without other members replaces no imports. Members look for a lost one
+/// every few seconds.
+const NEW_FOR: Duration = Duration::from_secs(15);
 
 /// The most instances in one message.
 const MESSAGE_INSTANCES_MAX: usize = 256;
@@ -95,6 +100,29 @@ impl Export {
     }
 }
 
+/// Why a member cannot speak for its cluster; `None` if it can. Others would take its view for the truth.
+pub fn why_unfit_to_export(reader: &ViewReader) -> Option<&'static str> {
+    if reader.status() != Status::Ready || reader.is_alone() {
+        Some("the agent has not joined its cluster")
+    } else if reader.is_isolated() {
+        Some("the agent is cut off from its cluster")
+    } else {
+        let split = reader.partition().filter(|split| split.unreachable > split.reachable);
+        split.map(|_| "the agent is on the smaller side of a partition")
+    }
+}
+
+/// Whether a gateway may be the first member of its cluster after a restart, which the others have yet to find. A peer
+/// that [`has_imports`] of the region takes no snapshot from it.
+pub fn is_new_and_alone(reader: &ViewReader, uptime: Duration) -> bool {
+    uptime < NEW_FOR && reader.members().len() == 1
+}
+
+/// Whether a member shows any instance of this source.
+pub fn has_imports(reader: &ViewReader, source: &str) -> bool {
+    reader.sources().iter().any(|one| *one.name == *source && one.instances > 0)
+}
+
 /// An instance as others may know it, with the health that its own region sees. `None` for an import, which is never
 /// passed on, and for an instance whose member is down.
 pub fn exported(one: &ServiceInstance) -> Option<Import> {
@@ -102,7 +130,8 @@ pub fn exported(one: &ServiceInstance) -> Option<Import> {
         return None;
     }
     let mut instance = Instance::clone(&one.instance);
-    if instance.status.is_serving() && !one.is_healthy() {
+    // A suspicion is only this member's own, and says nothing about the way from another region.
+    if instance.status.is_serving() && !matches!(one.member.state, MemberState::Reachable | MemberState::Suspect) {
         instance.status = InstanceStatus::Critical;
     }
     if instance.zone.is_none() && !one.member.zone.is_empty() {

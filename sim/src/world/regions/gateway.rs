@@ -9,9 +9,10 @@ use tidings_core::effect::InputError;
 use tidings_core::records::Key;
 use tidings_core::sources::{
     Export, ExportMessage, HEARTBEAT_EVERY, Import, Importer, Redial, SILENCE_MAX, SourceEvent, SourceKind, exported,
+    has_imports, is_new_and_alone, why_unfit_to_export,
 };
 use tidings_core::time::Time;
-use tidings_core::view::{Service, Status, ViewReader};
+use tidings_core::view::{Service, ViewReader};
 
 use super::tcp::{TcpConnectionId, TcpConnections, TcpPayload, TcpSegment};
 use crate::world::transport::Transport;
@@ -38,6 +39,7 @@ pub(in crate::world) struct Gateways {
     /// By the importing host, and the number of the region that it imports.
     links: BTreeMap<(HostIndex, usize), RegionLink>,
     exports: BTreeMap<TcpConnectionId, RunningExport>,
+    started_at: BTreeMap<HostIndex, Time>,
 }
 
 /// The link of one gateway to another region.
@@ -87,6 +89,7 @@ impl World {
     /// Lets the new process on `host` import all other regions, if it is a gateway.
     pub(in crate::world) fn start_gateway(&mut self, host: HostIndex) {
         let Some(regions) = self.regions.as_ref().filter(|_| self.is_gateway(host)) else { return };
+        self.gateways.started_at.insert(host, self.net.now);
         for (region, name) in regions.names.iter().enumerate().filter(|(region, _)| *region != self.layout.of(host)) {
             let link = RegionLink {
                 importer: Importer::new(name.as_str().into(), SourceKind::Region),
@@ -155,7 +158,7 @@ impl World {
     /// The view of a gateway that knows its region. An empty or outdated one would remove instances abroad.
     pub(super) fn exporting_reader(&self, host: HostIndex) -> Option<ViewReader> {
         let reader = self.node(host).and_then(|_| self.reader(host))?;
-        (reader.status() == Status::Ready && !reader.is_alone() && !reader.is_isolated()).then_some(reader)
+        why_unfit_to_export(&reader).is_none().then_some(reader)
     }
 
     fn send_payload(&mut self, connection: TcpConnectionId, payload: TcpPayload) {
@@ -177,8 +180,17 @@ impl World {
         }
     }
 
+    /// Whether the client takes no snapshot from this server, whose view is `exporting`.
+    fn is_too_new(&self, connection: TcpConnectionId, exporting: &ViewReader) -> bool {
+        let uptime = self.net.now.since(self.gateways.started_at[&connection.server]);
+        let region = self.regions.as_ref().map(|regions| &regions.names[self.layout.of(connection.server)]);
+        let client = self.reader(connection.client).zip(region);
+        is_new_and_alone(exporting, uptime) && client.is_some_and(|(reader, region)| has_imports(&reader, region))
+    }
+
     fn begin_export(&mut self, connection: TcpConnectionId) {
-        let Some(reader) = self.exporting_reader(connection.server) else {
+        let Some(reader) = self.exporting_reader(connection.server).filter(|one| !self.is_too_new(connection, one))
+        else {
             return self.send_payload(connection, TcpPayload::Reset);
         };
         let mut export = Export::default();
