@@ -7,6 +7,7 @@ mod counters;
 mod etcd;
 pub(crate) mod export;
 mod feed;
+mod kubernetes;
 mod mirror;
 mod other_registry;
 pub(crate) mod peer;
@@ -25,6 +26,7 @@ pub use self::counters::SourceCounters;
 use self::etcd::EtcdSource;
 pub use self::etcd::{ETCD_EXPORTS_MAX, EtcdConfig, EtcdUser};
 pub use self::export::ExportedServices;
+pub use self::kubernetes::KubernetesImport;
 pub use self::mirror::REGISTRY_ENTRIES_MAX;
 use self::other_registry::{OtherRegistry, OwnCluster};
 pub use self::peer::PeerRegion;
@@ -58,6 +60,8 @@ pub struct SourcesConfig {
     pub consul: Option<ConsulConfig>,
     /// The etcd that runs beside this cluster.
     pub etcd: Option<EtcdConfig>,
+    /// The Kubernetes cluster that this agent imports.
+    pub kubernetes: Option<KubernetesImport>,
 }
 
 /// The running imports and exports. Dropping this ends them at once.
@@ -110,6 +114,9 @@ impl Sources {
         if let Some(EtcdConfig { access, user, prefixes, exported }) = config.etcd {
             let registry = tasks.other_registry("etcd", &config.cluster, exported)?;
             tasks.import("etcd", SourceKind::Etcd, access, EtcdSource { registry, user, prefixes })?;
+        }
+        if let Some(import) = config.kubernetes {
+            tasks.import(&import.source_name(), SourceKind::Kubernetes, import.access.clone(), import)?;
         }
         Ok(Self { counters: tasks.counters, closing: tasks.closing, runtime: tasks.runtime.into_inner() })
     }

@@ -3,4 +3,5 @@
 mod beside;
 mod consul;
 mod etcd;
+mod kubernetes;
 mod regions;

@@ -7,6 +7,7 @@ pub(super) mod config_location;
 pub(super) mod dns;
 pub(super) mod http;
 pub(super) mod isolation;
+pub(super) mod kubernetes;
 pub(super) mod log_level;
 #[cfg(unix)]
 mod machine_agent;

@@ -20,6 +20,7 @@ use tidings_core::settings::profile::Profile;
 use super::dns::DnsArgs;
 use super::http::HttpArgs;
 use super::isolation::IsolationArgs;
+use super::kubernetes::KubernetesArgs;
 use super::other_registries::OtherRegistryArgs;
 use super::sources::RegionArgs;
 use super::{check, config, spec, tags};
@@ -245,6 +246,9 @@ pub(crate) struct NodeArgs {
 
     #[command(flatten)]
     pub(crate) other_registries: OtherRegistryArgs,
+
+    #[command(flatten)]
+    pub(crate) kubernetes: KubernetesArgs,
 }
 
 impl NodeArgs {

@@ -51,11 +51,12 @@ const NEEDS: &[(&str, &[&str])] = &[
 ];
 
 /// The beginnings of settings that only get a warning without one of some others, because that does no harm.
-const HAS_EFFECT_WITH: [(&str, &[&str]); 9] = [
+const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
     ("http_", &["http"]),
     ("dns_", &["dns"]),
     ("xds_", &["xds"]),
     ("etcd_", &["etcd"]),
+    ("kubernetes_", &["kubernetes"]),
     ("record_", &["record"]),
     ("deregister_after", &["etcd", "eureka", "zookeeper", "nacos"]),
     ("restart_timeout", &["data_dir"]),
@@ -105,6 +106,8 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     sources.consul = others.consul(is_insecure).map_err(blame(shown, &["import_consul", "export_consul"]))?;
     sources.etcd =
         others.etcd(args.http.prefixes()?, is_insecure).map_err(blame(shown, &["import_etcd", "export_etcd"]))?;
+    let of_kubernetes = ["kubernetes", "kubernetes_url", "kubernetes_token_file", "kubernetes_ca"];
+    sources.kubernetes = args.kubernetes.plan().map_err(blame(shown, &of_kubernetes))?;
     let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;

@@ -1,0 +1,128 @@
+//! The options of the import from Kubernetes.
+
+use std::path::{Path, PathBuf};
+
+use tidings_agent::sources::{KubernetesImport, SourceAccess, SourceUrl};
+
+use super::spelling::variable;
+use crate::cli::exit::{CliFailure, Exit};
+
+/// Where Kubernetes puts the token of a pod, and the authority of the API server.
+const SERVICE_ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
+
+/// The limit of Kubernetes for the name of a namespace.
+const NAMESPACE_BYTES_MAX: usize = 63;
+
+/// Leaves room for a namespace in the name of the source.
+const CLUSTER_BYTES_MAX: usize = 32;
+
+/// The options of the import from Kubernetes.
+#[derive(Debug, clap::Args)]
+#[command(next_help_heading = "Kubernetes")]
+pub(crate) struct KubernetesArgs {
+    /// Import the endpoints of the Kubernetes Services with the label tidings/import=true
+    ///
+    /// In a pod this needs no other option. Set it at two agents, with equal options: each publishes its own copy, and
+    /// all members show one of them. The account needs the rights to list and watch endpointslices.
+    ///
+    /// An endpoint is passing if it is ready, draining if it terminates but still serves, and otherwise critical. Its
+    /// address has the port that the Service's label tidings/port names, or else the first by name, or 0 without any.
+    /// A pod with IPv4 and IPv6 is one instance, with the tagged address lan_ipv6.
+    #[arg(long, env = "TIDINGS_KUBERNETES")]
+    kubernetes: bool,
+
+    /// The API server, such as https://HOST:6443; by default that of the pod; repeatable or comma-separated
+    ///
+    /// With this option, the pod's token and authority are not used. Plain HTTP works on loopback only.
+    #[arg(long, env = "TIDINGS_KUBERNETES_URL", value_name = "URL", value_delimiter = ',')]
+    #[arg(hide_short_help = true)]
+    kubernetes_url: Vec<SourceUrl>,
+
+    /// A file with the token for the API server; it may be replaced at any time
+    #[arg(long, env = "TIDINGS_KUBERNETES_TOKEN_FILE", value_name = "FILE")]
+    #[arg(hide_short_help = true)]
+    kubernetes_token_file: Option<PathBuf>,
+
+    /// A PEM file with the authority of the API server; outside of a pod by default those of the system
+    #[arg(long, env = "TIDINGS_KUBERNETES_CA", value_name = "FILE")]
+    #[arg(hide_short_help = true)]
+    kubernetes_ca: Option<PathBuf>,
+
+    /// Import only from this Kubernetes namespace, so that a Role there is enough
+    #[arg(long, env = "TIDINGS_KUBERNETES_NAMESPACE", value_name = "NAME", value_parser = namespace)]
+    #[arg(hide_short_help = true)]
+    kubernetes_namespace: Option<String>,
+
+    /// The one Kubernetes namespace whose instances a plain lookup finds
+    ///
+    /// The instances of every other one get its name as their namespace, so that equal services are never mixed.
+    #[arg(long, env = "TIDINGS_KUBERNETES_DEFAULT_NAMESPACE", value_name = "NAME", value_parser = namespace)]
+    #[arg(default_value = KubernetesImport::NAMESPACE_DEFAULT)]
+    #[arg(hide_short_help = true)]
+    kubernetes_default_namespace: String,
+
+    /// A name for this Kubernetes cluster; needed if other agents import another one
+    ///
+    /// Without different names, members take the importers of two clusters for copies, and show only one cluster.
+    #[arg(long, env = "TIDINGS_KUBERNETES_CLUSTER", value_name = "NAME")]
+    #[arg(value_parser = |text: &str| label(text, CLUSTER_BYTES_MAX))]
+    #[arg(hide_short_help = true)]
+    kubernetes_cluster: Option<String>,
+}
+
+impl KubernetesArgs {
+    /// Returns what to import, after it has read the files once. `None` without `--kubernetes`.
+    pub(crate) fn plan(&self) -> Result<Option<KubernetesImport>, CliFailure> {
+        if !self.kubernetes {
+            return Ok(None);
+        }
+        let access = self.access().map_err(|why| CliFailure::new(Exit::Usage, format!("--kubernetes: {why}")))?;
+        access.check().map_err(|error| CliFailure::new(Exit::Failed, format!("--kubernetes: {error}")))?;
+        let mut import = KubernetesImport::new(access);
+        import.cluster.clone_from(&self.kubernetes_cluster);
+        import.namespace.clone_from(&self.kubernetes_namespace);
+        import.default_namespace.clone_from(&self.kubernetes_default_namespace);
+        Ok(Some(import))
+    }
+
+    fn access(&self) -> Result<SourceAccess, String> {
+        let mut access = SourceAccess {
+            addresses: self.kubernetes_url.clone(),
+            token_file: self.kubernetes_token_file.clone(),
+            authority: self.kubernetes_ca.clone(),
+            identity: None,
+        };
+        // The token of a pod goes to no server but that of its own cluster.
+        if access.addresses.is_empty() {
+            access.addresses.push(server_of_pod()?);
+            access.token_file.get_or_insert_with(|| Path::new(SERVICE_ACCOUNT).join("token"));
+            access.authority.get_or_insert_with(|| Path::new(SERVICE_ACCOUNT).join("ca.crt"));
+        }
+        if let Some(url) = access.addresses.iter().find(|url| !url.is_private()) {
+            return Err(format!("{url} is plain HTTP, which works on loopback only; use https"));
+        }
+        Ok(access)
+    }
+}
+
+fn server_of_pod() -> Result<SourceUrl, String> {
+    let read = |name: &str| {
+        let value = variable(name).map(|value| value.to_string_lossy().into_owned());
+        value.ok_or_else(|| format!("{name} is not set, so this is not a pod; add --kubernetes-url"))
+    };
+    let host = read("KUBERNETES_SERVICE_HOST")?;
+    let host = if host.contains(':') { format!("[{host}]") } else { host };
+    format!("https://{host}:{}", read("KUBERNETES_SERVICE_PORT")?).parse()
+}
+
+fn namespace(text: &str) -> Result<String, String> {
+    label(text, NAMESPACE_BYTES_MAX)
+}
+
+fn label(text: &str, bytes_max: usize) -> Result<String, String> {
+    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    if !(1..=bytes_max).contains(&text.len()) || !text.bytes().all(is_allowed) {
+        return Err(format!("must be 1 to {bytes_max} lower-case letters, digits and hyphens"));
+    }
+    Ok(text.to_owned())
+}

@@ -1,0 +1,134 @@
+//! Turns the endpoints of slices into imports.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus};
+use tidings_core::sources::Import;
+
+use super::objects::{EndpointConditions, EndpointSlice, SliceEndpoint};
+
+/// The label with which Kubernetes names the Service of a slice.
+pub(super) const SERVICE_LABEL: &str = "kubernetes.io/service-name";
+
+/// The label with which a Service names the port of its instances' addresses.
+const PORT_LABEL: &str = "tidings/port";
+
+/// The node of an endpoint that is on none, such as a database outside of the cluster.
+const NO_NODE: &str = "kubernetes";
+
+/// The metadata key for the name of the pod.
+const POD_KEY: &str = "kubernetes-pod";
+
+/// The tag of a pod's IPv6 address if it has an IPv4 address too. Clients of Consul know it.
+const IPV6_TAG: &str = "lan_ipv6";
+
+/// One endpoint of one slice. Another slice may have the same endpoint, or another address of the same pod.
+#[derive(Debug)]
+pub(super) struct Candidate {
+    import: Import,
+    pod_uid: Option<String>,
+}
+
+/// Converts each endpoint of a slice. An error says why the slice is left out.
+pub(super) fn candidates(slice: &EndpointSlice, default_namespace: &str) -> Result<Vec<Candidate>, String> {
+    let endpoints = slice.endpoints.as_deref().unwrap_or_default();
+    // The controller keeps a slice without endpoints and ports for a Service without pods.
+    if endpoints.is_empty() {
+        return Ok(Vec::new());
+    }
+    let shared = shared_part(slice, default_namespace)?;
+    endpoints.iter().map(|endpoint| candidate(shared.clone(), &slice.metadata.namespace, endpoint)).collect()
+}
+
+/// The imports of one service: one for each address, or for both addresses of a pod with IPv4 and IPv6. The order of
+/// the candidates does not matter, so all importers get the same.
+pub(super) fn merge<'a>(candidates: impl Iterator<Item = &'a Candidate>) -> Vec<Import> {
+    let mut unique: Vec<_> = candidates.collect();
+    unique.sort_by(|a, b| a.precedence().cmp(&b.precedence()));
+    unique.dedup_by_key(|candidate| candidate.import.instance.id.clone());
+    let (ipv6, others): (Vec<_>, Vec<_>) = unique.into_iter().partition(|candidate| candidate.is_ipv6());
+    let pods: BTreeMap<_, _> = others.iter().enumerate().filter_map(|(at, one)| Some((one.pod()?, at))).collect();
+    let mut imports: Vec<_> = others.iter().map(|candidate| candidate.import.clone()).collect();
+    for candidate in ipv6 {
+        match candidate.pod().and_then(|pod| pods.get(&pod)) {
+            Some(&at) => {
+                imports[at].instance.addresses.insert(IPV6_TAG.into(), candidate.import.instance.address.clone());
+            }
+            None => imports.push(candidate.import.clone()),
+        }
+    }
+    imports
+}
+
+impl Candidate {
+    /// Of two candidates with one id, the smaller one counts. That is the healthier one: a new pod may have got the
+    /// address of one that has ended.
+    fn precedence(&self) -> impl Ord {
+        let Import { node, instance } = &self.import;
+        let gravity = (!instance.status.is_serving(), instance.status == InstanceStatus::Critical);
+        (&instance.id, gravity, node, &self.pod_uid)
+    }
+
+    fn is_ipv6(&self) -> bool {
+        matches!(self.import.instance.address.host, Host::Ip(ip) if ip.is_ipv6())
+    }
+
+    /// What the addresses of one pod have in common. The namespace is a part of it, because the writer of a
+    /// slice can put any uid into it.
+    fn pod(&self) -> Option<(Option<&str>, &str)> {
+        Some((self.import.instance.namespace.as_deref(), self.pod_uid.as_deref()?))
+    }
+}
+
+/// An instance with what all endpoints of a slice have in common.
+fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<Instance, String> {
+    let meta = &slice.metadata;
+    let service = meta.label(SERVICE_LABEL).ok_or_else(|| format!("it needs the label {SERVICE_LABEL}"))?;
+    let mut ports = BTreeMap::new();
+    for port in slice.ports.iter().flatten() {
+        let Some(number) = port.port else { continue };
+        let number = u16::try_from(number).map_err(|_| format!("a port must be 0 to 65535, not {number}"))?;
+        ports.insert(port.name.as_deref().unwrap_or_default(), (number, port.app_protocol.as_deref()));
+    }
+    let (port, protocol) = match meta.label(PORT_LABEL) {
+        Some(name) => {
+            *ports.get(name).ok_or_else(|| format!("it has no port {name:?}; change the label {PORT_LABEL}"))?
+        }
+        // The first by name, because a slice need not keep the order of the Service's ports.
+        None => ports.values().next().copied().unwrap_or_default(),
+    };
+    let mut instance = Instance::on_port(service, port).map_err(|error| error.to_string())?;
+    instance.protocol = filled(protocol);
+    instance.ports = ports.into_iter().filter_map(|(name, (port, _))| Some((filled(Some(name))?, port))).collect();
+    instance.namespace = (meta.namespace != default_namespace).then(|| meta.namespace.as_str().into());
+    Ok(instance)
+}
+
+fn candidate(mut instance: Instance, namespace: &str, endpoint: &SliceEndpoint) -> Result<Candidate, String> {
+    let host = endpoint.addresses.iter().flatten().next().ok_or("an endpoint has no address")?;
+    let host = host.parse().map_or_else(|_| Host::Name(host.as_str().into()), Host::Ip);
+    instance.address = Endpoint { host, port: instance.address.port };
+    instance.id = format!("{}.{namespace}@{}", instance.service, instance.address).as_str().into();
+    instance.status = status(endpoint.conditions.unwrap_or_default());
+    instance.zone = filled(endpoint.zone.as_deref());
+    let pod = endpoint.target_ref.as_ref();
+    instance.meta.extend(filled(pod.and_then(|pod| pod.name.as_deref())).map(|name| (POD_KEY.into(), name)));
+    let node = filled(endpoint.node_name.as_deref()).unwrap_or_else(|| NO_NODE.into());
+    let pod_uid = pod.and_then(|pod| pod.uid.clone()).filter(|uid| !uid.is_empty());
+    Ok(Candidate { import: Import { node, instance }, pod_uid })
+}
+
+/// The API says that an absent `ready` or `serving` is true. `ready` alone is not enough, because it is always true for
+/// a Service with `publishNotReadyAddresses`.
+fn status(EndpointConditions { ready, serving, terminating }: EndpointConditions) -> InstanceStatus {
+    match terminating.unwrap_or(false) {
+        false if ready.unwrap_or(true) => InstanceStatus::Passing,
+        true if serving.unwrap_or(true) => InstanceStatus::Draining,
+        _ => InstanceStatus::Critical,
+    }
+}
+
+fn filled(text: Option<&str>) -> Option<Arc<str>> {
+    text.filter(|text| !text.is_empty()).map(Arc::from)
+}
