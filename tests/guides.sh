@@ -27,6 +27,7 @@ not_run=(
     "kubernetes: Prepare 1 = $NO_KUBERNETES"
     "kubernetes: An agent on each node 1 = $NO_KUBERNETES"
     "kubernetes: An agent in the pod 1 = $NO_KUBERNETES"
+    "kubernetes: Import Services 1 = tests/kubernetes_api.sh does the same with a real API server"
 )
 
 # The newest version of Debian with a package for Consul is 11.

@@ -119,7 +119,7 @@ for version in ["1.30", "1.33", kubernetes_validate.latest_version()]:
         kubernetes_validate.validate(manifest, version, strict=True)
     print(f"{len(manifests)} manifests follow the schemas of Kubernetes {version}")
 
-by_name = {(manifest["kind"], manifest["metadata"]["name"]): manifest["spec"] for manifest in manifests}
+by_name = {(manifest["kind"], manifest["metadata"]["name"]): manifest.get("spec") for manifest in manifests}
 for command in [
     "mount -t tmpfs tmpfs /run",
     "mkdir -p /etc/netns",
