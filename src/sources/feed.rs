@@ -8,11 +8,14 @@ use tokio::sync::{Notify, mpsc};
 
 use super::SOURCES_LOG;
 use super::counters::SourceCounters;
+use super::twins::TwinFilter;
+use crate::catalog::changes::Changes;
 use crate::catalog::metadata::remove_private_meta;
 use tidings::net::driver::unix_ms;
 use tidings::registry::Registry;
-use tidings_core::sources::{Import, Importer, SourceEvent, SourceKind, SourceLink, SourceState};
+use tidings_core::sources::{Import, Importer, Rejections, SourceEvent, SourceKind, SourceLink, SourceState};
 use tidings_core::time::Time;
+use tidings_core::view::scope::LookupScope;
 
 /// The most inputs that the member takes in one turn. It answers no probe meanwhile.
 const BATCH_MAX: usize = 128;
@@ -45,10 +48,12 @@ impl Feed {
         self.give(SourceEvent::Changes { put: Vec::new(), removed: Vec::new() }).await;
     }
 
-    /// Counts and shows an entry that cannot become an instance. A later snapshot clears what is shown, so call this
-    /// after the snapshot that lacks the entry.
-    pub(crate) async fn reject(&self, what: &str, why: impl Display) {
-        self.give(SourceEvent::Rejected(format!("{what:.96}: {why}"))).await;
+    /// Counts and shows entries that cannot become instances. A snapshot clears what is shown, so call this after the
+    /// snapshot that lacks them.
+    pub(crate) async fn reject(&self, rejections: Rejections) {
+        if !rejections.is_empty() {
+            self.give(SourceEvent::Rejected(rejections)).await;
+        }
     }
 
     /// Waits until the importer needs a new snapshot.
@@ -71,17 +76,32 @@ impl Feed {
     }
 }
 
-/// A feed, and the task that publishes what it gets. The task ends when the member stops.
+/// The text of a rejection.
+pub(super) fn rejection(what: &str, why: impl Display) -> String {
+    format!("{what:.96}: {why}")
+}
+
+/// A feed, and the task that publishes what it gets. The task ends when the member stops. With the `changes` of the
+/// view, twins are hidden.
 pub(super) fn open(
     registry: &Registry,
     name: Arc<str>,
     kind: SourceKind,
     counters: SourceCounters,
+    changes: Option<Arc<Changes>>,
 ) -> (Feed, impl Future<Output = ()> + Send + use<>) {
-    let (feed, events) = mpsc::channel(EVENTS_WAITING_MAX);
+    let (feed, given) = mpsc::channel(EVENTS_WAITING_MAX);
     let feed = Feed { events: feed, snapshot_wanted: Arc::default() };
     let snapshot_wanted = Arc::clone(&feed.snapshot_wanted);
-    (feed, publish(registry.clone(), Importer::new(name, kind), events, snapshot_wanted, counters))
+    let registry = registry.clone();
+    let publishing = async move {
+        let twins = TwinFilter::new(Arc::clone(&name), registry.reader().scoped(LookupScope::all()));
+        let publish_all = |events| publish(registry, Importer::new(name, kind), events, snapshot_wanted, counters);
+        let Some(changes) = changes else { return publish_all(given).await };
+        let (shown, events) = mpsc::channel(EVENTS_WAITING_MAX);
+        tokio::join!(twins.run(changes, given, shown), publish_all(events));
+    };
+    (feed, publishing)
 }
 
 async fn publish(

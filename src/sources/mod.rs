@@ -12,13 +12,12 @@ mod mirror;
 mod other_registry;
 pub(crate) mod peer;
 mod source;
+mod twins;
 
 use std::io;
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use tokio::runtime::Runtime;
-use tokio::sync::watch;
 
 pub use self::client::{SourceAccess, SourceError, SourceUrl};
 pub use self::consul::{CONSUL_EXPORTS_MAX, CONSUL_SERVICES_MAX, ConsulConfig};
@@ -43,9 +42,6 @@ pub const DATACENTER_DEFAULT: &str = "dc1";
 /// Log target of sources.
 const SOURCES_LOG: &str = "tidings::sources";
 
-/// When the agent ends, exports have this time to remove their entries.
-const CLOSE_MAX: Duration = Duration::from_secs(2);
-
 /// What an agent imports and exports.
 #[derive(Clone, Default, Debug)]
 #[non_exhaustive]
@@ -64,11 +60,11 @@ pub struct SourcesConfig {
     pub kubernetes: Option<KubernetesImport>,
 }
 
-/// The running imports and exports. Dropping this ends them at once.
+/// The running imports and exports. Dropping this ends them. What was exported runs out by itself, so that a restart of
+/// the only exporter changes no answer.
 #[derive(Debug)]
 pub struct Sources {
     counters: SourceCounters,
-    closing: watch::Sender<bool>,
     /// `None` if there is nothing to run.
     runtime: Option<Runtime>,
 }
@@ -78,7 +74,6 @@ struct SourceTasks {
     registry: Registry,
     fallback: Fallback,
     counters: SourceCounters,
-    closing: watch::Sender<bool>,
     runtime: OnceLock<Runtime>,
     changes: OnceLock<Arc<Changes>>,
 }
@@ -99,7 +94,6 @@ impl Sources {
             registry: registry.clone(),
             fallback: fallback.clone(),
             counters: SourceCounters::default(),
-            closing: watch::Sender::new(false),
             runtime: OnceLock::new(),
             changes: OnceLock::new(),
         };
@@ -118,18 +112,12 @@ impl Sources {
         if let Some(import) = config.kubernetes {
             tasks.import(&import.source_name(), SourceKind::Kubernetes, import.access.clone(), import)?;
         }
-        Ok(Self { counters: tasks.counters, closing: tasks.closing, runtime: tasks.runtime.into_inner() })
+        Ok(Self { counters: tasks.counters, runtime: tasks.runtime.into_inner() })
     }
 
     /// What the imports and exports of this agent have done.
     pub fn counters(&self) -> SourceCounters {
         self.counters.clone()
-    }
-
-    /// Ends the imports, and gives the exports a moment to remove their entries.
-    pub async fn close(self) {
-        self.closing.send_replace(true);
-        let _ = tokio::time::timeout(CLOSE_MAX, self.closing.closed()).await;
     }
 }
 
@@ -152,21 +140,16 @@ impl SourceTasks {
 
     /// Follows a source until the agent ends.
     fn import(&self, name: &str, kind: SourceKind, access: SourceAccess, source: impl Source) -> io::Result<()> {
-        let (feed, publishing) = feed::open(&self.registry, name.into(), kind, self.counters.clone());
+        // Addresses in another region say nothing about those at home.
+        let changes = (kind != SourceKind::Region).then(|| self.changes()).transpose()?;
+        let (feed, publishing) = feed::open(&self.registry, name.into(), kind, self.counters.clone(), changes);
         let following = source::keep_following(source, access, feed, self.registry.id().0);
-        let mut closing = self.closing.subscribe();
-        self.spawn("imports a source", async move {
+        self.runtime()?.spawn(self.registry.panics().clone().fatal("imports a source", async move {
             tokio::select! {
                 () = following => {}
                 () = publishing => {}
-                _ = closing.wait_for(|is_closing| *is_closing) => {}
             }
-        })
-    }
-
-    /// Runs a task. [`Sources::close`] waits for it as long as it holds a receiver of `closing`.
-    fn spawn(&self, does: &'static str, task: impl Future<Output = ()> + Send + 'static) -> io::Result<()> {
-        self.runtime()?.spawn(self.registry.panics().clone().fatal(does, task));
+        }));
         Ok(())
     }
 

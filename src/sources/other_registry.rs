@@ -18,11 +18,12 @@ use super::client::SourceError;
 use super::counters::SourceCounters;
 use super::export::{ExportedServices, why_unfit_to_export};
 use super::feed::Feed;
-use super::mirror::{Mirror, MirrorEntries, REGISTRY_ENTRIES_MAX, TwinKey};
+use super::mirror::{Mirror, MirrorEntries, REGISTRY_ENTRIES_MAX};
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Changes, Subscription, Topic};
 use crate::catalog::listing::{ListedInstance, listed};
 use crate::fallback::Fallback;
 use tidings::registry::Registry;
+use tidings_core::sources::Rejections;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, Status};
 
@@ -34,9 +35,6 @@ const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 
 /// The pause after an export has failed.
 const EXPORT_RETRY_AFTER: Duration = Duration::from_millis(500);
-
-/// Entries that cannot become instances, each with its name and the reason.
-pub(super) type Rejections = Vec<(String, String)>;
 
 /// The cluster, as an import from another registry and an export to it see it.
 pub(super) struct OwnCluster {
@@ -60,7 +58,11 @@ impl OwnCluster {
 
     /// Whether another exporter may know better. This one still exports, because the others may all be dead.
     pub(super) fn is_in_doubt(&self) -> bool {
-        why_unfit_to_export(&self.registry, &self.fallback).is_some()
+        self.doubt().is_some()
+    }
+
+    fn doubt(&self) -> Option<&'static str> {
+        why_unfit_to_export(&self.registry, &self.fallback)
     }
 }
 
@@ -91,6 +93,10 @@ impl Edited {
     fn note(&self, name: &Arc<str>) {
         lock(&self.names).insert(Arc::clone(name));
         self.wake.notify_one();
+    }
+
+    fn take(&self) -> BTreeSet<Arc<str>> {
+        std::mem::take(&mut lock(&self.names))
     }
 }
 
@@ -130,35 +136,18 @@ impl<E> OtherRegistry<E> {
 
     /// Gives the feed a snapshot of the mirror and what it lacks, and then the changes.
     pub(super) async fn import(&self, feed: &Feed, rejections: Rejections) -> Result<Infallible, SourceError> {
-        let mut changes = self.changes(&self.to_import);
-        let mut own_keys = BTreeMap::new();
-        let mut imports_of = |name: &Arc<str>, is_edited: bool| {
-            let service = self.own.service(name);
-            let own = registered_here(&service).filter(ListedInstance::is_accounted_for);
-            let own: BTreeSet<_> = own.map(|one| TwinKey::of(&one.instance)).collect();
-            // Each import changes the view too.
-            let has_changed = own_keys.remove(name).unwrap_or_default() != own || is_edited;
-            let imports = has_changed.then(|| self.mirror().imports(Instant::now(), name, &own));
-            own_keys.extend((!own.is_empty()).then(|| (Arc::clone(name), own)));
-            imports
-        };
+        let imports_of = |name: &Arc<str>| self.mirror().imports(Instant::now(), name);
         let names: Vec<_> = self.mirror().names().cloned().collect();
-        let all: Vec<_> = names.iter().filter_map(|name| imports_of(name, true)).flatten().collect();
-        feed.snapshot(all).await;
-        reject_all(feed, rejections).await;
-        let mut expire_at = Instant::now() + EXPIRE_EVERY;
+        feed.snapshot(names.iter().flat_map(imports_of).collect()).await;
+        feed.reject(rejections).await;
+        let mut expiry = tokio::time::interval(EXPIRE_EVERY);
         loop {
-            let ChangedNames { here, mut there } = changes.next(EXPIRE_EVERY).await?;
-            if Instant::now() >= expire_at {
-                there.extend(self.mirror().expiring().cloned());
-                expire_at = Instant::now() + EXPIRE_EVERY;
-            }
-            for name in here.union(&there) {
-                let is_edited = there.contains(name);
-                let is_mirrored = self.mirror().has(name);
-                if let Some(imports) = (is_mirrored || is_edited).then(|| imports_of(name, is_edited)).flatten() {
-                    feed.service(name, imports).await;
-                }
+            let names = tokio::select! {
+                () = self.to_import.wake.notified() => self.to_import.take(),
+                _ = expiry.tick() => self.mirror().expiring().cloned().collect(),
+            };
+            for name in names {
+                feed.service(&name, imports_of(&name)).await;
             }
         }
     }
@@ -191,6 +180,7 @@ impl<E> OtherRegistry<E> {
 
     /// Shows how many entries this agent has exported, and why others are missing.
     pub(super) fn show_export(&self, instances: usize, problem: Option<String>) {
+        let problem = problem.or_else(|| self.own.doubt().map(|why| format!("instances may be missing: {why}")));
         self.counters.change_export(self.name, |state| {
             if let (None, Some(problem)) = (&state.problem, &problem) {
                 tracing::warn!(target: SOURCES_LOG, "exporting to {}: {}", self.name, problem.escape_debug());
@@ -201,7 +191,9 @@ impl<E> OtherRegistry<E> {
 
     /// The changes for an export. The first ones name all services.
     pub(super) fn changes_to_export(&self) -> ServiceChanges<'_, E> {
-        self.changes(&self.to_export)
+        let view = self.own.changes.subscribe([Topic::Any].into());
+        self.to_export.wake.notify_one();
+        ServiceChanges { registry: self, view, cursor: ChangeCursor::default() }
     }
 
     /// The names of all services on both sides.
@@ -209,18 +201,11 @@ impl<E> OtherRegistry<E> {
         let services = self.own.registry.reader().scoped(LookupScope::all()).services();
         services.iter().map(|service| service.name()).chain(self.mirror().names()).cloned().collect()
     }
-
-    fn changes<'a>(&'a self, edited: &'a Edited) -> ServiceChanges<'a, E> {
-        let view = self.own.changes.subscribe([Topic::Any].into());
-        edited.wake.notify_one();
-        ServiceChanges { registry: self, edited, view, cursor: ChangeCursor::default() }
-    }
 }
 
 /// Follows the changes of both sides.
 pub(super) struct ServiceChanges<'a, E> {
     registry: &'a OtherRegistry<E>,
-    edited: &'a Edited,
     view: Subscription,
     cursor: ChangeCursor,
 }
@@ -235,7 +220,7 @@ impl<E> ServiceChanges<'_, E> {
     /// The next changes; none if there is none in this time.
     pub(super) async fn next(&mut self, within: Duration) -> Result<ChangedNames, SourceError> {
         tokio::select! {
-            () = self.edited.wake.notified() => {}
+            () = self.registry.to_export.wake.notified() => {}
             changed = timeout(within, self.view.changed()) => if let Ok(Err(_)) = changed {
                 return Err(SourceError::new("the agent's member has stopped"));
             },
@@ -244,7 +229,7 @@ impl<E> ServiceChanges<'_, E> {
             ChangedServices::These(names) => names,
             ChangedServices::All => self.registry.all_names(),
         };
-        Ok(ChangedNames { here, there: std::mem::take(&mut lock(&self.edited.names)) })
+        Ok(ChangedNames { here, there: self.registry.to_export.take() })
     }
 }
 
@@ -257,12 +242,6 @@ pub(super) fn json_request(method: Method, path: &str, body: &Value) -> Result<R
         .header(CONTENT_TYPE, "application/json")
         .body(body)
         .map_err(SourceError::new)
-}
-
-pub(super) async fn reject_all(feed: &Feed, rejections: Rejections) {
-    for (what, why) in rejections {
-        feed.reject(&what, why).await;
-    }
 }
 
 pub(super) fn require_room(entries: usize) -> Result<(), SourceError> {

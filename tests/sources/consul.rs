@@ -8,7 +8,7 @@ use super::beside::{BesideAgent, TOKEN};
 use crate::support::blocking::eventually;
 use crate::support::cluster;
 
-fn consul(name: &str, more: &[&str]) -> BesideAgent {
+pub(super) fn consul(name: &str, more: &[&str]) -> BesideAgent {
     BesideAgent::start(name, &[&["--cluster", &format!("{}-c", cluster())], more].concat())
 }
 
@@ -89,4 +89,36 @@ fn two_exporters_at_two_consul_agents_list_each_instance_once_on_each_side() {
     b.put("service/deregister/web-2", &Value::Null);
     n2.register("web", 4);
     a.until_ports("web", &[3, 4]);
+}
+
+#[test]
+fn an_exporter_that_has_not_joined_removes_no_entry_of_another() {
+    let n1 = consul("n1", &[]);
+    let flags = ["--import-consul", &format!("http://{}", n1.http), "--export-consul", "web"];
+    let a = BesideAgent::start("a", &flags);
+    a.register("web", 1);
+    n1.until_ports("web", &[1]);
+    a.process.signal("KILL");
+    n1.put(&format!("service/deregister/tidings-exporter:{}:a", cluster()), &Value::Null);
+    let b = BesideAgent::start("b", &[&flags[..], &["--join", &a.gossip, "--join-policy", "warn"]].concat());
+    b.register("web", 2);
+    n1.until_ports("web", &[1, 2]);
+    b.register("web", 3);
+    n1.until_ports("web", &[1, 2, 3]);
+    assert!(b.get("/v2/sources").to_string().contains("instances may be missing: the agent has not joined"));
+}
+
+#[test]
+fn a_former_writer_leaves_no_entry_at_its_consul_agent() {
+    let n1 = consul("n1", &[]);
+    let n2 = consul("n2", &["--join", &n1.gossip]);
+    let urls = [&n1, &n2].map(|consul| format!("http://{}", consul.http));
+    let a = BesideAgent::start("a", &["--import-consul", &urls[0], "--export-consul", "web"]);
+    a.register("web", 1);
+    n2.until_ports("web", &[1]);
+    let _b = BesideAgent::start("b", &["--import-consul", &urls[1], "--export-consul", "web", "--join", &a.gossip]);
+    n1.until_ports("tidings-exporter", &[0, 0]);
+    n1.put(&format!("service/maintenance/tidings-exporter:{}:a?enable=true", cluster()), &Value::Null);
+    let has_web = |consul: &BesideAgent| consul.get("/v1/agent/services").to_string().contains("web@host:1");
+    eventually("the entry has moved", || has_web(&n2) && !has_web(&n1));
 }

@@ -213,3 +213,18 @@ fn two_exporters_write_each_key_once_and_again_after_an_empty_restart() {
     etcd.set("/s/web/host:2", None);
     etcd.until_keys(&["/s/web/4=host:4", "/s/web/host:2=host:2"]);
 }
+
+#[test]
+fn a_server_in_two_sources_is_listed_once() {
+    let etcd = Gateway::start();
+    etcd.set("/s/web/1", Some("host:1"));
+    etcd.set("/s/web/2", Some("host:2"));
+    let consul = super::consul::consul("n1", &[]);
+    consul.register("web", 2);
+    consul.register("web", 3);
+    let a = etcd.agent("a", &["--import-consul", &format!("http://{}", consul.http)]);
+    a.until_ports("web", &[1, 2, 3]);
+    consul.put("service/deregister/web-2", &Value::Null);
+    consul.put("service/deregister/web-3", &Value::Null);
+    a.until_ports("web", &[1, 2]);
+}

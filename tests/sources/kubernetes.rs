@@ -152,6 +152,7 @@ async fn an_endpoint_keeps_its_pod_zone_ports_and_addresses() {
             { "name": "metrics", "port": 90 },
             { "name": "grpc", "port": 81, "appProtocol": "grpc" },
             { "name": "all", "port": null },
+            { "name": "dns", "port": 53, "protocol": "UDP" },
         ]);
     }
     let mut without_ports = slice("bare", &[json!({ "addresses": ["db.example"], "conditions": null, "zone": "" })]);
@@ -165,7 +166,10 @@ async fn an_endpoint_keeps_its_pod_zone_ports_and_addresses() {
     let [bare, pod, _] = a.instances("web").try_into().unwrap();
     assert_eq!((bare.namespace.as_deref(), bare.zone, bare.ports.len()), (Some("default"), None, 0));
     assert_eq!((pod.namespace, pod.zone.as_deref(), pod.protocol.as_deref()), (None, Some("z"), Some("grpc")));
-    assert_eq!(json!([pod.ports, pod.meta]), json!([{ "grpc": 81, "metrics": 90 }, { "kubernetes-pod": "web-1" }]));
+    assert_eq!(
+        json!([pod.ports, pod.meta]),
+        json!([{ "dns": 53, "grpc": 81, "metrics": 90 }, { "kubernetes-pod": "web-1" }])
+    );
     assert_eq!(pod.addresses["lan_ipv6"].to_string(), "[fd00::1]:81");
     assert_eq!(&*pod.origin.unwrap().node, "n1");
     assert_eq!(a.registry.lookup("web").unwrap().len(), 2, "a plain lookup finds one namespace");
@@ -177,9 +181,22 @@ async fn an_endpoint_keeps_its_pod_zone_ports_and_addresses() {
     watch.event("MODIFIED", ipv4.clone()).await;
     a.has("web", &["web.default@db.example:0 passing", "web.shop@10.0.0.1:90 passing"]).await;
     ipv4["metadata"]["labels"]["tidings/port"] = json!("http");
-    watch.event("MODIFIED", ipv4).await;
+    watch.event("MODIFIED", ipv4.clone()).await;
     a.has_problem("slice shop/v4: it has no port \"http\"").await;
     a.has("web", &["web.default@db.example:0 passing"]).await;
+    watch.event("DELETED", ipv4).await;
+    let problem = || a.registry.sources()[0].importers[0].problem.to_string();
+    poll(async || if problem().is_empty() { Ok(()) } else { Err(problem()) }).await;
+}
+
+#[tokio::test]
+async fn a_pod_that_registers_itself_is_listed_once() {
+    let a = ImportingMember::start(|_| {}).await;
+    a.server.list(200, page("1", "", &[slice("one", &[at("10.0.0.1"), at("10.0.0.2")])])).await;
+    a.has("web", &["web.default@10.0.0.1:80 passing", "web.default@10.0.0.2:80 passing"]).await;
+    let pod = Instance::new("web", "10.0.0.1:80".parse::<std::net::SocketAddr>().unwrap()).unwrap().with_id("pod");
+    let _pod = a.registry.register(pod).await.unwrap();
+    a.has("web", &["pod passing", "web.default@10.0.0.2:80 passing"]).await;
 }
 
 #[tokio::test]

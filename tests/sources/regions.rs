@@ -182,7 +182,7 @@ async fn a_gateway_that_has_restarted_alone_removes_nothing() {
     let importing = import(&eu, "us", &[&before]).await;
     let in_us = eu.scoped(LookupScope::new().region("us"));
     soon(in_us.discover("web", Duration::from_secs(30))).await.unwrap();
-    importing.close().await;
+    drop(importing);
     let after = gateway("us", member("us-1", &[]).await, &["*"]).await;
     let _importing = import(&eu, "us", &[&after]).await;
     eventually("it is refused", async || eu.sources()[0].importers[0].problem.contains("has just started")).await;

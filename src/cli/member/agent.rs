@@ -111,7 +111,7 @@ pub(crate) struct AgentServers {
 impl AgentServers {
     /// Stops all of them.
     pub(crate) async fn close(self) {
-        self.sources.close().await;
+        drop(self.sources);
         if let Some(dns) = self.dns {
             dns.close().await;
         }

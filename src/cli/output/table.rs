@@ -336,6 +336,7 @@ mod tests {
                     member_id: format!("{:016x}", 2),
                     member_state: MemberState::Down,
                     healthy: false,
+                    origin: None,
                     record: Arc::new(instance),
                 }],
             }],

@@ -46,6 +46,8 @@ struct HealthNode {
 struct HealthState {
     #[serde(rename = "CheckID")]
     id: String,
+    #[serde(rename = "ServiceID")]
+    service_id: String,
     status: String,
     notes: String,
     modify_index: u64,
@@ -60,7 +62,7 @@ pub(in crate::sources) struct ExportedService {
     pub(super) serial: String,
     pub(super) tags: Vec<String>,
     pub(super) status: InstanceStatus,
-    /// Consul's index at the last change of a check.
+    /// Consul's index at the last change of its own check. Those of its node also change with their output.
     pub(super) status_since: u64,
 }
 
@@ -83,6 +85,7 @@ impl HealthEntry {
         let Some(cluster) = meta(EXPORTED_BY) else {
             return Ok(MirrorEntry::Registered(Box::new(Import { node, instance: self.instance(service)? })));
         };
+        let own_checks = self.checks.iter().flatten().filter(|check| !check.service_id.is_empty());
         Ok(MirrorEntry::Exported(ExportedService {
             cluster,
             node,
@@ -90,7 +93,7 @@ impl HealthEntry {
             serial: meta(SERIAL).unwrap_or_default(),
             tags: service.texts("tags")?.into_iter().map(str::to_owned).collect(),
             status: self.status(),
-            status_since: self.checks.iter().flatten().map(|check| check.modify_index).max().unwrap_or(0),
+            status_since: own_checks.map(|check| check.modify_index).max().unwrap_or(0),
         }))
     }
 

@@ -17,8 +17,8 @@ use super::ConsulSource;
 use super::api::ConsulClient;
 use super::entries::{EXPORTED_BY, ExportedService, SERIAL, ServiceToExport};
 use crate::sources::client::SourceError;
-use crate::sources::mirror::TwinKey;
 use crate::sources::other_registry::{ChangedNames, registered_here};
+use crate::sources::twins::TwinKey;
 use tidings::net::driver::unix_ms;
 use tidings_core::records::InstanceStatus;
 
@@ -50,6 +50,7 @@ pub(super) async fn run(source: &ConsulSource, consul: ConsulClient<'_>) -> Resu
         registrations: 0,
         written: BTreeMap::new(),
         count: 0,
+        given_up: BTreeMap::new(),
         problems: BTreeMap::new(),
         to_check: BTreeSet::new(),
         renew_at: Instant::now() + RENEW_EVERY,
@@ -93,6 +94,8 @@ struct ConsulExport<'a> {
     /// What this exporter has registered, by service and id, and how many that are.
     written: BTreeMap<Arc<str>, BTreeMap<String, ServiceToExport>>,
     count: usize,
+    /// The ids that this exporter's Consul agent may still have, but that are no longer renewed.
+    given_up: BTreeMap<Arc<str>, BTreeSet<String>>,
     /// The services that are not exported whole, and why. They are tried again at each renewal.
     problems: BTreeMap<Arc<str>, String>,
     to_check: BTreeSet<Arc<str>>,
@@ -126,7 +129,12 @@ impl ConsulExport<'_> {
     }
 
     fn is_listed(&self) -> bool {
-        self.source.mirror().exported(EXPORTERS).any(|(_, one)| one.serial == self.run && one.status.is_serving())
+        self.own_entry().is_some_and(|own| own.status.is_serving())
+    }
+
+    /// This exporter, as the catalog lists it.
+    fn own_entry(&self) -> Option<ExportedService> {
+        self.source.mirror().exported(EXPORTERS).map(|(_, one)| one).find(|one| one.serial == self.run).cloned()
     }
 
     /// The node of this exporter's Consul agent, if this exporter is the one that writes the service.
@@ -145,8 +153,12 @@ impl ConsulExport<'_> {
     async fn export_service(&mut self, name: &Arc<str>) -> Option<String> {
         let before = self.written.remove(name).unwrap_or_default();
         self.count -= before.len();
-        // The entries of an exporter that no longer writes are taken over, or run out.
-        let node = self.node_if_writer(name)?;
+        let mut earlier = self.given_up.remove(name).unwrap_or_default();
+        let Some(node) = self.node_if_writer(name) else {
+            earlier.extend(before.into_keys());
+            self.hand_over(name, earlier).await;
+            return None;
+        };
         let wanted = self.wanted(name);
         let is_kept = |id: &String| wanted.contains_key(id);
         let (kept, ended): (BTreeMap<_, _>, BTreeMap<_, _>) = before.into_iter().partition(|(id, _)| is_kept(id));
@@ -154,8 +166,10 @@ impl ConsulExport<'_> {
         self.written.extend((!kept.is_empty()).then(|| (Arc::clone(name), kept)));
 
         let mut problem = None;
+        // An exporter in doubt may lack healthy instances, so it removes only those whose end it has seen.
         let mut in_catalog = self.in_catalog(name);
-        in_catalog.extend(ended.into_keys().map(|id| (Arc::clone(&node), id)));
+        in_catalog.retain(|(_, id)| is_kept(id) || !self.source.own.is_in_doubt());
+        in_catalog.extend(ended.into_keys().chain(earlier).map(|id| (Arc::clone(&node), id)));
         // New entries come first, so that a service is not empty while its instances are replaced.
         for (id, service) in &wanted {
             problem = self.write(name, id, service).await.err().or(problem);
@@ -172,6 +186,27 @@ impl ConsulExport<'_> {
             self.renew_if_due().await;
         }
         problem.inspect(|_| self.source.count_export_failure()).map(|error| error.to_string())
+    }
+
+    /// Removes the entries of a former writer from its Consul agent, once the new writer has them at another one, or
+    /// their instances have ended. Otherwise this Consul agent would put them back into the catalog.
+    async fn hand_over(&mut self, name: &Arc<str>, ids: BTreeSet<String>) {
+        if ids.is_empty() {
+            return;
+        }
+        let own_node = self.own_entry().map(|own| own.node);
+        let elsewhere =
+            self.in_catalog(name).into_iter().filter(|(node, _)| own_node.as_ref().is_some_and(|own| own != node));
+        let elsewhere: BTreeSet<_> = elsewhere.map(|(_, id)| id).collect();
+        let wanted = self.wanted(name);
+        let mut remaining = BTreeSet::new();
+        for id in ids {
+            let has_ended = !wanted.contains_key(&id) && !self.source.own.is_in_doubt();
+            if !(has_ended || elsewhere.contains(&id)) || self.consul.deregister(&id).await.is_err() {
+                remaining.insert(id);
+            }
+        }
+        self.given_up.extend((!remaining.is_empty()).then(|| (Arc::clone(name), remaining)));
     }
 
     /// The entries that a service should have, by their ids. Clients of Consul cannot ask for a namespace or a group.
@@ -239,6 +274,7 @@ impl ConsulExport<'_> {
         while let Some((is_renewed, name, id)) = renewals.next().await {
             if !is_renewed {
                 self.written.entry(Arc::clone(&name)).or_default().remove(&id);
+                self.given_up.entry(Arc::clone(&name)).or_default().insert(id);
                 self.count -= 1;
                 self.to_check.insert(name);
             }

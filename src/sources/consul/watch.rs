@@ -15,9 +15,10 @@ use super::entries::{ExportedService, HealthEntry};
 use super::export::EXPORTERS;
 use crate::catalog::consul_original::nearest_name;
 use crate::sources::client::SourceError;
-use crate::sources::feed::Feed;
+use crate::sources::feed::{Feed, rejection};
 use crate::sources::mirror::MirrorEntries;
-use crate::sources::other_registry::{Rejections, reject_all, require_room};
+use crate::sources::other_registry::require_room;
+use tidings_core::sources::Rejections;
 
 /// The most services of a Consul.
 pub const CONSUL_SERVICES_MAX: usize = 4_096;
@@ -76,11 +77,11 @@ impl<'a> CatalogWatch<'a> {
         watch.note_names(query_names(consul, 0).await?)?;
         let queries: Vec<_> = watch.waiting.drain(..).map(|query| query.ask(consul, TURN_WAIT)).collect();
         let mut answers = futures_util::stream::iter(queries).buffer_unordered(OPEN_QUERIES_MAX);
-        let (mut all, mut rejections, mut count) = (BTreeMap::new(), Vec::new(), 0);
+        let (mut all, mut rejections, mut count) = (BTreeMap::new(), Rejections::new(), 0);
         while let Some(answer) = answers.next().await {
             let answer = answer?;
             let entries = answer.entries.unwrap_or_default();
-            count += entries.len() + answer.rejections.len();
+            count += entries.len() + answer.rejections.values().flatten().count();
             require_room(count)?;
             all.insert(answer.next.service(), entries);
             rejections.extend(answer.rejections);
@@ -111,7 +112,7 @@ impl<'a> CatalogWatch<'a> {
                         self.source.edit(&next.service(), |known| *known = entries)?;
                     }
                     self.ask_again(next);
-                    reject_all(feed, rejections).await;
+                    feed.reject(rejections).await;
                 }
             }
         }
@@ -173,21 +174,25 @@ impl ServiceQuery {
         let (index, answer) = match consul.query::<Option<Vec<HealthEntry>>>(&path, self.index, wait).await {
             // Consul registers names such as `a//b`, but redirects each query for them.
             Err(error) if error.status().is_some_and(|status| status.is_redirection()) => {
-                let rejections = vec![(self.name.clone(), "Consul cannot be asked for this name".to_owned())];
+                let rejections =
+                    [(self.name.clone(), vec![rejection(&self.name, "Consul cannot be asked for it")])].into();
                 return Ok(ServiceAnswer { next: Self { is_refused: true, ..self }, entries: None, rejections });
             }
             answer => answer?,
         };
         self.index = index;
-        let Some(all) = answer else { return Ok(ServiceAnswer { next: self, entries: None, rejections: Vec::new() }) };
-        let (mut entries, mut rejections) = (MirrorEntries::new(), Vec::new());
+        let Some(all) = answer else {
+            return Ok(ServiceAnswer { next: self, entries: None, rejections: Rejections::new() });
+        };
+        let (mut entries, mut rejected) = (MirrorEntries::new(), Vec::new());
         for entry in all.iter().flatten().filter(|entry| entry.is_instance_of(&self.name)) {
             match entry.convert() {
                 Ok(converted) => drop(entries.insert(entry.name(), converted)),
-                Err(why) => rejections.push((entry.name(), why.to_string())),
+                Err(why) => rejected.push(rejection(&entry.name(), why)),
             }
         }
-        self.is_empty = entries.is_empty();
+        self.is_empty = entries.is_empty() && rejected.is_empty();
+        let rejections = [(self.name.clone(), rejected)].into();
         Ok(ServiceAnswer { next: self, entries: Some(entries), rejections })
     }
 }

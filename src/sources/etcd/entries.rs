@@ -68,7 +68,7 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::sources::mirror::TwinKey;
+    use crate::sources::twins::TwinKey;
     use tidings_core::records::{Endpoint, Instance};
 
     fn convert(

@@ -19,8 +19,8 @@ use super::api::{EtcdClient, Streamed, encoded, number};
 use super::entries::{lease_of, leases_of};
 use crate::catalog::etcd_keys::KeySource;
 use crate::sources::client::SourceError;
-use crate::sources::mirror::TwinKey;
 use crate::sources::other_registry::{ChangedNames, registered_here};
+use crate::sources::twins::TwinKey;
 
 /// The most keys that are exported to etcd.
 pub const ETCD_EXPORTS_MAX: usize = 10_000;
@@ -28,8 +28,9 @@ pub const ETCD_EXPORTS_MAX: usize = 10_000;
 const LEASE_TTL: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_EVERY: Duration = Duration::from_secs(2);
 
-/// How long the keys of a service must have rested before they are repaired.
+/// How long the keys of a service must have rested before they are repaired, and how long a repair waits for that.
 const REPAIR_AFTER: Duration = Duration::from_millis(500);
+const REPAIR_WITHIN: Duration = Duration::from_secs(5);
 
 /// How soon a service is tried again that could not be exported whole.
 const PROBLEM_RETRY_AFTER: Duration = Duration::from_secs(2);
@@ -62,15 +63,15 @@ pub(super) async fn run(source: &EtcdSource, etcd: &EtcdClient<'_>) -> Result<In
         problems: BTreeMap::new(),
     };
     tokio::select! {
-        failed = keep_lease(etcd, lease) => failed,
+        failed = keep_lease(source, etcd, lease) => failed,
         failed = export.run() => failed,
     }
 }
 
-async fn keep_lease(etcd: &EtcdClient<'_>, lease: i64) -> Result<Infallible, SourceError> {
+async fn keep_lease(source: &EtcdSource, etcd: &EtcdClient<'_>, lease: i64) -> Result<Infallible, SourceError> {
     loop {
         sleep(KEEP_ALIVE_EVERY).await;
-        if !keep_alive(etcd, lease).await? {
+        if source.vouches_for(lease) && !keep_alive(etcd, lease).await? {
             return Err(SourceError::new("the lease of the export has ended"));
         }
     }
@@ -90,6 +91,50 @@ async fn keep_alive(etcd: &EtcdClient<'_>, lease: i64) -> Result<bool, SourceErr
 /// Keys with their values.
 type Keys = BTreeMap<String, String>;
 
+impl EtcdSource {
+    /// The keys below the prefixes that this agent's own API of etcd would list for the instances that get calls.
+    fn wanted(&self, name: &str) -> Keys {
+        let Self { registry, prefixes, .. } = self;
+        let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
+        let mut wanted = Keys::new();
+        for one in
+            registered_here(&service).filter(|one| one.gets_calls && !registered.contains(&TwinKey::of(&one.instance)))
+        {
+            for (key, source) in KeySource::all_of(&one.one.instance, prefixes).filter(|(key, _)| prefixes.covers(key))
+            {
+                wanted.entry(key.into_owned()).or_insert_with(|| source.value_and_lease().0.into_owned());
+            }
+        }
+        wanted
+    }
+
+    /// Whether to renew the lease. An exporter in doubt deletes no keys that it does not know, but neither does it
+    /// keep them alive. If no other exporter does, the lease ends, and this one writes its own keys again.
+    fn vouches_for(&self, lease: i64) -> bool {
+        let knows_all_keys = |name: &Arc<str>| {
+            let wanted = self.wanted(name);
+            self.registry.mirror().exported(name).all(|(key, one)| one.lease != lease || wanted.contains_key(key))
+        };
+        !self.registry.own.is_in_doubt() || self.registry.all_names().iter().all(knows_all_keys)
+    }
+}
+
+/// A repair is due at the earlier of two times, so that a service that never rests gets it too.
+struct Repair {
+    when_rested: Instant,
+    at_the_latest: Instant,
+}
+
+impl Repair {
+    fn after(wait: Duration) -> Self {
+        Self { when_rested: Instant::now() + wait, at_the_latest: Instant::now() + REPAIR_WITHIN }
+    }
+
+    fn is_due(&self) -> bool {
+        self.when_rested.min(self.at_the_latest) <= Instant::now()
+    }
+}
+
 struct EtcdExport<'a> {
     source: &'a EtcdSource,
     etcd: &'a EtcdClient<'a>,
@@ -99,7 +144,7 @@ struct EtcdExport<'a> {
     written: BTreeMap<Arc<str>, Keys>,
     count: usize,
     /// When to compare a service with the mirror.
-    repairs: BTreeMap<Arc<str>, Instant>,
+    repairs: BTreeMap<Arc<str>, Repair>,
     /// The services that are not exported whole, and why.
     problems: BTreeMap<Arc<str>, String>,
 }
@@ -111,14 +156,14 @@ impl EtcdExport<'_> {
         loop {
             let ChangedNames { here, there } = changes.next(REPAIR_AFTER / 2).await?;
             for name in here.union(&there).filter(|name| registry.exported.has(name)) {
-                self.repairs.insert(Arc::clone(name), Instant::now() + REPAIR_AFTER);
+                let repair = self.repairs.entry(Arc::clone(name)).or_insert_with(|| Repair::after(REPAIR_AFTER));
+                repair.when_rested = Instant::now() + REPAIR_AFTER;
                 self.export_service(name, false).await?;
             }
             // An exporter that is cut off would undo the work of the others again and again.
             if !registry.own.is_in_doubt() {
-                let now = Instant::now();
                 let due: Vec<_> =
-                    self.repairs.iter().filter(|(_, at)| **at <= now).map(|(name, _)| Arc::clone(name)).collect();
+                    self.repairs.iter().filter(|(_, one)| one.is_due()).map(|(name, _)| Arc::clone(name)).collect();
                 for name in due {
                     self.repairs.remove(&name);
                     self.export_service(&name, true).await?;
@@ -134,7 +179,7 @@ impl EtcdExport<'_> {
         self.source.registry.own.require_view()?;
         let before = self.written.remove(name).unwrap_or_default();
         self.count -= before.len();
-        let mut wanted = self.wanted(name);
+        let mut wanted = self.source.wanted(name);
         let mut problem = None;
         while self.count + wanted.len() > ETCD_EXPORTS_MAX && wanted.pop_last().is_some() {
             problem = Some(format!("the limit is {ETCD_EXPORTS_MAX} keys; export fewer services"));
@@ -152,27 +197,11 @@ impl EtcdExport<'_> {
         if let Some(problem) = problem {
             self.source.registry.count_export_failure();
             self.problems.insert(Arc::clone(name), problem);
-            self.repairs.insert(Arc::clone(name), Instant::now() + PROBLEM_RETRY_AFTER);
+            self.repairs.insert(Arc::clone(name), Repair::after(PROBLEM_RETRY_AFTER));
         } else if is_repair {
             self.problems.remove(name);
         }
         Ok(())
-    }
-
-    /// The keys below the prefixes that this agent's own API of etcd would list for the instances that get calls.
-    fn wanted(&self, name: &str) -> Keys {
-        let EtcdSource { registry, prefixes, .. } = self.source;
-        let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
-        let mut wanted = Keys::new();
-        for one in
-            registered_here(&service).filter(|one| one.gets_calls && !registered.contains(&TwinKey::of(&one.instance)))
-        {
-            for (key, source) in KeySource::all_of(&one.one.instance, prefixes).filter(|(key, _)| prefixes.covers(key))
-            {
-                wanted.entry(key.into_owned()).or_insert_with(|| source.value_and_lease().0.into_owned());
-            }
-        }
-        wanted
     }
 
     /// The puts come first, so that a service is not empty while its instances are replaced.

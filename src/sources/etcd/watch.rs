@@ -15,9 +15,10 @@ use super::api::{EtcdClient, GatewayHeader, GatewayKey, Streamed, encoded, numbe
 use super::entries::ExportedKey;
 use crate::catalog::prefixes::PrefixTable;
 use crate::sources::client::SourceError;
-use crate::sources::feed::Feed;
+use crate::sources::feed::{Feed, rejection};
 use crate::sources::mirror::{MirrorEntries, MirrorEntry};
-use crate::sources::other_registry::{Rejections, reject_all, require_room};
+use crate::sources::other_registry::require_room;
+use tidings_core::sources::Rejections;
 
 /// The most keys in one answer.
 const PAGE_KEYS_MAX: usize = 1_000;
@@ -58,7 +59,7 @@ struct GatewayEvent {
 /// etcd without one gives an error.
 pub(super) async fn read_all(source: &EtcdSource, etcd: &EtcdClient<'_>) -> Result<(i64, Rejections), SourceError> {
     let mut all: BTreeMap<Arc<str>, MirrorEntries<ExportedKey>> = BTreeMap::new();
-    let (mut rejections, mut revision, mut count) = (Vec::new(), 0, 0);
+    let (mut rejections, mut revision, mut count) = (Rejections::new(), 0, 0);
     for mut request in ranges(&source.prefixes) {
         request["limit"] = PAGE_KEYS_MAX.into();
         loop {
@@ -115,8 +116,9 @@ async fn watch(
             let why = if answer.compact_revision > 0 { "its history is compacted" } else { &answer.cancel_reason };
             return Err(SourceError::new(format!("it has canceled the watch: {why}")));
         }
-        let mut rejections = Vec::new();
+        let mut rejections = Rejections::new();
         for GatewayEvent { kind, kv } in &answer.events {
+            rejections.insert(String::from_utf8_lossy(&kv.key).into_owned(), Vec::new());
             let entry = if kind == "DELETE" { None } else { entry_of(source, kv, &mut rejections) };
             let Some((service, key)) = kv.place() else { continue };
             source.registry.edit(&service, |entries| match entry {
@@ -124,7 +126,7 @@ async fn watch(
                 None => drop(entries.remove(key)),
             })?;
         }
-        reject_all(feed, rejections).await;
+        feed.reject(rejections).await;
     }
 }
 
@@ -145,7 +147,8 @@ async fn ask_for_signs_of_life(
 }
 
 fn entry_of(source: &EtcdSource, kv: &GatewayKey, rejections: &mut Rejections) -> Option<MirrorEntry<ExportedKey>> {
-    let reject = |why| rejections.push((String::from_utf8_lossy(&kv.key).into_owned(), why));
+    let key = String::from_utf8_lossy(&kv.key);
+    let reject = |why| rejections.insert(key.to_string(), vec![rejection(&key, why)]);
     kv.convert(&source.prefixes).map_err(reject).ok()
 }
 

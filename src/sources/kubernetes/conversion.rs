@@ -1,6 +1,6 @@
 //! Turns the endpoints of slices into imports.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus};
@@ -86,17 +86,25 @@ fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<Instanc
     let meta = &slice.metadata;
     let service = meta.label(SERVICE_LABEL).ok_or_else(|| format!("it needs the label {SERVICE_LABEL}"))?;
     let mut ports = BTreeMap::new();
+    let mut other_than_tcp = BTreeSet::new();
     for port in slice.ports.iter().flatten() {
         let Some(number) = port.port else { continue };
         let number = u16::try_from(number).map_err(|_| format!("a port must be 0 to 65535, not {number}"))?;
-        ports.insert(port.name.as_deref().unwrap_or_default(), (number, port.app_protocol.as_deref()));
+        let name = port.name.as_deref().unwrap_or_default();
+        ports.insert(name, (number, port.app_protocol.as_deref()));
+        if port.protocol.as_deref().is_some_and(|protocol| protocol != "TCP") {
+            other_than_tcp.insert(name);
+        }
     }
     let (port, protocol) = match meta.label(PORT_LABEL) {
         Some(name) => {
             *ports.get(name).ok_or_else(|| format!("it has no port {name:?}; change the label {PORT_LABEL}"))?
         }
-        // The first by name, because a slice need not keep the order of the Service's ports.
-        None => ports.values().next().copied().unwrap_or_default(),
+        // The first for TCP by name, because a slice need not keep the order of the Service's ports.
+        None => {
+            let first = ports.iter().min_by_key(|(name, _)| other_than_tcp.contains(*name));
+            first.map(|(_, port)| *port).unwrap_or_default()
+        }
     };
     let mut instance = Instance::on_port(service, port).map_err(|error| error.to_string())?;
     instance.protocol = filled(protocol);

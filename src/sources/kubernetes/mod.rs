@@ -10,13 +10,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::header::{ACCEPT, USER_AGENT};
 use http::{Request, StatusCode};
-use tidings_core::sources::IMPORTS_MAX;
+use tidings_core::sources::{IMPORTS_MAX, Rejections};
 use tokio::time::MissedTickBehavior;
 
 use self::objects::{EndpointSlice, SliceEvent, SliceList};
 use self::slices::KnownSlices;
 use super::client::{SourceAccess, SourceClient, SourceError, SourceResponse};
-use super::feed::Feed;
+use super::feed::{Feed, rejection};
 use super::source::Source;
 
 /// The label with which a Service opts in. The controller copies the labels of a Service to its slices.
@@ -105,12 +105,19 @@ struct SliceWatcher<'a> {
     /// The resource version up to which `slices` has all changes.
     version: String,
     /// The slices that were left out, and why, until the feed is told.
-    rejected: Vec<(String, String)>,
+    rejected: Rejections,
 }
 
 impl<'a> SliceWatcher<'a> {
     fn new(config: &'a KubernetesImport, client: &'a SourceClient, feed: &'a Feed) -> Self {
-        Self { config, client, feed, slices: KnownSlices::default(), version: String::new(), rejected: Vec::new() }
+        Self {
+            config,
+            client,
+            feed,
+            slices: KnownSlices::default(),
+            version: String::new(),
+            rejected: Rejections::new(),
+        }
     }
 
     /// Gives a snapshot, but only of a whole list. The request names no version, so the answer is as new as the
@@ -131,7 +138,7 @@ impl<'a> SliceWatcher<'a> {
             if next.is_empty() {
                 self.version = page.metadata.resource_version;
                 self.feed.snapshot(self.slices.imports()).await;
-                self.report_rejected().await;
+                self.feed.reject(std::mem::take(&mut self.rejected)).await;
                 return Ok(());
             }
         }
@@ -168,13 +175,14 @@ impl<'a> SliceWatcher<'a> {
 
     /// Publishes the service that a slice had, and the one that it has now.
     async fn change(&mut self, slice: EndpointSlice, exists: bool) -> Result<(), SourceError> {
+        self.rejected.insert(slice.metadata.described(), Vec::new());
         let before = self.slices.remove(&slice.metadata);
         let now = if exists { self.insert(&slice)? } else { None };
         let before = before.filter(|before| Some(before) != now.as_ref());
         for service in [now, before].into_iter().flatten() {
             self.feed.service(&service, self.slices.imports_of(&service)).await;
         }
-        self.report_rejected().await;
+        self.feed.reject(std::mem::take(&mut self.rejected)).await;
         self.version = slice.metadata.resource_version;
         Ok(())
     }
@@ -183,7 +191,7 @@ impl<'a> SliceWatcher<'a> {
     fn insert(&mut self, slice: &EndpointSlice) -> Result<Option<String>, SourceError> {
         let meta = &slice.metadata;
         let candidates = conversion::candidates(slice, &self.config.default_namespace).unwrap_or_else(|why| {
-            self.rejected.push((format!("slice {}/{}", meta.namespace, meta.name), why));
+            self.rejected.insert(meta.described(), vec![rejection(&meta.described(), why)]);
             Vec::new()
         });
         let service = self.slices.insert(meta, candidates);
@@ -192,12 +200,6 @@ impl<'a> SliceWatcher<'a> {
             return Err(SourceError::new(text));
         }
         Ok(service)
-    }
-
-    async fn report_rejected(&mut self) {
-        for (what, why) in std::mem::take(&mut self.rejected) {
-            self.feed.reject(&what, why).await;
-        }
     }
 
     /// Asks for the slices that have opted in. Parameters without a value are left out.

@@ -56,6 +56,11 @@ pub(super) struct SliceMeta {
 }
 
 impl SliceMeta {
+    /// The slice as messages name it.
+    pub(super) fn described(&self) -> String {
+        format!("slice {}/{}", self.namespace, self.name)
+    }
+
     pub(super) fn label(&self, key: &str) -> Option<&str> {
         self.labels.as_ref()?.get(key).map(String::as_str)
     }
@@ -92,5 +97,6 @@ pub(super) struct SlicePort {
     pub(super) name: Option<String>,
     /// The server does not check the range in a slice that a person has written.
     pub(super) port: Option<i64>,
+    pub(super) protocol: Option<String>,
     pub(super) app_protocol: Option<String>,
 }

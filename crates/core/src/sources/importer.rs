@@ -28,6 +28,10 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 /// After imports were left out for a limit, a new snapshot is read this much later at the earliest.
 const REFILL_AFTER: Duration = Duration::from_secs(30);
 
+/// For some parts of a source, such as a key or a slice, the entries in them that cannot become instances. Each text
+/// names an entry, and says why.
+pub type Rejections = BTreeMap<String, Vec<String>>;
+
 /// What an importer learns from its source.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum SourceEvent {
@@ -42,8 +46,8 @@ pub enum SourceEvent {
         /// Instances that have ended.
         removed: Vec<ImportId>,
     },
-    /// An entry of the source cannot become an instance. The text names it, and says why.
-    Rejected(String),
+    /// The entries that cannot become instances. A part that is not named keeps those that it had.
+    Rejected(Rejections),
     /// The link has failed, or could not be opened. The text says why.
     Failed(String),
 }
@@ -76,8 +80,9 @@ pub struct Importer {
     heard_at: Option<u64>,
     /// The first failure since the last snapshot, and the text of the latest.
     failure: Option<(Time, Arc<str>)>,
-    /// The latest entry that was left out since the last snapshot.
-    rejection: Arc<str>,
+    /// What the source still has, but is left out, and why: parts of the source, and imports.
+    rejected_parts: BTreeMap<String, Arc<str>>,
+    rejected_imports: BTreeMap<ImportId, Arc<str>>,
     /// When an import was first left out for a limit since the last snapshot, and how many imports had room.
     full: Option<(Time, usize)>,
     stated: Option<(Time, SourceState)>,
@@ -95,7 +100,8 @@ impl Importer {
             retry_at: Time::ZERO,
             heard_at: None,
             failure: None,
-            rejection: Arc::default(),
+            rejected_parts: BTreeMap::new(),
+            rejected_imports: BTreeMap::new(),
             full: None,
             stated: None,
             counts: ImporterCounts::default(),
@@ -107,24 +113,26 @@ impl Importer {
         match event {
             SourceEvent::Snapshot(all) => {
                 self.counts.snapshots += 1;
-                (self.failure, self.rejection, self.heard_at) = (None, Arc::default(), Some(unix_ms));
-                self.full = None;
+                (self.failure, self.full, self.heard_at) = (None, None, Some(unix_ms));
+                self.rejected_parts.clear();
+                self.rejected_imports.clear();
                 self.replace(now, self.imports.keys().cloned().collect(), all);
             }
             SourceEvent::Service(name, all) => {
-                let first = ImportId { service: Arc::clone(&name), node: Arc::default(), id: Key::member() };
-                let known = self.imports.range(first..).map(|(id, _)| id).take_while(|id| id.service == name);
+                let known = ids_of(&self.imports, &name).chain(ids_of(&self.rejected_imports, &name));
                 self.replace(now, known.cloned().collect(), all);
             }
             SourceEvent::Changes { put, removed } => self.replace(now, removed.into_iter().collect(), put),
-            SourceEvent::Rejected(what) => return self.reject(what),
+            SourceEvent::Rejected(parts) => parts.into_iter().for_each(|(part, all)| self.reject_part(part, &all)),
             SourceEvent::Failed(why) => {
                 self.counts.failures += 1;
                 self.failure = Some((self.failure.as_ref().map_or(now, |(first, _)| *first), one_line(&why)));
-                return;
             }
         }
-        self.heard_at = self.heard_at.map(|_| unix_ms);
+        // While the link is down, a service changes only for reasons on this side.
+        if self.failure.is_none() {
+            self.heard_at = self.heard_at.map(|_| unix_ms);
+        }
     }
 
     /// The next inputs for the member, at most `max`. The state of the link comes after all imports, so that no member
@@ -197,8 +205,10 @@ impl Importer {
             Some(_) if failure.is_some() => SourceLink::Reconnecting,
             Some(_) => SourceLink::Live,
         };
-        let problem = failure.filter(|_| link != SourceLink::Reconnecting).map_or(&self.rejection, |(_, why)| why);
-        SourceState { source: Arc::clone(&self.source), kind: self.kind, link, problem: Arc::clone(problem) }
+        let failure = failure.filter(|_| link != SourceLink::Reconnecting).map(|(_, why)| why);
+        let rejection = self.rejected_imports.values().chain(self.rejected_parts.values()).next();
+        let problem = failure.or(rejection).cloned().unwrap_or_default();
+        SourceState { source: Arc::clone(&self.source), kind: self.kind, link, problem }
     }
 
     /// From when on the present state should be published; `None` if it is.
@@ -218,6 +228,7 @@ impl Importer {
         old.retain(|id| !new.contains_key(id));
         old.into_iter().for_each(|id| self.remove(id));
         for (id, import) in new {
+            self.rejected_imports.remove(&id);
             if self.imports.len() >= IMPORTS_MAX && !self.imports.contains_key(&id) {
                 self.note_full(now);
                 self.reject_import(
@@ -225,8 +236,8 @@ impl Importer {
                     format!("the limit is {IMPORTS_MAX} instances from a source; import fewer services"),
                 );
             } else if let Err(why) = self.put(&id, import) {
+                self.remove(id.clone());
                 self.reject_import(&id, why);
-                self.remove(id);
             }
         }
     }
@@ -236,6 +247,7 @@ impl Importer {
     }
 
     fn remove(&mut self, id: ImportId) {
+        self.rejected_imports.remove(&id);
         if self.imports.remove(&id).is_some() {
             self.waiting.insert(id, None);
         }
@@ -255,18 +267,67 @@ impl Importer {
         Ok(())
     }
 
-    fn reject_import(&mut self, ImportId { service, id, .. }: &ImportId, why: impl Display) {
-        self.reject(format!("{:.48} of {service:.48}: {why}", id.as_str()));
+    fn reject_import(&mut self, import: &ImportId, why: impl Display) {
+        self.counts.rejected += 1;
+        if self.rejected_imports.len() < IMPORTS_MAX {
+            let text = format!("left out {:.48} of {:.48}: {why}", import.id.as_str(), import.service);
+            self.rejected_imports.insert(import.clone(), one_line(&text));
+        }
     }
 
-    fn reject(&mut self, what: String) {
-        self.counts.rejected += 1;
-        self.rejection = one_line(&format!("left out {what}"));
+    fn reject_part(&mut self, part: String, entries: &[String]) {
+        self.counts.rejected += entries.len() as u64;
+        self.rejected_parts.remove(&part);
+        if let Some(first) = entries.first().filter(|_| self.rejected_parts.len() < IMPORTS_MAX) {
+            self.rejected_parts.insert(part, one_line(&format!("left out {first}")));
+        }
     }
+}
+
+/// The ids of one service in a map.
+fn ids_of<'a, T>(map: &'a BTreeMap<ImportId, T>, service: &'a Arc<str>) -> impl Iterator<Item = &'a ImportId> {
+    let first = ImportId { service: Arc::clone(service), node: Arc::default(), id: Key::member() };
+    map.range(first..).map(|(id, _)| id).take_while(move |id| id.service == *service)
 }
 
 /// The start of a text, without control characters. A source's own words may be in it.
 fn one_line(text: &str) -> Arc<str> {
     let start = text.char_indices().take_while(|(at, character)| at + character.len_utf8() <= REASON_BYTES_MAX);
     start.map(|(_, character)| if character.is_control() { ' ' } else { character }).collect::<String>().into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::Endpoint;
+
+    fn web(node: &str) -> Import {
+        Import { node: node.into(), instance: Instance::new("web", Endpoint::named("host", 1)).unwrap().with_id("a") }
+    }
+
+    #[test]
+    fn a_rejection_is_shown_while_the_source_has_its_entry() {
+        let mut importer = Importer::new("etcd".into(), SourceKind::Etcd);
+        let mut problem_after = |event| {
+            importer.handle(Time::ZERO, 0, event);
+            importer.state(Time::ZERO).problem
+        };
+        let part = |name: &str, entries: &[&str]| {
+            SourceEvent::Rejected([(name.to_owned(), entries.iter().map(|text| (*text).to_owned()).collect())].into())
+        };
+        assert!(problem_after(SourceEvent::Snapshot(vec![web("")])).starts_with("left out a of web: "));
+        assert_eq!(&*problem_after(SourceEvent::Service("web".into(), vec![web("n1")])), "");
+        assert_eq!(&*problem_after(part("x", &["x: no address"])), "left out x: no address");
+        assert_eq!(&*problem_after(part("y", &[])), "left out x: no address");
+        assert_eq!(&*problem_after(part("x", &[])), "");
+    }
+
+    #[test]
+    fn a_change_while_the_link_is_down_is_no_contact() {
+        let mut importer = Importer::new("etcd".into(), SourceKind::Etcd);
+        importer.handle(Time::ZERO, 1, SourceEvent::Snapshot(vec![web("n1")]));
+        importer.handle(Time::ZERO, 2, SourceEvent::Failed("refused".to_owned()));
+        importer.handle(Time::ZERO, 3, SourceEvent::Service("web".into(), Vec::new()));
+        assert_eq!(importer.state(Time::ZERO + STALE_AFTER).link, SourceLink::Lost { since: 1 });
+    }
 }

@@ -18,7 +18,7 @@ pub use crate::records::{Origin, SourceKind, SourceLink, SourceState, Statement}
 pub use export::{
     Export, ExportMessage, HEARTBEAT_EVERY, SILENCE_MAX, exported, has_imports, is_new_and_alone, why_unfit_to_export,
 };
-pub use importer::{IMPORTS_MAX, Importer, ImporterCounts, STALE_AFTER, SourceEvent};
+pub use importer::{IMPORTS_MAX, Importer, ImporterCounts, Rejections, STALE_AFTER, SourceEvent};
 pub use redial::Redial;
 pub use status::{ImportChanges, ImporterStatus, SourceStatus};
 

@@ -42,7 +42,7 @@ pub struct ImporterStatus {
     pub name: Arc<str>,
     /// Whether the member answers, and gets the changes of the source.
     pub is_live: bool,
-    /// Why it is not live, or which entry of the source it has last left out. Empty if there is no problem.
+    /// Why it is not live, or an entry of the source that it leaves out. Empty if there is no problem.
     pub problem: Arc<str>,
 }
 
