@@ -20,7 +20,7 @@ use super::export::{ExportedServices, why_unfit_to_export};
 use super::feed::Feed;
 use super::mirror::{Mirror, MirrorEntries, REGISTRY_ENTRIES_MAX};
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Changes, Subscription, Topic};
-use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::listing::{ListedInstance, listed, owner_answers};
 use crate::fallback::Fallback;
 use tidings::registry::Registry;
 use tidings_core::sources::Rejections;
@@ -69,6 +69,12 @@ impl OwnCluster {
 /// The instances of a service that are no imports.
 pub(super) fn registered_here(service: &Arc<Service>) -> impl Iterator<Item = ListedInstance<'_>> {
     listed(service).filter(|one| one.instance.origin.is_none())
+}
+
+/// Whether clients of the other registry should call an instance. A suspicion is only this member's own, and says
+/// nothing about their way to it.
+pub(super) fn gets_calls_elsewhere(one: &ListedInstance<'_>) -> bool {
+    one.gets_calls || (owner_answers(one) && one.instance.status.is_serving())
 }
 
 /// Another registry, over all connections to it. `E` describes an exported entry.

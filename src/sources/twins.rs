@@ -1,7 +1,8 @@
 //! Hides the imports that the cluster has already.
 //!
-//! A server that is known in two places has *twins*: instances with the same service, namespace and address. An
-//! instance of the cluster hides its imported twins. Of two sources, the first by name hides the twins in the other.
+//! A server that is known in two places has *twins*: instances with the same service, namespace, group and
+//! address. An instance of the cluster hides its imported twins. Of two sources, a live one hides the twins in a stale
+//! one, and otherwise the first by name does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use tokio::time::Instant;
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, listed};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus};
-use tidings_core::sources::{Import, SourceEvent};
+use tidings_core::sources::{Import, Origin, SourceEvent};
 use tidings_core::view::ViewReader;
 
 /// How long an import stays hidden after its twin in the cluster has ended. Sources take that long to notice the same
@@ -27,12 +28,13 @@ const EXPIRE_EVERY: Duration = Duration::from_secs(1);
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TwinKey {
     namespace: Option<Arc<str>>,
+    group: Option<Arc<str>>,
     address: Endpoint,
 }
 
 impl TwinKey {
     pub(super) fn of(instance: &Instance) -> Self {
-        Self { namespace: instance.namespace.clone(), address: instance.address.clone() }
+        Self { namespace: instance.namespace.clone(), group: instance.group.clone(), address: instance.address.clone() }
     }
 }
 
@@ -42,11 +44,12 @@ pub(super) struct TwinFilter {
     /// Finds all namespaces.
     reader: ViewReader,
     services: BTreeMap<Arc<str>, GivenService>,
+    is_link_down: bool,
 }
 
 impl TwinFilter {
     pub(super) const fn new(source: Arc<str>, reader: ViewReader) -> Self {
-        Self { source, reader, services: BTreeMap::new() }
+        Self { source, reader, services: BTreeMap::new(), is_link_down: false }
     }
 
     /// Passes on the events of a source without the twins, also while the source is away. The source must give whole
@@ -62,10 +65,10 @@ impl TwinFilter {
         let mut expiry = tokio::time::interval(EXPIRE_EVERY);
         loop {
             let events = tokio::select! {
-                Some(event) = given.recv() => vec![self.filter(event)],
+                Some(event) = given.recv() => self.filter(event),
                 changed = view.changed() => match changed.map(|_| changes.since(&mut cursor)) {
                     Ok(ChangedServices::These(names)) => self.review(names),
-                    Ok(ChangedServices::All) => self.review(self.services.keys().cloned().collect()),
+                    Ok(ChangedServices::All) => self.review_all(),
                     Err(_) => return,
                 },
                 _ = expiry.tick() => self.review(self.expiring()),
@@ -78,17 +81,23 @@ impl TwinFilter {
         }
     }
 
-    fn filter(&mut self, event: SourceEvent) -> SourceEvent {
+    fn filter(&mut self, event: SourceEvent) -> Vec<SourceEvent> {
         match event {
             SourceEvent::Snapshot(all) => {
+                self.is_link_down = false;
                 let mut by_service: BTreeMap<_, _> = self.services.keys().map(|name| (name.clone(), vec![])).collect();
                 for import in all {
                     by_service.entry(Arc::clone(&import.instance.service)).or_default().push(import);
                 }
-                SourceEvent::Snapshot(by_service.into_iter().flat_map(|(name, all)| self.set(&name, all)).collect())
+                let shown = by_service.into_iter().flat_map(|(name, all)| self.set(&name, all));
+                vec![SourceEvent::Snapshot(shown.collect())]
             }
-            SourceEvent::Service(name, all) => SourceEvent::Service(Arc::clone(&name), self.set(&name, all)),
-            other => other,
+            SourceEvent::Service(name, all) => vec![SourceEvent::Service(Arc::clone(&name), self.set(&name, all))],
+            SourceEvent::Failed(_) if !self.is_link_down => {
+                self.is_link_down = true;
+                std::iter::once(event).chain(self.review_all()).collect()
+            }
+            other => vec![other],
         }
     }
 
@@ -115,23 +124,31 @@ impl TwinFilter {
         names.into_iter().filter_map(review_one).collect()
     }
 
+    fn review_all(&mut self) -> Vec<SourceEvent> {
+        self.review(self.services.keys().cloned().collect())
+    }
+
     fn expiring(&self) -> BTreeSet<Arc<str>> {
         let expiring = self.services.iter().filter(|(_, service)| service.own_twins.values().any(Option::is_some));
         expiring.map(|(name, _)| Arc::clone(name)).collect()
     }
 
     fn twins_in_view(&self, name: &str) -> TwinsInView {
-        let mut twins = TwinsInView::default();
+        let mut twins = TwinsInView { is_link_down: self.is_link_down, ..TwinsInView::default() };
         let service = self.reader.service(name);
         for one in service.iter().flat_map(listed).filter(ListedInstance::is_accounted_for) {
             let side = match &one.instance.origin {
                 None => &mut twins.own,
-                Some(origin) if origin.source < self.source => &mut twins.imported,
+                Some(origin) if self.yields_to(origin) => &mut twins.imported,
                 Some(_) => continue,
             };
             side.note(&one.instance);
         }
         twins
+    }
+
+    fn yields_to(&self, other: &Origin) -> bool {
+        other.source != self.source && (other.stale_since.is_some(), &other.source) < (self.is_link_down, &self.source)
     }
 }
 
@@ -140,6 +157,8 @@ impl TwinFilter {
 struct TwinsInView {
     own: HidingInstances,
     imported: HidingInstances,
+    /// Then the source cannot tell of any end.
+    is_link_down: bool,
 }
 
 /// For each key, whether all instances that have it are critical.
@@ -149,6 +168,11 @@ struct HidingInstances(BTreeMap<TwinKey, bool>);
 impl HidingInstances {
     fn note(&mut self, instance: &Instance) {
         *self.0.entry(TwinKey::of(instance)).or_insert(true) &= instance.status == InstanceStatus::Critical;
+    }
+
+    /// The keys of the instances that are not critical.
+    fn sound(&self) -> impl Iterator<Item = &TwinKey> {
+        self.0.iter().filter(|(_, is_critical)| !**is_critical).map(|(key, _)| key)
     }
 
     /// A critical instance does not hide a serving one: its program may have moved, and left the registration behind.
@@ -164,7 +188,7 @@ impl HidingInstances {
 #[derive(Default)]
 struct GivenService {
     imports: Vec<Import>,
-    /// The imports that have a twin in the cluster. If it has ended, the time until which they stay hidden.
+    /// The imports that have a sound twin in the cluster. If it has ended or failed, the time until which they stay hidden.
     own_twins: BTreeMap<TwinKey, Option<Instant>>,
     hidden: BTreeSet<TwinKey>,
 }
@@ -173,10 +197,16 @@ impl GivenService {
     /// Decides which imports are hidden, and returns whether that has changed.
     fn hide(&mut self, now: Instant, twins: &TwinsInView) -> bool {
         let keys: BTreeSet<_> = self.imports.iter().map(|import| TwinKey::of(&import.instance)).collect();
-        self.own_twins.retain(|key, until| keys.contains(key) && now < *until.get_or_insert(now + TWIN_ENDS_WITHIN));
-        self.own_twins.extend(twins.own.hidden(&self.imports).into_iter().map(|key| (key, None)));
+        if twins.is_link_down {
+            self.own_twins.values_mut().for_each(|until| *until = None);
+        } else {
+            self.own_twins
+                .retain(|key, until| keys.contains(key) && now < *until.get_or_insert(now + TWIN_ENDS_WITHIN));
+        }
+        self.own_twins.extend(twins.own.sound().filter(|key| keys.contains(key)).map(|key| (key.clone(), None)));
         // A twin in another source gets no such time: it also ends when that source is switched off.
         let mut hidden = twins.imported.hidden(&self.imports);
+        hidden.extend(twins.own.hidden(&self.imports));
         hidden.extend(self.own_twins.keys().cloned());
         std::mem::replace(&mut self.hidden, hidden) != self.hidden
     }
@@ -231,6 +261,20 @@ mod tests {
     fn a_critical_instance_hides_no_serving_twin() {
         let mut service = GivenService { imports: imports([web(1), critical(2), web(3)]), ..GivenService::default() };
         assert_eq!(shown(&mut service, Instant::now(), &[critical(1), critical(2), web(3), critical(3)], &[]), [1]);
+        service.imports = imports([web(2)]);
+        assert_eq!(shown(&mut service, Instant::now(), &[critical(2)], &[]), [2]);
+    }
+
+    #[test]
+    fn an_ended_twin_stays_hidden_while_its_source_is_away() {
+        let start = Instant::now();
+        let mut service = GivenService { imports: imports([web(1)]), ..GivenService::default() };
+        assert!(shown(&mut service, start, &[web(1)], &[]).is_empty());
+        assert!(shown(&mut service, start, &[], &[]).is_empty());
+        let later = start + 2 * TWIN_ENDS_WITHIN;
+        assert!(!service.hide(later, &TwinsInView { is_link_down: true, ..TwinsInView::default() }));
+        assert!(shown(&mut service, later, &[], &[]).is_empty());
+        assert_eq!(shown(&mut service, later + TWIN_ENDS_WITHIN, &[], &[]), [1]);
     }
 
     #[test]

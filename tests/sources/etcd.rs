@@ -224,7 +224,12 @@ fn a_server_in_two_sources_is_listed_once() {
     consul.register("web", 3);
     let a = etcd.agent("a", &["--import-consul", &format!("http://{}", consul.http)]);
     a.until_ports("web", &[1, 2, 3]);
+    consul.register("web", 1);
+    consul.put("check/fail/service:web-3", &Value::Null);
+    consul.put("service/maintenance/web-1?enable=true", &Value::Null);
     consul.put("service/deregister/web-2", &Value::Null);
-    consul.put("service/deregister/web-3", &Value::Null);
-    a.until_ports("web", &[1, 2]);
+    a.until_ports("web", &[-3, -1, 2]);
+    // The source that is still there knows better.
+    consul.process.signal("KILL");
+    a.until_ports("web", &[-3, 1, 2]);
 }

@@ -26,8 +26,8 @@ pub(crate) struct KubernetesArgs {
     /// all members show one of them. The account needs the rights to list and watch endpointslices.
     ///
     /// An endpoint is passing if it is ready, draining if it terminates but still serves, and otherwise critical. Its
-    /// address has the port that the Service's label tidings/port names, or else the first by name, or 0 without any.
-    /// A pod with IPv4 and IPv6 is one instance, with the tagged address lan_ipv6.
+    /// address has the port that the Service's label tidings/port names, or else the first for TCP by name, or 0
+    /// without any. A pod with IPv4 and IPv6 is one instance, with the tagged address lan_ipv6.
     #[arg(long, env = "TIDINGS_KUBERNETES")]
     kubernetes: bool,
 

@@ -11,6 +11,7 @@ use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::json_body::{BodyError, JsonBody};
 use crate::catalog::listing::ListedInstance;
 use crate::sources::mirror::MirrorEntry;
+use crate::sources::other_registry::gets_calls_elsewhere;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::sources::Import;
 
@@ -137,7 +138,7 @@ impl ServiceToExport {
     pub(super) fn of(listed: ListedInstance<'_>) -> Self {
         // Consul has no weight of 0.
         let status = match listed.instance.status {
-            _ if !listed.gets_calls || listed.instance.weight == 0 => "critical",
+            _ if !gets_calls_elsewhere(&listed) || listed.instance.weight == 0 => "critical",
             InstanceStatus::Warning => "warning",
             _ => "passing",
         };

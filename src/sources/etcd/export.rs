@@ -19,7 +19,7 @@ use super::api::{EtcdClient, Streamed, encoded, number};
 use super::entries::{lease_of, leases_of};
 use crate::catalog::etcd_keys::KeySource;
 use crate::sources::client::SourceError;
-use crate::sources::other_registry::{ChangedNames, registered_here};
+use crate::sources::other_registry::{ChangedNames, gets_calls_elsewhere, registered_here};
 use crate::sources::twins::TwinKey;
 
 /// The most keys that are exported to etcd.
@@ -97,8 +97,8 @@ impl EtcdSource {
         let Self { registry, prefixes, .. } = self;
         let (service, registered) = (registry.own.service(name), registry.mirror().registered(name));
         let mut wanted = Keys::new();
-        for one in
-            registered_here(&service).filter(|one| one.gets_calls && !registered.contains(&TwinKey::of(&one.instance)))
+        for one in registered_here(&service)
+            .filter(|one| gets_calls_elsewhere(one) && !registered.contains(&TwinKey::of(&one.instance)))
         {
             for (key, source) in KeySource::all_of(&one.one.instance, prefixes).filter(|(key, _)| prefixes.covers(key))
             {

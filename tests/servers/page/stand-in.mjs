@@ -127,7 +127,7 @@ export class StandIn {
       return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events };
     }
     if (path.includes('/instances/')) return { schema_version: 1, history: [] };
-    if (path === '/v2/sources') return { schema_version: 1, datacenter: 'dc1', sources: [], exports: [] };
+    if (path === '/v2/sources') return { schema_version: 1, sources: [] };
     if (path === '/v2/members') return { ...base, members: this.members };
     if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.instances };
     const asked = path.match(/^\/v2\/members\/([^/]+)\/explain$/);
