@@ -34,7 +34,7 @@ INTENDED = {
     "dns: web.service.consul ANY": "ANY gets a minimal response",
     "dns: no.web.service.consul A": NO_INSTANCE,
     "dns: fab.service.consul A": NO_INSTANCE,
-    "dns: web.service.other.consul A": "Another datacenter gets NXDOMAIN",
+    "dns: web.service.other.consul A": "An unknown datacenter gets NXDOMAIN",
     "dns: ext-x2.service.consul SRV": "The SRV target on an external node is `HEX.addr`",
     "dns: -x 127.0.0.2": REVERSE,
     "dns: -x 127.0.1.1": REVERSE,
