@@ -80,6 +80,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("region-split", include_str!("../scenarios/region-split.toml")),
     ("regions", include_str!("../scenarios/regions.toml")),
     ("regions-cut", include_str!("../scenarios/regions-cut.toml")),
+    ("regions-cut-off-gateway", include_str!("../scenarios/regions-cut-off-gateway.toml")),
     ("regions-dead-gateway", include_str!("../scenarios/regions-dead-gateway.toml")),
     ("regions-failover", include_str!("../scenarios/regions-failover.toml")),
     ("regions-lossy", include_str!("../scenarios/regions-lossy.toml")),
