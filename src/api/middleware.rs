@@ -145,8 +145,9 @@ fn authorize(
     if is_read && ui::is_page(path) {
         return Ok(());
     }
+    let is_export = api.is_some_and(|api| api.style == Style::Peer);
     if tokens.is_for_export(token) && tokens.scope(token).is_none() {
-        return match api.is_some_and(|api| api.style == Style::Peer) {
+        return match is_export {
             true => Ok(()),
             false => Err(ErrorResponse::new(StatusCode::FORBIDDEN, "this token opens only the export")),
         };
@@ -157,6 +158,10 @@ fn authorize(
         Some(scope) => {
             let text = format!("this needs a token with the scope {needed}; yours has {scope}");
             Err(ErrorResponse::new(StatusCode::FORBIDDEN, text))
+        }
+        None if is_export && token.is_none_or(str::is_empty) => {
+            let text = "this needs a token with the scope export; give it with --peer-token-file";
+            Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, text))
         }
         None if token.is_none_or(str::is_empty) => {
             Err(ErrorResponse::new(StatusCode::UNAUTHORIZED, format!("this needs a token with the scope {needed}")))

@@ -55,6 +55,17 @@ impl SourceError {
         self.status
     }
 
+    /// etcd and Kubernetes give their reason in JSON, and the others as text.
+    fn refusal(status: StatusCode, body: &[u8]) -> Self {
+        let json = serde_json::from_slice::<serde_json::Value>(body).unwrap_or_default();
+        let body = String::from_utf8_lossy(body);
+        let reason = match json["message"].as_str().unwrap_or(body.trim()) {
+            "" if status == StatusCode::NOT_FOUND => "is this the right port?",
+            reason => reason,
+        };
+        Self { text: format!("status {}: {reason:.REASON_CHARS_MAX$}", status.as_u16()), status: Some(status) }
+    }
+
     fn silence(within: Duration) -> Self {
         Self::new(format!("no answer within {within:?}"))
     }
@@ -220,8 +231,7 @@ impl SourceClient {
         }
         // The status says enough if there is no text.
         let _ = response.read_more(within.min(BODY_SILENCE_MAX)).await;
-        let reason: String = String::from_utf8_lossy(&response.unread).trim().chars().take(REASON_CHARS_MAX).collect();
-        Err(SourceError { text: format!("status {}: {reason}", head.status.as_u16()), status: Some(head.status) })
+        Err(SourceError::refusal(head.status, &response.unread))
     }
 
     async fn exchange(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SourceError> {
@@ -230,7 +240,7 @@ impl SourceClient {
         let Some(tls) = self.tls.clone().transpose()? else { return exchange_over(stream, request).await };
         let name = ServerName::try_from(self.url.bare_host().to_owned()).map_err(SourceError::new)?;
         let stream = tokio_rustls::TlsConnector::from(tls).connect(name, stream).await;
-        exchange_over(stream.map_err(|error| SourceError::new(format!("no TLS: {error}")))?, request).await
+        exchange_over(stream.map_err(no_tls)?, request).await
     }
 }
 
@@ -244,7 +254,21 @@ async fn exchange_over(
     sender.send_request(request).await.map_err(broken)
 }
 
+fn no_tls(error: std::io::Error) -> SourceError {
+    let advice = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer)) => {
+            "; give its authority with the source's flag that ends in -ca"
+        }
+        Some(rustls::Error::InvalidMessage(_)) => "; does it serve plain HTTP?",
+        _ => "",
+    };
+    SourceError::new(format!("no TLS: {error}{advice}"))
+}
+
 fn broken(error: hyper::Error) -> SourceError {
+    if error.is_parse() {
+        return SourceError::new("the answer is not HTTP; does it need https://?");
+    }
     let cause = std::error::Error::source(&error).map_or_else(|| error.to_string(), ToString::to_string);
     SourceError::new(format!("the connection broke: {cause}"))
 }

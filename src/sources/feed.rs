@@ -147,7 +147,10 @@ impl ProblemLog {
     fn note(&mut self, now: Time, SourceState { source, link, problem, .. }: &SourceState) {
         let is_live = matches!(link, SourceLink::Live | SourceLink::Reconnecting);
         let is_repeated = |(at, was_live, logged): &(Time, bool, Arc<str>)| {
-            *was_live == is_live && (now.since(*at) < LOG_PROBLEM_EVERY || (is_live && logged == problem))
+            let names_more_addresses = problem.len() > logged.len() && problem.starts_with(&**logged);
+            *was_live == is_live
+                && !names_more_addresses
+                && (now.since(*at) < LOG_PROBLEM_EVERY || (is_live && logged == problem))
         };
         if problem.is_empty() {
             if self.0.take_if(|(_, was_live, _)| is_live && !*was_live).is_some() {

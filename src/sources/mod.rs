@@ -106,6 +106,10 @@ impl Sources {
             tasks.import("consul", SourceKind::Consul, access, source)?;
         }
         if let Some(EtcdConfig { access, user, prefixes, exported }) = config.etcd {
+            if !exported.is_empty() && prefixes.rules().iter().all(|rule| rule.format.is_none()) {
+                tracing::warn!(target: SOURCES_LOG,
+                    "etcd gets only the keys that clients have put; for other instances, add format= to a prefix");
+            }
             let registry = tasks.other_registry("etcd", &config.cluster, exported)?;
             tasks.import("etcd", SourceKind::Etcd, access, EtcdSource { registry, user, prefixes })?;
         }

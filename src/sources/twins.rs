@@ -188,7 +188,7 @@ impl HidingInstances {
 #[derive(Default)]
 struct GivenService {
     imports: Vec<Import>,
-    /// The imports that have a sound twin in the cluster. If it has ended or failed, the time until which they stay hidden.
+    /// The imports that have a sound twin in the cluster. If it has ended or failed, until when they stay hidden.
     own_twins: BTreeMap<TwinKey, Option<Instant>>,
     hidden: BTreeSet<TwinKey>,
 }

@@ -234,12 +234,16 @@ fn a_gateway_imports_over_https_and_says_why_while_it_cannot() {
     let (_us, https) = Process::agent("us-1", &[&of_us[..], &protection].concat());
     let closed = port::reserve();
     let url = format!("https://localhost:{}", https.rsplit_once(':').unwrap().1);
-    let peers = format!("us={url},asia={url},mars=http://{}", closed.addr);
+    let peers = format!("us={url},asia={url},mars=http://{0},venus={url},http://{0}", closed.addr);
     let files = format!("us={token},asia={token}");
     let flags = ["--peer", &peers, "--peer-token-file", &files, "--peer-ca", &certificate, "--failover", "us,moon"];
     let (_eu, http) = Process::agent("eu-1", &flags);
     let run = |words: &[&str]| output(&mut tidings_at(&http, words));
     blocking::eventually("the wrong token is reported", || run(&["doctor"]).1.contains("status 401"));
+    blocking::eventually("both gateways are named", || {
+        let names_both = |line: &str| line.contains("the scope export") && line.contains("refused");
+        run(&["sources"]).1.lines().any(names_both)
+    });
     let (code, _, error) = run(&["get", "web", "--dc", "us"]);
     assert!(code == Some(1) && error.contains("have not reached it yet"), "{error}");
 
@@ -271,6 +275,8 @@ fn wrong_settings_of_regions_name_the_value_and_what_to_do() {
     for (flags, expected) in [
         ("--peer us=http://10.0.0.1:8500", "works only on loopback; use https://"),
         ("--peer https://a:1", "names no region; write REGION=https://a:1"),
+        ("--peer us", "write REGION=URL"),
+        ("--http 127.0.0.1:0 --export web --datacenter e.u", "no peer could name this --datacenter"),
         ("--peer dc1=https://a:1", "own --datacenter"),
         ("--peer u.s=https://a:1", "letters, digits, - and _, not \"u.s\""),
         ("--peer-token-file us=token", "names us, but no --peer does"),

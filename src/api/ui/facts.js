@@ -108,7 +108,9 @@ export function headline(now) {
   const away = now.members.filter((member) => member.word === 'restarting').map((member) => member.name);
   const restarting = away.length > 0 ? `; ${list(away)} ${are(away.length)} restarting` : '';
   const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
-  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}${restarting}.`;
+  const stale = known.sources.filter((source) => source.state === 'stale').map((source) => source.name);
+  const imports = stale.length > 0 ? ` Imports from ${list(stale)} ${are(2)} stale.` : '';
+  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}${restarting}.${imports}`;
 }
 
 export const serviceWord = (service) =>

@@ -66,6 +66,9 @@ impl RegionArgs {
         let mut plan = SourcesConfig::default();
         plan.datacenter = (datacenter != DATACENTER_DEFAULT).then(|| datacenter.into());
         plan.peers = self.peers(datacenter)?;
+        if !self.export.is_empty() {
+            parse_region(datacenter).map_err(|why| usage(format!("no peer could name this --datacenter: {why}")))?;
+        }
         for (region, file) in &self.peer_token_file {
             let Some(peer) = plan.peers.iter_mut().find(|peer| peer.name == *region) else {
                 return Err(usage(format!("--peer-token-file names {region}, but no --peer does")));
@@ -112,7 +115,7 @@ fn usage(text: String) -> CliFailure {
 
 fn parse_peer(text: &str) -> Result<PeerAddress, String> {
     let (region, url) = text.split_once('=').map_or((None, text), |(region, url)| (Some(region), url));
-    let url: SourceUrl = url.parse()?;
+    let url: SourceUrl = url.parse().map_err(|why| format!("{why}; write REGION=URL"))?;
     if !url.is_private() {
         return Err(format!("{url} is plain HTTP, which works only on loopback; use https://"));
     }

@@ -100,7 +100,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     }
     args.regions.failover_order(args.http.datacenter()).map_err(blame(shown, &["failover"]))?;
     let sources = args.regions.plan(args.http.datacenter());
-    let mut sources = sources.map_err(blame(shown, &["peer", "peer_token_file", "peer_ca"]))?;
+    let mut sources = sources.map_err(blame(shown, &["peer", "peer_token_file", "peer_ca", "datacenter"]))?;
     let (others, is_insecure) = (&args.other_registries, args.keys.is_insecure());
     sources.cluster = args.cluster.as_str().into();
     sources.consul = others.consul(is_insecure).map_err(blame(shown, &["import_consul", "export_consul"]))?;

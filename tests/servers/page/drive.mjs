@@ -244,6 +244,13 @@ async function aThousand(browser) {
   figures['a burst of 2,018 events is shown after, ms'] = Math.round(performance.now() - began);
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);
 
+  const importers = [{ member: 'gate-1', live: false, problem: HOSTILE }];
+  standIn.sources = [{ name: 'us', kind: 'region', state: 'stale', stale_ms: 9000, instances: 2, importers }];
+  await page.waitForFunction(() => document.getElementById('headline').textContent.endsWith(' Imports from us are stale.'));
+  const source = await page.textContent('#source-list');
+  check(source.includes('stale for 9 s: 2 instances') && source.includes(HOSTILE), `a stale source is shown with its problem, as text: ${source}`);
+  standIn.sources = [];
+
   // The member is cut off from all others, and returns. Then the agent freezes, with every connection open.
   standIn.isolated = true;
   standIn.say('isolated', {});

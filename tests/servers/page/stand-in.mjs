@@ -79,6 +79,7 @@ export class StandIn {
     this.partition = null;
     this.isolated = false;
     this.isFrozen = false;
+    this.sources = [];
     this.streams = new Set();
     this.asked = [];
     this.server = http.createServer((request, response) => this.answer(request, response));
@@ -127,7 +128,7 @@ export class StandIn {
       return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events };
     }
     if (path.includes('/instances/')) return { schema_version: 1, history: [] };
-    if (path === '/v2/sources') return { schema_version: 1, sources: [] };
+    if (path === '/v2/sources') return { schema_version: 1, sources: this.sources };
     if (path === '/v2/members') return { ...base, members: this.members };
     if (path === '/v2/view') return { ...base, fingerprint: '0000000000000000', members: this.members, instances: this.instances };
     const asked = path.match(/^\/v2\/members\/([^/]+)\/explain$/);
