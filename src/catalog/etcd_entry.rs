@@ -4,7 +4,9 @@ use std::borrow::Cow;
 
 use super::etcd_layout::KeyParts;
 use super::stored_value;
-use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::records::Instance;
+#[cfg(feature = "etcd")]
+use tidings_core::records::InstanceStatus;
 
 /// Maximum size of a value, in bytes.
 const ETCD_VALUE_BYTES_MAX: usize = 15 * 1024;

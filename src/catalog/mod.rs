@@ -18,6 +18,7 @@ pub(crate) mod consul_instance;
 pub(crate) mod consul_original;
 #[cfg_attr(not(all(feature = "zookeeper", feature = "nacos")), allow(dead_code, reason = "those APIs use most of it"))]
 pub(crate) mod dubbo;
+#[cfg_attr(not(feature = "etcd"), allow(unreachable_pub, reason = "that API makes it public"))]
 pub(crate) mod etcd_entry;
 pub(crate) mod etcd_keys;
 mod etcd_layout;

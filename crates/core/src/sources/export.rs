@@ -106,10 +106,18 @@ pub fn why_unfit_to_export(reader: &ViewReader) -> Option<&'static str> {
         Some("the agent has not joined its cluster")
     } else if reader.is_isolated() {
         Some("the agent is cut off from its cluster")
+    } else if reader.partition().is_some() && misses_most_members(reader) {
+        Some("the agent is on the smaller side of a partition")
     } else {
-        let split = reader.partition().filter(|split| split.unreachable > split.reachable);
-        split.map(|_| "the agent is on the smaller side of a partition")
+        None
     }
+}
+
+/// The numbers in a reported partition would not do: they are renewed only when they have doubled.
+fn misses_most_members(reader: &ViewReader) -> bool {
+    let members = reader.members();
+    let count = |states: &[MemberState]| members.iter().filter(|member| states.contains(&member.state)).count();
+    count(&[MemberState::Suspect, MemberState::Unreachable]) > count(&[MemberState::Reachable])
 }
 
 /// Whether a gateway may be the first member of its cluster after a restart, which the others have yet to find. A peer

@@ -212,6 +212,9 @@ impl World {
     fn send_heartbeat(&mut self, connection: TcpConnectionId) {
         let Some(running) = self.gateways.exports.get(&connection) else { return };
         if running.heartbeat_at <= self.net.now {
+            if self.node(connection.server).is_some() && self.exporting_reader(connection.server).is_none() {
+                return self.close_exports(connection.server);
+            }
             self.send_messages(connection, vec![ExportMessage::default()]);
         }
         let wait = self.gateways.exports[&connection].heartbeat_at.since(self.net.now);
