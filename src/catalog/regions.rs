@@ -45,7 +45,7 @@ pub(crate) fn region_of(one: &ServiceInstance) -> Option<&Arc<str>> {
 }
 
 /// The service in each region that can get its calls: first where failover sends them now, and then in the order.
-#[cfg(feature = "xds")]
+#[cfg_attr(not(feature = "xds"), allow(dead_code, reason = "only that API has priorities"))]
 pub(crate) fn by_priority(reader: &ViewReader, scope: &LookupScope, name: &str) -> Vec<Arc<Service>> {
     let abroad = reader.failover_order().iter().cloned().map(LookupRegion::Named);
     let regions = [LookupRegion::Failover, LookupRegion::Home].into_iter().chain(abroad);

@@ -22,7 +22,7 @@ use crate::sources::twins::TwinKey;
 use tidings::net::driver::unix_ms;
 use tidings_core::records::InstanceStatus;
 
-/// The most instances that are exported to Consul. Each takes a request in every [`RENEW_EVERY`].
+/// The most instances that are exported to Consul. Each takes a request every ten seconds.
 pub const CONSUL_EXPORTS_MAX: usize = 1_000;
 
 /// The service under which the exporters register themselves. Its tags are the services that they export.
