@@ -13,7 +13,7 @@ use crate::cli::exit::{CliFailure, Exit};
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Regions")]
 pub(crate) struct RegionArgs {
-    /// Import another region from its gateways, such as us=https://gate-1.us:8500,https://gate-2.us:8500; repeatable
+    /// Import another region from its gateways, such as us=https://us-gate-1:8500,https://us-gate-2:8500; repeatable
     ///
     /// Each region is a cluster of its own, named by its --datacenter. Give this to two agents of each region.
     /// Lookups stay local unless they ask for a region or for failover. http:// works only on loopback.
