@@ -290,6 +290,8 @@ unset TIDINGS_HTTP_ADDR
 {
 $(block from-consul 'Do you use only services?' | sed 's/timeout 60/timeout 3/') || true
 } | grep agent/services
+tidings keygen --output cluster.key
+$(block three-machines 'Make a key' 2)
 $(settings from-consul "1. Start an agent beside Consul's")
 $(block from-consul "1. Start an agent beside Consul's" 2)
 until_true 'tidings get web | grep passing && tidings get db | grep passing'
