@@ -248,7 +248,7 @@ async function aThousand(browser) {
   standIn.sources = [{ name: 'us', kind: 'region', state: 'stale', stale_ms: 9000, instances: 2, importers }];
   await page.waitForFunction(() => document.getElementById('headline').textContent.endsWith(' Imports from us are stale.'));
   const source = await page.textContent('#source-list');
-  check(source.includes('stale for 9 s: 2 instances') && source.includes(HOSTILE), `a stale source is shown with its problem, as text: ${source}`);
+  check(source.includes('stale for 9.0 s: 2 instances') && source.includes(HOSTILE), `a stale source is shown with its problem, as text: ${source}`);
   standIn.sources = [];
 
   // The member is cut off from all others, and returns. Then the agent freezes, with every connection open.
