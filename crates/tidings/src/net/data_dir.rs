@@ -90,7 +90,7 @@ enum MemberFileEntry {
 #[derive(Debug)]
 pub struct DataDir {
     path: PathBuf,
-    lock: Option<File>,
+    lock: Option<DirLock>,
     id: NodeId,
     epoch: Epoch,
     lost: u64,
@@ -187,7 +187,18 @@ fn make_private(path: &Path) -> io::Result<()> {
     builder.recursive(true).create(path)
 }
 
-pub(super) fn lock(dir: &Path) -> Result<File, DataDirError> {
+/// The lock of a data directory.
+#[derive(Debug)]
+pub(super) struct DirLock(File);
+
+impl Drop for DirLock {
+    fn drop(&mut self) {
+        // Closing the file is not enough: a child process that is just being started has a copy of it.
+        let _ = fs4::FileExt::unlock(&self.0);
+    }
+}
+
+pub(super) fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
     let path = dir.join(LOCK);
     // Any user that can read the lock file can lock it, and so prevent this member from starting.
     restrict(&path);
@@ -196,7 +207,7 @@ pub(super) fn lock(dir: &Path) -> Result<File, DataDirError> {
     let file = file.or_else(|error| File::open(&path).or_else(|_| File::open(dir)).map_err(|_| error));
     let file = file.map_err(io_error("open", &path))?;
     match fs4::FileExt::try_lock(&file) {
-        Ok(()) => Ok(file),
+        Ok(()) => Ok(DirLock(file)),
         Err(TryLockError::WouldBlock) => Err(DataDirError::InUse { path: dir.to_owned() }),
         Err(TryLockError::Error(error)) => Err(io_error("lock", &path)(error)),
     }
@@ -280,6 +291,7 @@ mod tests {
         let dir = temporary();
         let (mut first, _) = open(&dir, FRESH, NOW);
         assert!(matches!(DataDir::open(dir.path(), OTHER, NOW), Err(DataDirError::InUse { .. })));
+        let _copy_in_a_child_process = first.lock.as_ref().unwrap().0.try_clone().unwrap();
         first.close();
         assert_eq!(open(&dir, OTHER, NOW).1.id, FRESH);
     }
