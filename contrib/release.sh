@@ -90,8 +90,8 @@ Section: net
 Priority: optional
 Description: service registry with no central server
  Every process is a member of the cluster. Members tell each other which
- services they offer. The end of a process is known to all within some 20 ms,
- and the silence of a whole host after about 0.3 s.
+ services they offer, notice when one of them fails, and answer each lookup
+ from their own memory.
  .
  The simulator tidings-sim runs a whole cluster in simulated time, to try
  settings and faults.
