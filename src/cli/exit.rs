@@ -19,7 +19,7 @@ Exit codes:
   7  refused, because
      - another live member of the cluster has the same name,
      - there is no cluster key and the address is not a loopback address,
-     - other users can read the key file, or
+     - other users can read the key file or the token file, or
      - the agent does not allow the request: the token is missing or has too
        few rights, or the request conflicts with the current state
   8  forced: the timeout ended a drain before it was complete

@@ -296,7 +296,7 @@ fn requests_for_indirect_probes_above_the_limit_are_counted() {
     assert!(bench.detector.queue_lengths().0 <= AWAITED_MAX);
 }
 
-/// Found by the fuzzer with seed 1617: a member that knew only slow links never got the reports of its helpers.
+/// A member that knows only slow links must still get the reports of its helpers.
 #[test]
 fn a_helper_reports_even_if_the_requester_has_long_timeouts() {
     let mut bench = DetectorBench::new(20);

@@ -163,8 +163,8 @@ impl ViewReader {
     }
 
     /// Like [`lookup`](Self::lookup), but lends the service to `read`, and so leaves its reference count alone. One
-    /// thread gains nothing by this (both take about 45 ns, see `benches/lookup.rs`). But many threads that look up the
-    /// same service all the time do not compete for that count.
+    /// thread gains nothing by this. But many threads that look up the same service all the time do not compete for
+    /// that count.
     ///
     /// `read` should be short: while it runs, an older snapshot may stay in memory.
     ///

@@ -70,7 +70,7 @@ pub const WIRE_OLDEST: u8 = 1;
 /// The newest wire version that this program reads. Only messages to members that have announced that they read this
 /// version are written in it. So members can be upgraded and downgraded one by one.
 pub const WIRE_NEWEST: u8 = 2;
-/// The first wire version that has foca's messages. In all else it equals version 1.
+/// The first wire version that has foca's messages.
 pub(crate) const WIRE_WITH_SWIM: u8 = 2;
 
 /// Why bytes could not be decoded, or a value could not be encoded.

@@ -45,7 +45,7 @@ pub struct CauseJson {
     /// The name of the member from which the history comes.
     #[serde(default)]
     pub told_by: String,
-    /// Why the member that has the details did not tell them.
+    /// Why the member that has the details returned none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing: Option<String>,
     /// The recent history of the member; for an instance of a reachable member, its failed checks. The oldest entry

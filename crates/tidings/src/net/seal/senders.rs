@@ -35,7 +35,7 @@ impl Senders {
         self.sessions.get_mut(&start.id).map(|session| &mut **session).filter(|session| session.start == *start)
     }
 
-    /// The newest counter of a start that has no session.
+    /// The highest counter seen from one run of a process that has no session.
     pub(super) fn newest(&self, start: &MemberStart) -> Option<u64> {
         self.sessionless.newest(start.nonce)
     }

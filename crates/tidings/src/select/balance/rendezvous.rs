@@ -10,7 +10,7 @@ use crate::select::hash::bid;
 /// key. If a candidate goes, only its own keys move. If it restarts, no key moves. A call without a key gets a random
 /// candidate, by weight.
 ///
-/// Each choice reads every candidate, which takes some 10 ns for each.
+/// Each choice reads every candidate, so its time grows with their number.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Rendezvous {
     bound: Option<f64>,
