@@ -639,13 +639,13 @@ async fn docs_and_metrics_page_list_the_same_families() {
     };
     let kinds = told("TYPE");
     let row = |(name, help): (&String, &String)| {
-        let kind = kinds[name].as_str();
-        let ending = match kind {
-            "counter" => "_total",
-            "info" => "_info",
-            _ => "",
+        let series = match kinds[name].as_str() {
+            "counter" => format!("`{name}_total`"),
+            "info" => format!("`{name}_info`"),
+            "gauge" if !name.ends_with("_total") && !name.ends_with("_info") => format!("`{name}`"),
+            kind => format!("`{name}`, a {kind}"),
         };
-        format!("| `{name}{ending}` | {kind} | {help} |")
+        format!("| {series} | {help} |")
     };
     let shown: std::collections::BTreeSet<String> =
         told("HELP").iter().filter(|(_, help)| !help.starts_with("Deprecated: ")).map(row).collect();
