@@ -136,8 +136,11 @@ class Agent:
         threads = Path(f"/proc/{self.process.pid}/task").glob("*/schedstat")
         return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e9
 
+    def memory_bytes(self, kind: str) -> int:
+        return int(found(rf"{kind}:\s+(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())) * 1024
+
     def heap_bytes(self) -> int:
-        return int(found(r"RssAnon:\s+(\d+)", Path(f"/proc/{self.process.pid}/status").read_text())) * 1024
+        return self.memory_bytes("RssAnon")
 
 
 def found(pattern: str, text: str) -> float:
@@ -232,6 +235,7 @@ def measure_size(program: str, arguments: argparse.Namespace) -> Figures:
             return f"{(reader.heap_bytes() - empty.heap_bytes()) // total:,}"
 
         wait_for_quiet()
+        figures["resident memory of an agent without instances"] = f"{empty.memory_bytes('VmRSS') / 1e6:.0f} MB"
         read_services(reader, min(SERVICES_READ, services))
         figures[f"bytes of memory for each instance, {SERVICES_READ} services read"] = memory()
         if sum(service["instances"] for service in ask(reader.number, "/v2/services")["services"]) != total:

@@ -2,7 +2,7 @@
 """Measures blocking queries: how soon they hear of a change, and what many of them cost.
 
     benches/waiting.py delay TIDINGS CONSUL   16 agents of each: from a registration, and from a kill, to the answer
-    benches/waiting.py load TIDINGS OTHER     two builds of tidings: 5,000 waiting clients, 200 changes a second
+    benches/waiting.py load TIDINGS [OTHER]   one or two builds: 5,000 waiting clients, 200 changes a second
 
 Needs Linux, ip (iproute2), and the right to make a network namespace, in which everything runs. Each takes four
 minutes. docs/performance.md has the results.
@@ -218,29 +218,33 @@ def load(program: str, service_count: int) -> tuple[float, float]:
         return used / LOAD_S, answers / LOAD_S
 
 
-def compare_load(ours: str, other: str) -> None:
+def compare_load(programs: list[str]) -> None:
     resource.setrlimit(resource.RLIMIT_NOFILE, (2 * CLIENTS, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-    print("| services | share of a core | of the other build | answers a second | of the other build |")
-    print("|---|---|---|---|---|")
+    print("| services |" + "".join(f" share of a core, {program} | answers a second |" for program in programs))
+    print("|---" * (1 + 2 * len(programs)) + "|")
     for count in SERVICE_COUNTS:
-        pairs = [(load(ours, count), load(other, count)) for _ in range(LOAD_RUNS)]
-        shares = [f"{statistics.median(pair[side][0] for pair in pairs):.1%}" for side in (0, 1)]
-        answers = [f"{statistics.median(pair[side][1] for pair in pairs):,.0f}" for side in (0, 1)]
-        print(f"| {count:,} | {' | '.join(shares + answers)} |", flush=True)
+        rounds = [[load(program, count) for program in programs] for _ in range(LOAD_RUNS)]
+        medians = (map(statistics.median, zip(*runs)) for runs in zip(*rounds))
+        cells = "".join(f" {share:.1%} | {answers:,.0f} |" for share, answers in medians)
+        print(f"| {count:,} |{cells}", flush=True)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("what", choices=["delay", "load"])
     parser.add_argument("tidings")
-    parser.add_argument("other")
+    parser.add_argument("other", nargs="?")
     arguments = parser.parse_args()
+    if arguments.what == "delay" and not arguments.other:
+        parser.error("delay needs Consul as the other program")
     if "WAITING_ISOLATED" not in os.environ:
         unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
         os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "WAITING_ISOLATED": "1"})
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    compare = compare_delays if arguments.what == "delay" else compare_load
-    compare(arguments.tidings, arguments.other)
+    if arguments.what == "delay":
+        compare_delays(arguments.tidings, arguments.other)
+    else:
+        compare_load([program for program in (arguments.tidings, arguments.other) if program])
 
 
 if __name__ == "__main__":
