@@ -8,7 +8,7 @@ the answers to the clients. The template is the one for nginx.
 The data directories are below TMPDIR, which should be on a disk.
 
 Needs Linux, ip (iproute2), Go with Debian's golang-etcd-server-dev, and the right to make a network namespace, in which
-everything runs. docs/performance.md has the results.
+everything runs. docs/reference/performance.md has the results.
 """
 
 import argparse

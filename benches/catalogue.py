@@ -6,7 +6,7 @@
     benches/catalogue.py queries TIDINGS ... --consul CONSUL   health queries and DNS answers a second
 
 Needs Linux, ip (iproute2), and the right to make a network namespace, in which everything runs. `queries` also needs
-wrk and dnsperf. docs/performance.md has the results.
+wrk and dnsperf. docs/reference/performance.md has the results.
 """
 
 import argparse

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the simulator's scenarios that docs/performance.md shows, and rewrites its tables.
+"""Runs the simulator's scenarios that docs/reference/performance.md shows, and rewrites its tables.
 
 The figures of every seed go to benches/simulated.json. Rows that are not run keep their stored figures. The exit code
 is 1 if a run of tidings failed a check, and 2 if a run gave no result.
@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import NoReturn, TypedDict
 
 ROOT = Path(__file__).resolve().parent.parent
-PAGE = ROOT / "docs/performance.md"
+PAGE = ROOT / "docs/reference/performance.md"
 RESULTS = ROOT / "benches/simulated.json"
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the benchmarks that do not write their own table, and writes their tables into docs/performance.md.
+"""Runs the benchmarks that do not write their own table, and writes their tables into docs/reference/performance.md.
 
     benches/tables.py NAME ...           runs the commands of these tables, one after another
     benches/tables.py --kept NAME ...    writes them from the output of the last run, which stays in target/tables

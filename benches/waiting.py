@@ -5,7 +5,7 @@
     benches/waiting.py load TIDINGS [OTHER]   one or two builds: 5,000 waiting clients, 200 changes a second
 
 Needs Linux, ip (iproute2), and the right to make a network namespace, in which everything runs. Each takes four
-minutes. docs/performance.md has the results.
+minutes. docs/reference/performance.md has the results.
 """
 
 import argparse

@@ -1,5 +1,5 @@
 # Envoy as a proxy for all services: `curl -H 'Host: web' 127.0.0.1:10000` calls an instance of web.
-# Needs an agent with --http 127.0.0.1:8500 --xds. See docs/xds.md.
+# Needs an agent with --http 127.0.0.1:8500 --xds. See docs/interfaces/xds.md.
 node: { id: envoy, cluster: envoy }
 dynamic_resources:
   ads_config:

@@ -98,10 +98,14 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
             shown.insert(file.name.clone());
         }
     }
-    assert!(shown.contains("README.md") && shown.contains("docs/library.md"), "only {shown:?} show examples");
+    assert!(
+        shown.contains("README.md") && shown.contains("docs/interfaces/library.md"),
+        "only {shown:?} show examples"
+    );
 }
 
-/// rustdoc compiles `docs/library.md`, and refuses a link to an item that does not exist. So a name must be a link.
+/// rustdoc compiles `docs/interfaces/library.md`, and refuses a link to an item that does not exist. So a name must be
+/// a link.
 #[test]
 fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
     let is_rust = |code: &str| {
@@ -123,7 +127,7 @@ fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
         }
     }
     assert!(links > 30, "found only {links} links: this test looks in the wrong place");
-    none("every Rust name in docs/library.md is a link", breaches);
+    none("every Rust name in docs/interfaces/library.md is a link", breaches);
 }
 
 /// A command of a code block, with all its lines.

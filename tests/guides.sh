@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of README.md, docs/guides/, docs/install.md and docs/from-consul.md as they are written there. Four
+# Runs the commands of README.md, docs/guides/, docs/operations/install.md and docs/guides/from-consul.md as they are written there. Four
 # machines boot systemd, each with its own network and a copy of this system's files that is dropped at the end. Podman
 # runs the containers. tests/kubernetes.sh tests what the guide for Kubernetes uses.
 #
@@ -63,7 +63,7 @@ cd "$root"
 
 # --- the guides --------------------------------------------------------------------------------------------------
 
-readonly GUIDES=("$root"/{README,docs/install,docs/from-consul,docs/guides/*}.md)
+readonly GUIDES=("$root"/{README,docs/operations/install,docs/guides/*}.md)
 
 # block GUIDE HEADING [N]: prints the N-th code block below a heading, by default the first.
 block() {

@@ -25,7 +25,7 @@ check() {
 }
 
 command="$(grep -m 1 '^cargo install ' README.md)" || failed "README.md has no install command"
-grep -qxF "$command" docs/install.md || failed "docs/install.md has another command than: $command"
+grep -qxF "$command" docs/operations/install.md || failed "docs/operations/install.md has another command than: $command"
 CARGO_INSTALL_ROOT="$root" sh -c "$command"
 check tidings 35 demo
 check tidings-sim 15 run single-crash

@@ -292,7 +292,7 @@ fn limits_in_the_docs_are_those_of_the_code() {
         }
     }
     assert!(compared > 10, "only {compared} limits were compared: they are not where this test looks");
-    none("docs/limits.md gives the limits of the code", breaches);
+    none("docs/reference/limits.md gives the limits of the code", breaches);
 }
 
 #[test]
@@ -316,10 +316,10 @@ fn every_markdown_file_has_one_title() {
     none("every Markdown file has one title", breaches);
 }
 
-/// Compares with `docs/metrics.md` only. A test in `tests/http.rs` compares that file with `/metrics`.
+/// Compares with `docs/reference/metrics.md` only. A test in `tests/http.rs` compares that file with `/metrics`.
 #[test]
 fn alerts_and_the_dashboard_use_documented_metrics() {
-    let docs = fs::read_to_string(root().join("docs/metrics.md")).expect("it is there");
+    let docs = fs::read_to_string(root().join("docs/reference/metrics.md")).expect("it is there");
     let known: Vec<&str> = docs.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next()).collect();
     let ours = ["tidings_", "service_", "health_checks_", "load_balancer_"];
     let labels = ["service_name", "service_namespace", "service_group"];
@@ -331,13 +331,13 @@ fn alerts_and_the_dashboard_use_documented_metrics() {
                 let name = ["_bucket", "_sum", "_count"].iter().find_map(|end| word.strip_suffix(end)).unwrap_or(word);
                 asked += 1;
                 if !known.contains(&name) {
-                    breaches.push(file.breach(number, format!("docs/metrics.md does not list {name}")));
+                    breaches.push(file.breach(number, format!("docs/reference/metrics.md does not list {name}")));
                 }
             }
         }
     }
     assert!(asked > 50, "found only {asked} metrics: this test looks in the wrong place");
-    none("alerts and the dashboard use only metrics of docs/metrics.md", breaches);
+    none("alerts and the dashboard use only metrics of docs/reference/metrics.md", breaches);
 }
 
 #[test]

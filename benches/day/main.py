@@ -21,7 +21,7 @@ from tally import Tally, Timeline
 from tidings_fleet import TidingsFleet
 
 SYSTEMS = ["tidings", "consul"]
-PAGE = Path(__file__).parents[2] / "docs/performance.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/performance.md"
 WARM_UP_S = 5
 # A call counts for the event in which it starts. So an event begins before its first step, and ends after its last.
 LEAD_IN_S = 0.2
@@ -56,7 +56,7 @@ def parse_arguments() -> argparse.Namespace:
     for name in ("tidings", "caller", "consul", "logs"):
         parser.add_argument(name, type=absolute, help=argparse.SUPPRESS)
     parser.add_argument("--only", choices=SYSTEMS, help="play one day; the other is that of the last run")
-    parser.add_argument("--write", action="store_true", help="also put the table into docs/performance.md")
+    parser.add_argument("--write", action="store_true", help="also put the table into docs/reference/performance.md")
     return parser.parse_args()
 
 

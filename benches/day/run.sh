@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Plays a day of production against tidings and against Consul; docs/performance.md has the method.
+# Plays a day of production against tidings and against Consul; docs/reference/performance.md has the method.
 #
 #   benches/day/run.sh [--write] [--only tidings|consul]
 #

@@ -1,4 +1,4 @@
-"""Turns results.json into the table of docs/performance.md and into results.svg."""
+"""Turns results.json into the table of docs/reference/performance.md and into results.svg."""
 
 import json
 import math
@@ -114,7 +114,7 @@ def picture():
     yield "</svg>\n"
 
 
-page = Path(__file__).resolve().parents[2] / "docs/performance.md"
+page = Path(__file__).resolve().parents[2] / "docs/reference/performance.md"
 page.write_text(re.sub(r"(?s)(?<=<!-- peers -->).*(?=<!-- end of peers -->)", f"\n{table()}\n\n", page.read_text()))
 Path("results.svg").write_text("\n".join(picture()))
 print(table())

@@ -14,7 +14,7 @@ use tidings_sim::{fuzz, library, sweep};
 
 const HEAD: &str = "lasts = \"3s\"\n[topology]\nnodes = 6\n";
 
-const REFERENCE: &str = include_str!("../../docs/scenarios.md");
+const REFERENCE: &str = include_str!("../../docs/reference/scenarios.md");
 
 /// The rest of the scenario for the examples that have only a timeline.
 const STEPS_HEAD: &str = "lasts = \"12s\"\ntopology = { nodes = 6, network = \"region3\" }\nsettle.within = \"90s\"\n";
@@ -36,7 +36,7 @@ fn every_example_of_the_reference_passes_and_every_step_has_one() {
         assert!(failures.is_empty(), "{failures:?}\n{text}");
     }
     let missing: Vec<_> = Step::ACTS.iter().filter(|act| !shown.contains(**act)).collect();
-    assert!(missing.is_empty(), "docs/scenarios.md has no example of {missing:?}");
+    assert!(missing.is_empty(), "docs/reference/scenarios.md has no example of {missing:?}");
 }
 
 #[test]

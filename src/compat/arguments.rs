@@ -25,7 +25,7 @@ pub fn accepting_old_names(tidings: Command) -> Command {
 /// [`accepting_old_names`].
 pub fn output(matches: &ArgMatches) -> Option<&'static str> {
     let show = matches.subcommand_matches("config")?.subcommand_matches("show")?;
-    show.get_flag("limits").then_some(include_str!("../../docs/limits.md"))
+    show.get_flag("limits").then_some(include_str!("../../docs/reference/limits.md"))
 }
 
 /// Checks one `NAME=VALUE` of `--tuning`, and returns it for [`settings`](fn@settings).

@@ -2,7 +2,7 @@
 //!
 //! [`DnsServer`] listens on UDP and TCP, and answers only for its own domains. A [`DnsHandler`] turns the bytes of a
 //! query into those of the response. It needs no socket, so that tests and the fuzzer can call it directly.
-//! `docs/dns.md` describes the names, the record types and how to configure forwarders.
+//! `docs/interfaces/dns.md` describes the names, the record types and how to configure forwarders.
 
 mod abroad;
 mod answer;

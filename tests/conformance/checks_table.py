@@ -162,4 +162,4 @@ def cases(servers: Servers, table: Table) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/consul.md", INTENDED)
+    main(cases, "docs/interfaces/consul.md", INTENDED)

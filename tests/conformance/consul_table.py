@@ -18,7 +18,7 @@ ONE_CHECK = "A service of another member has one check"
 NO_INSTANCE = "A known service without a fitting instance gets NODATA, not NXDOMAIN"
 REVERSE = "Reverse lookups give names in the domain `tidings`"
 
-# The cases that differ, each with its reason in the words of docs/consul.md.
+# The cases that differ, each with its reason in the words of docs/interfaces/consul.md.
 INTENDED = {
     "write: an unknown field": "Unknown fields and `Address: 0.0.0.0` are accepted",
     "write: address 0.0.0.0": "Unknown fields and `Address: 0.0.0.0` are accepted",
@@ -401,4 +401,4 @@ def cases(servers: Servers, table: Table) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/consul.md", INTENDED)
+    main(cases, "docs/interfaces/consul.md", INTENDED)

@@ -119,4 +119,4 @@ def cases(servers: Servers, table: Table) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/etcd.md", INTENDED)
+    main(cases, "docs/interfaces/etcd.md", INTENDED)

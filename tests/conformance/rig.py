@@ -8,7 +8,7 @@ A table is a file NAME_table.py beside this one, which run.sh finds by its name:
         table.compare("an unknown service", lambda base: ask(base + 1, "/v1/health/service/none").body)
 
     if __name__ == "__main__":
-        main(cases, "docs/consul.md", {"the name of a case": "why it differs, in the words of that page"})
+        main(cases, "docs/interfaces/consul.md", {"the name of a case": "why it differs, in the words of that page"})
 """
 
 import http.client

@@ -15,8 +15,11 @@ use crate::{built, prose};
 const PAGES_WITH_OLD_NAMES: [&str; 2] = ["CHANGELOG.md", "docs/guides/upgrade.md"];
 
 /// Flags of other programs, on the page that names them without their program.
-const FOREIGN_FLAGS: [(&str, &str); 3] =
-    [("docs/from-etcd.md", "--prefix"), ("docs/guides/container.md", "--publish"), ("docs/install.md", "--entrypoint")];
+const FOREIGN_FLAGS: [(&str, &str); 3] = [
+    ("docs/guides/from-etcd.md", "--prefix"),
+    ("docs/guides/container.md", "--publish"),
+    ("docs/operations/install.md", "--entrypoint"),
+];
 
 /// A path that begins with one of these starts at the root of the repository, or beside its page.
 const ROOT_DIRS: [&str; 9] = [".ci", "benches", "contrib", "crates", "docs", "fuzz", "sim", "src", "tests"];

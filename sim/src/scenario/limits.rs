@@ -1,5 +1,5 @@
 //! The limits of a scenario. They keep a run within the memory of a workstation, and its times within the range of the
-//! simulated clock. `docs/scenarios.md` lists them.
+//! simulated clock. `docs/reference/scenarios.md` lists them.
 
 use tidings_core::records::limits::RECORD_BYTES_MAX;
 

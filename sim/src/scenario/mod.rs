@@ -1,7 +1,7 @@
 //! Scenario files: their format, and the checks that a file is valid. Errors name the line.
 //!
-//! A scenario is a TOML file. `docs/scenarios.md` describes every key, with its limit and an example of each fault.
-//! [`timeline::Step`] has everything that can happen in the timeline.
+//! A scenario is a TOML file. `docs/reference/scenarios.md` describes every key, with its limit and an example of each
+//! fault. [`timeline::Step`] has everything that can happen in the timeline.
 
 mod checks;
 pub(crate) mod document;

@@ -1,5 +1,5 @@
-//! `/v1`: the part of Consul's API that clients need, written from its documentation. `docs/consul.md` lists the
-//! clients that work.
+//! `/v1`: the part of Consul's API that clients need, written from its documentation. `docs/interfaces/consul.md` lists
+//! the clients that work.
 
 mod agent;
 mod catalog;

@@ -1,4 +1,5 @@
-//! The part of etcd's API, version 3, with which programs register and find services. `docs/etcd.md` lists the calls.
+//! The part of etcd's API, version 3, with which programs register and find services. `docs/interfaces/etcd.md` lists
+//! the calls.
 //!
 //! Each key is an instance. Its value travels in the metadata of the instance, so every agent can derive
 //! all keys from its view. The module is public only for tests and fuzzing.

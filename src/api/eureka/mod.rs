@@ -1,5 +1,5 @@
-//! `/eureka`: Eureka's API, in XML and JSON. `docs/eureka.md` lists the requests. The module is public only for
-//! fuzzing.
+//! `/eureka`: Eureka's API, in XML and JSON. `docs/interfaces/eureka.md` lists the requests. The module is public only
+//! for fuzzing.
 
 mod listing;
 mod registration;

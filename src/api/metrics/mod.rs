@@ -1,5 +1,5 @@
 //! `/metrics`: all metrics, for Prometheus. Reads the counters of the other modules at each scrape, and counts nothing
-//! itself. `docs/metrics.md` lists all families; a test compares that list with the output of `/metrics`.
+//! itself. `docs/reference/metrics.md` lists all families; a test compares that list with the output of `/metrics`.
 
 mod format;
 mod process;

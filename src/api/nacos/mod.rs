@@ -1,4 +1,4 @@
-//! The naming API of Nacos, over gRPC and HTTP. `docs/nacos.md` lists the calls.
+//! The naming API of Nacos, over gRPC and HTTP. `docs/interfaces/nacos.md` lists the calls.
 //!
 //! The module is public only for tests and fuzzing.
 

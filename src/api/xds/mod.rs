@@ -1,4 +1,5 @@
-//! xDS: the aggregated discovery service (ADS) for gRPC clients and Envoy. `docs/xds.md` describes the resources.
+//! xDS: the aggregated discovery service (ADS) for gRPC clients and Envoy. `docs/interfaces/xds.md` describes the
+//! resources.
 //!
 //! The module is public only for tests and fuzzing.
 

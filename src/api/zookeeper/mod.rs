@@ -1,4 +1,5 @@
-//! The part of ZooKeeper's protocol with which programs register and find services. `docs/zookeeper.md` has the calls.
+//! The part of ZooKeeper's protocol with which programs register and find services. `docs/interfaces/zookeeper.md` has
+//! the calls.
 //!
 //! Each ephemeral node is an instance, which carries its path and its data. So every agent derives the same tree
 //! from its view, and can resume a session. The module is public only for tests and fuzzing.

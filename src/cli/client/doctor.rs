@@ -483,7 +483,7 @@ fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
             "http_grpc_limited",
             "zookeeper_limited",
         ],
-        "a limit was reached: docs/limits.md lists them",
+        "a limit was reached: docs/reference/limits.md lists them",
     );
     judge("stalls", &["driver_stalls"], "the process stood still: is its machine overloaded, or was it paused?");
     let refused = listed(&["zookeeper_refused", "nacos_refused"]);

@@ -1,5 +1,5 @@
-//! Formats events and answers for programs: one JSON object per line, with `ts` and `event`. `docs/cli.md` documents
-//! every field.
+//! Formats events and answers for programs: one JSON object per line, with `ts` and `event`. `docs/interfaces/cli.md`
+//! documents every field.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

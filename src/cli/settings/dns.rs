@@ -25,7 +25,7 @@ pub(crate) struct DnsArgs {
     ///
     /// Names of services: NAME.service.tidings, TAG.NAME.service.tidings, _NAME._tcp.service.tidings.
     /// In a namespace: NAME.service.NAMESPACE.ns.tidings. Members: MEMBER.node.tidings. Reverse lookups also work.
-    /// docs/dns.md shows how to configure a forwarder.
+    /// docs/interfaces/dns.md shows how to configure a forwarder.
     /// Every host that can reach the address can send queries. Queries for other domains are refused.
     #[arg(long, env = "TIDINGS_DNS", value_name = "ADDR", num_args = 0..=1, default_missing_value = "127.0.0.1:8600")]
     #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(DNS_PORT)))]

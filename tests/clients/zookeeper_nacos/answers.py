@@ -107,7 +107,7 @@ def cases(servers, table):
 
 main(
     cases,
-    "docs/zookeeper.md",
+    "docs/interfaces/zookeeper.md",
     {
         "a folder that was not created": FOLDERS,
         "a node in a folder that was not created": FOLDERS,

@@ -61,7 +61,7 @@ A template is written as for Jinja:
   }
 
 Templates can call instances(service, tag=, zone=, healthy=), services(tag=), members(state=, zone=), zones(), \
-resolve(instance), env(name, default=) and fail(text); docs/template.md describes them. \
+resolve(instance), env(name, default=) and fail(text); docs/interfaces/template.md describes them. \
 The line break after a block is removed.
 
 COMMAND runs without a shell, and only if the content of OUT has changed. If several files have the same command, it \
