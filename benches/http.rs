@@ -2,8 +2,8 @@
 //! the polls for that service (and no others), and the requests per second for a service of ten instances.
 //!
 //! The agent runs in its own process, and the clients are plain sockets in the process of the benchmark. Each process
-//! must be allowed 21,000 open files. Run it with `cargo bench --bench http`. `tests/clients/speed.sh` measures with
-//! wrk instead, and compares with etcd.
+//! must be allowed 21,000 open files. Run it with `cargo bench --bench http`. `tests/system/clients/speed.sh` measures
+//! with wrk instead, and compares with etcd.
 
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};

@@ -185,14 +185,14 @@ TABLES = [
     Table("pauses", pauses, [f"{BENCH} survive -- --pauses 10"]),
     Table("soak", soak, ["benches/soak.py $TIDINGS"]),
     Table("watchers", watchers, [f"benches/{name}_watchers/run.sh $TIDINGS" for name in ("etcd", "zookeeper")]),
-    Table("proxies", proxies, ["tests/servers/dns.sh haproxy caddy nginx"]),
-    Table("prometheus", prometheus, ["tests/servers/prometheus.sh"]),
+    Table("proxies", proxies, ["tests/system/servers/dns.sh haproxy caddy nginx"]),
+    Table("prometheus", prometheus, ["tests/system/servers/prometheus.sh"]),
     Table("trust", trust, [
         f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2{tuning}"
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
         for name, tuning in (("default", ""), ("long", " --tuning probe_timeout=600ms"))
     ]),
-    Table("measured", measured, ["tests/measure.sh $TIDINGS $TIDINGS_SIM"]),
+    Table("measured", measured, ["tests/system/network/measure.sh $TIDINGS $TIDINGS_SIM"]),
     Table("sizes", sizes, ["contrib/release.sh"]),
 ]
 

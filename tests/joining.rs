@@ -1,4 +1,4 @@
-//! Joining works, or says why not. `tests/joining.py` has the cases that need a network of their own.
+//! Joining works, or says why not. `tests/system/network/joining.py` has the cases that need a network of their own.
 #![cfg(target_os = "linux")]
 
 pub mod support;

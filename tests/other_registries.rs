@@ -1,4 +1,5 @@
-//! The APIs of other registries, and xDS, over real sockets. The scripts in `tests/clients` use them with real clients.
+//! The APIs of other registries, and xDS, over real sockets. The scripts in `tests/system/clients` use them with real
+//! clients.
 
 mod registries;
 mod same_answer;

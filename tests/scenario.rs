@@ -1,5 +1,5 @@
-//! `tidings scenario` with real members on loopback. `tests/measure.sh` checks its figures on a network with delay and
-//! loss.
+//! `tidings scenario` with real members on loopback. `tests/system/network/measure.sh` checks its figures on a network
+//! with delay and loss.
 
 pub mod support;
 

@@ -1,1 +1,1 @@
-../../tests/hosts.py
+../../tests/system/harness/hosts.py

@@ -18,8 +18,8 @@ work="$(mktemp -d -p /dev/shm)"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 2' INT TERM
 export TIDINGS_REQUIRE_PEERS=1
-# shellcheck source=../../tests/need.sh
-. "$here/../../tests/need.sh"
+# shellcheck source=../../tests/system/harness/need.sh
+. "$here/../../tests/system/harness/need.sh"
 [ "$(id -u)" = 0 ] || lack "only root can make network namespaces"
 need python3 python3 ip iproute2 nft nftables >&2
 

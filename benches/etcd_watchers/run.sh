@@ -8,7 +8,7 @@ tidings=${1:-$here/../../target/release/tidings}
 work=$(mktemp -d)
 servers=
 trap 'kill $servers 2>/dev/null || true; rm -rf "$work"' EXIT INT TERM
-. "$here/../../tests/need.sh"
+. "$here/../../tests/system/harness/need.sh"
 need go golang-go etcd etcd-server
 [ -d /usr/share/gocode/src/go.etcd.io/etcd/clientv3 ] || need etcd-client-for-go golang-etcd-server-dev
 (cd "$here" && GO111MODULE=off GOPATH=/usr/share/gocode CGO_ENABLED=0 go build -o "$work/watchers")

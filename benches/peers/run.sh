@@ -7,7 +7,7 @@ work=$(mktemp -d -p /dev/shm)
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' INT TERM
 TIDINGS_REQUIRE_PEERS=1
-. ../../tests/need.sh
+. ../../tests/system/harness/need.sh
 need python3 python3 ip iproute2 nft nftables protoc protobuf-compiler \
     serf serf etcd etcd-server /usr/share/zookeeper/bin/zkServer.sh zookeeper
 cargo build --release --target-dir target

@@ -9,8 +9,8 @@ watchers="$(mktemp)"
 servers=()
 trap 'kill "${servers[@]}" 2>/dev/null || true; rm -rf "$work" "$watchers"' EXIT
 if [ -z "${IS_ISOLATED:-}" ]; then
-    # shellcheck source=../../tests/need.sh
-    . "$here/../../tests/need.sh"
+    # shellcheck source=../../tests/system/harness/need.sh
+    . "$here/../../tests/system/harness/need.sh"
     need go golang-go ip iproute2
     [ -e /usr/share/java/zookeeper.jar ] || need zookeeper-server zookeeper
     [ -d /usr/share/gocode/src/github.com/samuel/go-zookeeper ] || need zk-for-go golang-github-samuel-go-zookeeper-dev

@@ -1,4 +1,4 @@
-//! A running Consul as a source. Another cluster stands in for it; `tests/conformance` has the real one.
+//! A running Consul as a source. Another cluster stands in for it; `tests/system/conformance` has the real one.
 
 use std::io::Write as _;
 

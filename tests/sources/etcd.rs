@@ -1,4 +1,4 @@
-//! A running etcd as a source. A small gateway stands in for it; `tests/conformance` has the real one.
+//! A running etcd as a source. A small gateway stands in for it; `tests/system/conformance` has the real one.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;

@@ -1,4 +1,5 @@
-//! The import from Kubernetes. Each test plays the API server itself; `tests/kubernetes_api.sh` runs a real one.
+//! The import from Kubernetes. Each test plays the API server itself; `tests/system/kubernetes/kubernetes_api.sh` runs
+//! a real one.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;

@@ -31,8 +31,8 @@ use crate::services::{ExistingInstance, LocalServiceError, Maintenance, Origin};
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
 
-/// The version of Consul whose answers this API gives, see `tests/conformance`. Nomad places jobs only where it is high
-/// enough.
+/// The version of Consul whose answers this API gives, see `tests/system/conformance`. Nomad places jobs only where it
+/// is high enough.
 const CONSUL_VERSION: &str = "1.7.3";
 
 pub(super) async fn leader(State(http): State<Arc<HttpState>>, query: ConsulQuery) -> Result<Response, ErrorResponse> {

@@ -1,0 +1,378 @@
+#!/usr/bin/env bash
+# Runs the commands of README.md, docs/guides/, docs/operations/install.md and docs/guides/from-consul.md as they are written there. Four
+# machines boot systemd, each with its own network and a copy of this system's files that is dropped at the end. Podman
+# runs the containers. tests/system/kubernetes/kubernetes.sh tests what the guide for Kubernetes uses.
+#
+# Usage: tests/system/guides/guides.sh; TIDINGS is the command under test, by default target/debug/tidings. Takes a minute. Needs root.
+# Missing programs are installed with apt. If that fails the test is skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
+set -euo pipefail
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+root=$(cd "$here/.." && pwd)
+
+# Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
+readonly NO_KUBERNETES="there is no Kubernetes here; tests/system/kubernetes/kubernetes.sh runs the pods without it"
+not_run=(
+    "README: Run and test 1 = .ci/run runs all tests, and the demo is one of them"
+    "README: Run and test 3 = tests/system/install/install_from_source.sh runs it"
+    "README: As a node 1 = tests/docs.rs runs it"
+    "README: As a node 3 = tests/docs.rs runs it, except open, which needs a browser"
+    "README: In the simulator 1 = sim/tests/tune.rs asks the same with fewer members, and .ci/full as it stands"
+    "install: Installing tidings 1 = tests/system/install/install.sh runs contrib/release.sh"
+    "install: From source 1 = tests/system/install/install_from_source.sh runs it"
+    "embedding: On your laptop 1 = tests/system/guides/embedding.py runs it"
+    "embedding: Make a key 1 = tests/system/guides/embedding.py runs it"
+    "embedding: Start on each machine 1 = tests/system/guides/embedding.py runs it"
+    "embedding: Look at the cluster 1 = tests/system/guides/embedding.py runs it"
+    "upgrade: Kubernetes 1 = $NO_KUBERNETES"
+    "kubernetes: Prepare 1 = $NO_KUBERNETES"
+    "kubernetes: An agent on each node 1 = $NO_KUBERNETES"
+    "kubernetes: An agent in the pod 1 = $NO_KUBERNETES"
+    "kubernetes: Import Services 1 = tests/system/kubernetes/kubernetes_api.sh does the same with a real API server"
+)
+
+# The newest version of Debian with a package for Consul is 11.
+install_consul() {
+    local apt=(apt-get -qq -o "Dir::Etc::SourceList=$work/bullseye" -o Dir::Etc::SourceParts=/dev/null
+        -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work" -o APT::Sandbox::User=root)
+    mkdir -p "$work/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/debian bullseye main" \
+        >"$work/bullseye"
+    "${apt[@]}" update && (cd "$work" && "${apt[@]}" download consul) &&
+        dpkg-deb --fsys-tarfile "$work"/consul_*.deb |
+        tar --extract --directory /usr/local/bin --strip-components=3 ./usr/bin/consul
+}
+
+if [ -z "${INSIDE:-}" ]; then
+    tidings=${TIDINGS:-$root/target/debug/tidings}
+    [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
+    work=$(mktemp -d)
+    trap 'rm -rf "$work"' EXIT INT TERM
+    . "$here/need.sh"
+    need ip iproute2 unshare util-linux systemd-nspawn systemd-container sudo sudo dig bind9-dnsutils curl curl \
+        openssl openssl /usr/bin/python3 python3 jq jq podman podman crun crun /usr/lib/podman/netavark netavark \
+        /usr/lib/podman/aardvark-dns aardvark-dns iptables iptables
+    command -v consul >/dev/null || install_consul >"$work/consul.log" 2>&1 ||
+        lack "Consul cannot be installed: $(tail -1 "$work/consul.log")"
+    unshare --net --mount true 2>/dev/null || lack "namespaces are not allowed here"
+    # All processes in the new PID namespace end with the first of them, and all mounts with the last.
+    INSIDE=1 work=$work tidings=$(realpath "$tidings") timeout 600 \
+        unshare --net --mount --pid --fork --kill-child --mount-proc bash "$here/guides.sh"
+    exit
+fi
+cd "$root"
+
+# --- the guides --------------------------------------------------------------------------------------------------
+
+readonly GUIDES=("$root"/{README,docs/operations/install,docs/guides/*}.md)
+
+# block GUIDE HEADING [N]: prints the N-th code block below a heading, by default the first.
+block() {
+    awk -v guide="/$1.md" -v heading="$2" -v wanted="${3:-1}" '
+        FNR == 1 { is_guide = substr(FILENAME, length(FILENAME) - length(guide) + 1) == guide }
+        !is_guide { next }
+        /^ *```/ { inside = !inside; if (inside && found) blocks++; next }
+        !inside && /^##? / { found = substr($0, index($0, " ") + 1) == heading }
+        inside && found && blocks == wanted { print; printed = 1 }
+        END { exit !printed }' "${GUIDES[@]}" || echo "$1.md has no block ${3:-1} below $2" >>"$work/missing"
+    echo "$1: $2 ${3:-1}" >>"$work/run"
+}
+
+# settings GUIDE HEADING: prints commands that write the settings of a code block to the file that its first line names.
+# They replace settings with the same names.
+settings() {
+    local text file names
+    text="$(block "$@")"
+    file="$(sed -n '1s/^# //p' <<<"$text")"
+    names="$(sed -n 's/^\([a-z_]*\) = .*/\1/p' <<<"$text" | paste -sd '|')"
+    printf 'sed -Ei "/^(%s) = /d" %s\ncat >>%s <<"SETTINGS"\n%s\nSETTINGS\n' "$names" "$file" "$file" "$text"
+}
+
+# --- the machines ------------------------------------------------------------------------------------------------
+
+mount -t tmpfs tmpfs "$work"
+# Programs leave the state of networks and containers in /run.
+mount -t tmpfs tmpfs /run
+mkdir "$work/shared"
+# The files of contrib/release.sh, with the command under test.
+dist="$work/shared/dist"
+mkdir "$dist"
+install "$tidings" "$dist/tidings-0.1.0-x86_64-linux"
+install -D "$tidings" "$work/package/usr/bin/tidings"
+install -D -m 644 -t "$work/package/usr/lib/systemd/system" contrib/systemd/*.service
+install -D -t "$work/package/DEBIAN" contrib/debian/*
+printf '%s\n' "Package: tidings" "Version: 0.1.0" "Architecture: all" "Maintainer: none" "Description: a test" \
+    >"$work/package/DEBIAN/control"
+dpkg-deb --root-owner-group -Znone --build "$work/package" "$dist/tidings_0.1.0_amd64.deb" >/dev/null
+ip link add bridge0 type bridge
+ip link set bridge0 up
+declare -A leader
+
+boot() {
+    local n="$1" dir="$work/$1" files="$work/$1/files" nspawn
+    mkdir -p "$dir"/{changes,work,files}
+    mount -t overlay overlay -o "lowerdir=/,upperdir=$dir/changes,workdir=$dir/work" "$files"
+    # The machine starts none of the services that are installed here.
+    rm -rf "$files"/etc/systemd/system/*.wants
+    : >"$files/etc/machine-id"
+
+    ip netns add "machine$n"
+    ip link add "port$n" type veth peer name eth0 netns "machine$n"
+    ip link set "port$n" master bridge0 up
+    ip -n "machine$n" link set lo up
+    ip -n "machine$n" link set eth0 up
+    ip -n "machine$n" address add "10.0.0.$n/24" dev eth0
+    systemd-nspawn --quiet --boot --directory="$files" --network-namespace-path="/run/netns/machine$n" \
+        --bind="$work/shared:/shared" --machine="machine$n" --register=no --keep-unit --link-journal=no \
+        --resolv-conf=off --timezone=off --console=pipe <&- >"$dir/log" 2>&1 &
+    nspawn=$!
+    until leader[$n]="$(pgrep --parent "$nspawn")" &&
+        on "$n" 'systemctl is-system-running | grep -E "running|degraded"'; do
+        [ "$SECONDS" -lt 60 ] && kill -0 "$nspawn" || { cat "$dir/log" >&2; exit 1; }
+        sleep 0.2
+    done >/dev/null 2>&1
+}
+
+# Part of each script on a machine.
+readonly PRELUDE='
+set -euo pipefail
+mkdir -p /var/guide && cd /var/guide
+# until_true COMMAND: repeats a command until it succeeds, for at most 20 s.
+until_true() {
+    for _ in $(seq 100); do if eval "$1" >/dev/null 2>&1; then return; fi; sleep 0.2; done
+    echo "never succeeds: $1" >&2
+    eval "$1"
+}
+# The machines have no SSH server. /shared belongs to all of them.
+scp() { cp "$1" "/shared/$2$1"; }
+'
+
+# on N SCRIPT: runs a script on a machine.
+on() {
+    nsenter --target "${leader[$1]}" --all env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin HOME=/var/guide \
+        bash -c "$PRELUDE$2" </dev/null
+}
+
+step() { echo "== $1 (after ${SECONDS}s)"; }
+
+# --- the tests ---------------------------------------------------------------------------------------------------
+
+step "three machines boot"
+for n in 1 2 3; do
+    boot "$n"
+    on "$n" 'dpkg --install /shared/dist/*.deb >/dev/null'
+done
+
+step "first-cluster.md"
+on 1 "
+$(block first-cluster 'Start two programs')
+until_true 'tidings get web | grep passing && tidings get api | grep passing'
+$(block first-cluster 'Find them')
+$(block first-cluster 'Kill one')
+until_true 'tidings get web | grep member_unreachable'
+{
+$(block first-cluster 'Kill one' 2) || true
+} | grep 'unreachable: '
+tidings explain \$(uname -n)-8080 | grep '^Why: '
+$(block first-cluster 'End it')
+wait"
+
+step "three-machines.md"
+on 1 "$(block three-machines 'Make a key')"
+for n in 2 3; do on "$n" "mv /shared/10.0.0.$n:cluster.key cluster.key"; done
+names=(none one two three)
+for n in 1 2 3; do
+    on "$n" "
+$(block three-machines 'Make a key' 2)
+$(settings three-machines Configure | sed "s/\"one\"/\"${names[$n]}\"/")
+$(block three-machines Start)" &
+    starts[n]=$!
+done
+for n in 1 2 3; do wait "${starts[$n]}"; done
+for n in 1 2 3; do
+    on "$n" "
+until_true 'tidings members | grep -c reachable | grep 3'
+$(block three-machines Start 2)"
+done
+# The same service on two machines, so that one of them can restart.
+for n in 2 3; do
+    on "$n" "
+systemd-run --quiet python3 -m http.server 8080
+$(block three-machines 'Register a service' | sed "s/10.0.0.2/10.0.0.$n/g")"
+done
+for n in 1 2 3; do
+    on "$n" "
+until_true 'tidings get web | grep -c passing | grep 2'
+$(block three-machines 'Register a service' 2)"
+done
+
+on 1 "cd /
+systemd-run --quiet --unit=files $(block three-machines 'Run a program')"
+on 3 "until_true 'tidings get files | grep 10.0.0.1:8000 | grep passing'"
+on 1 "systemctl stop files"
+
+step "upgrade.md"
+on 1 'while [ ! -e /shared/upgraded ]; do tidings get web --check; sleep 0.05; done' &
+caller=$!
+for n in 2 3; do
+    on "$n" "
+$(block backup Save)
+$(block upgrade Machines)
+$(block upgrade Machines 2)
+until_true 'tidings get web | grep -c passing | grep 2'"
+done
+touch "$work/shared/upgraded"
+wait "$caller"
+
+step "backup.md"
+on 2 "
+systemctl stop tidings
+rm -r /etc/tidings/* /var/lib/tidings /var/lib/private/tidings
+$(block backup Restore)
+until_true 'tidings get web | grep -c passing | grep 2'
+until_true 'tidings registrations | grep web'"
+
+step "certificates.md"
+on 1 "
+$(block certificates 'Make a certificate')
+$(block certificates 'Make a token')
+$(settings certificates 'Turn on HTTPS')
+$(block certificates 'Turn on HTTPS' 2)
+cp ca.crt token /shared"
+on 2 "
+cp /shared/ca.crt /shared/token .
+$(block certificates 'Use it')"
+on 1 "
+served() { openssl s_client -connect 10.0.0.1:8500 </dev/null 2>/dev/null | openssl x509 -noout -serial; }
+old=\$(served)
+$(block certificates 'Make a certificate' | sed -n '/-days 365 /,$p' | sed '1s/^/true \&\& /')
+$(block certificates Renew)
+until_true '[ \"\$(served)\" != \"'\$old'\" ]'"
+
+step "install.md"
+boot 5
+on 5 "
+ln -s /shared/dist .
+$(block install 'The program')
+rm /usr/local/bin/tidings
+hash -r
+$(block install 'Debian and Ubuntu')
+systemctl disable --now tidings"
+
+step "from-consul.md"
+on 5 "
+mkdir /etc/consul.d
+cat >/etc/consul.d/agent.hcl <<'HCL'
+node_name = \"node-1\"
+server = true
+bootstrap = true
+bind_addr = \"10.0.0.5\"
+data_dir = \"/var/lib/consul\"
+enable_local_script_checks = true
+service {
+  name = \"db\"
+  port = 5432
+  check { args = [\"sh\", \"-c\", \"test -d \\\"\${DIR:-/etc}\\\"\"], interval = \"1s\" }
+}
+HCL
+cat >/etc/consul.d/web.json <<'JSON'
+{ \"service\": { \"name\": \"web\", \"port\": 8080, \"tags\": [\"v2\", \"main\"],
+    \"check\": { \"http\": \"http://127.0.0.1:8080/\", \"interval\": \"1s\" } } }
+JSON
+systemd-run --quiet python3 -m http.server 8080
+systemd-run --quiet consul agent -config-dir /etc/consul.d
+until_true 'consul catalog services | grep web'
+$(block from-consul 'Try it in a minute' | sed '$d')
+until_true 'tidings services | grep web'
+kill \$!
+wait \$! || true
+unset TIDINGS_HTTP_ADDR
+{ sleep 1; curl --silent 127.0.0.1:8500/v1/agent/services >/dev/null; } &
+{
+$(block from-consul 'Do you use only services?' | sed 's/timeout 60/timeout 3/') || true
+} | grep agent/services
+tidings keygen --output cluster.key
+$(block three-machines 'Make a key' 2)
+$(settings from-consul "1. Start an agent beside Consul's")
+$(block from-consul "1. Start an agent beside Consul's" 2)
+until_true 'tidings get web | grep passing && tidings get db | grep passing'
+$(block from-consul '2. Switch the programs') | grep web
+$(block from-consul '3. Move the services of files')
+$(block from-consul '3. Move the services of files' 2)
+until_true 'tidings registrations | grep -c passing | grep 2'
+list() { curl -s 127.0.0.1:\$1/v1/health/service/web?passing | jq -c 'map(.Service.Tags | sort)'; }
+until_true '[ \$(list 8500) = \$(list 8510) ]'
+curl -sf -X PUT -d '{\"Name\": \"moved\"}' 127.0.0.1:8510/v1/agent/service/register
+until_true 'consul catalog services | grep moved'"
+
+step "container.md"
+# Podman takes the commands of Docker. Its images are made of files of this system, and everything that it writes is in
+# $work.
+mkdir "$work/podman" "$work/image"
+cat >"$work/podman/containers.conf" <<CONF
+[containers]
+cgroups = "disabled"
+log_driver = "k8s-file"
+[engine]
+cgroup_manager = "cgroupfs"
+events_logger = "file"
+tmp_dir = "$work/podman/tmp"
+[network]
+network_config_dir = "$work/podman/networks"
+CONF
+cat >"$work/podman/storage.conf" <<CONF
+[storage]
+driver = "overlay"
+graphroot = "$work/podman/images"
+runroot = "$work/podman/run"
+CONF
+export CONTAINERS_CONF=$work/podman/containers.conf CONTAINERS_STORAGE_CONF=$work/podman/storage.conf
+docker() { podman "$@"; }
+libraries_of() { (for program; do ldd "$program"; done) | grep -o '/[^ ]*' | sort -u; }
+install "$tidings" "$work/image/tidings"
+mkdir -p "$work/image/data/var/lib/tidings"
+chown 65532:65532 "$work/image/data/var/lib/tidings"
+tar --create --dereference --absolute-names --transform "s,$work/image/tidings,/usr/bin/tidings," \
+    --transform "s,$work/image/data,," "$work/image/data" "$work/image/tidings" \
+    $(libraries_of "$tidings") |
+    podman import --change 'ENTRYPOINT ["/usr/bin/tidings"]' --change 'USER 65532' - tidings:0.1.0
+tar --create --dereference --absolute-names /usr/bin/python3 /usr/lib/python3.* \
+    $(libraries_of /usr/bin/python3 "$tidings") |
+    podman import - python:3-slim
+cd "$work/image"
+ip link set lo up
+umount /sys/fs/cgroup/unified 2>/dev/null || true
+eval "$(block container 'Start an agent')"
+block container 'Add your program' >Dockerfile
+eval "$(block container 'Add your program' 2)"
+finds_web() { eval "$(block container 'Find it')"; }
+for _ in $(seq 100); do finds_web | grep passing && break; sleep 0.2; done
+finds_web | grep passing
+eval "$(block container 'Stop it')"
+if finds_web; then echo "FAILED: web is still there" >&2; exit 1; fi
+
+docker rm --force agent >/dev/null
+docker volume rm tidings >/dev/null
+mkdir dist
+docker save --quiet --output dist/tidings-0.1.0-image.tar tidings:0.1.0
+eval "$(block install 'Container image')" >/dev/null &
+for _ in $(seq 100); do "$tidings" members >/dev/null 2>&1 && break; sleep 0.2; done
+"$tidings" members
+docker stop --latest
+cd "$root"
+
+step "every command was run"
+awk '
+    FNR == 1 { guide = FILENAME; gsub(/.*\/|\.md$/, "", guide) }
+    /^ *```/ { inside = !inside; if (inside && ++blocks && $1 == "```sh") print guide ": " heading " " blocks; next }
+    !inside && /^##? / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" >"$work/all"
+printf '%s\n' "${not_run[@]% = *}" >>"$work/run"
+if [ -e "$work/missing" ]; then
+    echo "FAILED: $(cat "$work/missing")" >&2
+    exit 1
+fi
+if forgotten="$(grep -vxFf "$work/run" "$work/all")"; then
+    echo "FAILED: no test runs the commands of $forgotten" >&2
+    exit 1
+fi
+printf 'not run: %s\n' "${not_run[@]}"
+step "guides passed"

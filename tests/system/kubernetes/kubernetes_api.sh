@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# Imports from a real API server of Kubernetes, with its controller of EndpointSlices: see tests/system/kubernetes/kubernetes_api.py.
+#
+# Usage: tests/system/kubernetes/kubernetes_api.sh [COMMAND]; the command under test is by default TIDINGS, or target/debug/tidings. Needs
+# root. Kubernetes and etcd come from conda-forge with micromamba, unless PATH has them. If that fails the test is
+# skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
+set -euo pipefail
+here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
+target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../target}")"
+tidings="${1:-${TIDINGS:-$target/debug/tidings}}"
+[ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
+
+work="$(mktemp -d)"
+trap 'rm -rf "$work"' EXIT
+trap 'exit 2' INT TERM
+# shellcheck source=need.sh
+. "$here/need.sh"
+need python3 python3 ip iproute2 nft nftables unshare util-linux openssl openssl
+unshare --net true 2>/dev/null || lack "network namespaces are not allowed here"
+
+packages=(kubernetes-server=1.34.3 kubernetes-client=1.34.3 etcd=3.4.16)
+PATH="$target/kubernetes/bin:$PATH"
+if ! hash kube-apiserver kube-controller-manager kubectl etcd 2>/dev/null; then
+    micromamba create --quiet --yes --prefix "$target/kubernetes" --override-channels --channel conda-forge \
+        "${packages[@]}" || lack "cannot install ${packages[*]} with micromamba: put them into PATH"
+    hash -r
+fi
+
+timeout 900 python3 -B "$here/kubernetes_api.py" "$tidings"

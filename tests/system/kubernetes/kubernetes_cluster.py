@@ -1,0 +1,97 @@
+"""The control plane of Kubernetes on one host of tests/system/harness/hosts.py: etcd, the API server, and the controller of slices."""
+
+import contextlib
+import http.client
+import json
+import os
+import signal
+import ssl
+import subprocess
+from typing import Any
+
+from hosts import Host, inside, wait_for
+
+Json = Any
+API_PORT = 6443
+START_SECONDS = 180
+
+
+class ControlPlane:
+    """Ends with the network of its host."""
+
+    def __init__(self, host: Host) -> None:
+        self.host, self.dir = host, host.network.dir / "kubernetes"
+        self.dir.mkdir()
+        self.authority, self.admin = self.dir / "apiserver.crt", os.urandom(16).hex()
+        (self.dir / "tokens").write_text(f"{self.admin},admin,1,system:masters\n")
+        subprocess.run(["openssl", "genrsa", "-out", self.dir / "key"], check=True, capture_output=True)
+        cluster = {"server": f"https://{host.ip}:{API_PORT}", "certificate-authority": str(self.authority)}
+        config = {
+            "current-context": "test",
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "admin"}}],
+            "clusters": [{"name": "test", "cluster": cluster}],
+            "users": [{"name": "admin", "user": {"token": self.admin}}],
+        }
+        (self.dir / "config").write_text(json.dumps(config))
+        self.spawn("etcd", "--data-dir=etcd", "--listen-client-urls=http://127.0.0.1:2379",
+                   "--advertise-client-urls=http://127.0.0.1:2379")
+        self.start_api_server()
+        self.wait_until_ready()
+
+    def spawn(self, *command: str) -> "subprocess.Popen[bytes]":
+        with inside(self.host.namespace), open(self.dir / f"{command[0]}.log", "a") as log:
+            environment = {"PATH": os.environ["PATH"]}
+            process = subprocess.Popen(command, cwd=self.dir, env=environment, stdout=log, stderr=log)
+        self.host.network.callback(process.wait)
+        self.host.network.callback(process.kill)
+        return process
+
+    def start_api_server(self) -> None:
+        self.api_server = self.spawn(
+            "kube-apiserver", "--etcd-servers=http://127.0.0.1:2379", f"--bind-address={self.host.ip}",
+            f"--secure-port={API_PORT}", "--cert-dir=.", "--token-auth-file=tokens", "--authorization-mode=RBAC",
+            "--service-account-issuer=test", "--service-account-key-file=key", "--service-account-signing-key-file=key",
+            "--service-cluster-ip-range=10.78.0.0/24", "--disable-admission-plugins=ServiceAccount",
+            "--shutdown-watch-termination-grace-period=1s")
+
+    def stop_api_server(self, how: signal.Signals) -> None:
+        self.api_server.send_signal(how)
+        self.api_server.wait(START_SECONDS)
+
+    def start_controller(self) -> "subprocess.Popen[bytes]":
+        return self.spawn("kube-controller-manager", "--kubeconfig=config", "--controllers=endpointslice",
+                          "--secure-port=0", "--leader-elect=false")
+
+    def wait_until_ready(self) -> None:
+        wait_for("the API server is ready", lambda: self.status("/readyz", self.admin) == 200, START_SECONDS)
+
+    def connect(self) -> http.client.HTTPSConnection:
+        context = ssl.create_default_context(cafile=self.authority)
+        connection = http.client.HTTPSConnection(self.host.ip, API_PORT, timeout=30, context=context)
+        with inside(self.host.namespace):
+            connection.connect()
+        return connection
+
+    def status(self, path: str, token: str) -> int | None:
+        try:
+            with contextlib.closing(self.connect()) as connection:
+                connection.request("GET", path, headers={"Authorization": f"Bearer {token}"})
+                return connection.getresponse().status
+        except (OSError, http.client.HTTPException):
+            return None
+
+    def send(self, method: str, path: str, body: Json = None, over: http.client.HTTPSConnection | None = None) -> Json:
+        """A request of the administrator. It must succeed."""
+        kind = "application/merge-patch+json" if method == "PATCH" else "application/json"
+        headers = {"Authorization": f"Bearer {self.admin}", "Content-Type": kind}
+        with contextlib.nullcontext(over) if over else contextlib.closing(self.connect()) as connection:
+            connection.request(method, path, body and json.dumps(body), headers)
+            response = connection.getresponse()
+            answer = json.load(response)
+        assert response.status < 300, answer
+        return answer
+
+    def kubectl(self, *words: str) -> str:
+        with inside(self.host.namespace):
+            command = ["kubectl", "--kubeconfig=config", "--cache-dir=cache", *words]
+            return subprocess.check_output(command, cwd=self.dir, text=True, timeout=120).strip()

@@ -1,0 +1,207 @@
+#!/usr/bin/env python3
+"""Tests that joining works, or says why not.
+
+    tests/system/network/joining.py BINARY [CASE ...]
+
+Each member has its own network namespace; see tests/system/harness/hosts.py. Needs root, Linux, ip (iproute2) and nft (nftables).
+Takes about three minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
+"""
+
+import re
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+from hosts import Host, Network, inside, isolate, wait_for, with_port
+
+MANIFESTS = Path(__file__).resolve().parent.parent / "contrib/kubernetes"
+WEB = ["--service", "name=web,addr=:8080"]
+VIEWS_COMPLETE_WITHIN_S = 3
+
+
+def expect(is_so: object, otherwise: str) -> None:
+    if not is_so:
+        raise AssertionError(otherwise)
+
+
+def first_member(network: Network) -> Host:
+    return Host(network, "10.9.0.1").start("seed", *WEB).wait_until_ready()
+
+
+def wait_for_web(hosts: list[Host], instances: list[Host]) -> float:
+    ips = sorted(host.ip for host in instances)
+    return wait_for(f"all find web at {ips}", lambda: all(host.passing("web") == ips for host in hosts), 40)
+
+
+def expect_no_join(host: Host, seed: Host, reason: str) -> None:
+    host.start("joiner", "--join", with_port(seed.ip), "--join-timeout", "6s")
+    wait_for("the start fails", host.has_ended)
+    last_line = host.log().splitlines()[-1]
+    expect("could not join" in last_line and reason in last_line, f"{reason!r} is not in: {last_line}")
+
+
+def replace_seeds(network: Network, end: Callable[[Host], None]) -> str:
+    """All seeds end. Five seconds later, their name has the addresses of new ones."""
+
+    def start_seeds(ips: list[str]) -> list[Host]:
+        first = Host(network, ips[0]).start(f"seed-{ips[0]}").wait_until_ready()
+        second = Host(network, ips[1]).start(f"seed-{ips[1]}", "--join", with_port(ips[0])).wait_until_ready()
+        network.set_names({"seeds": ips})
+        return [first, second]
+
+    old = start_seeds(["10.9.0.1", "10.9.0.2"])
+    members = [Host(network, f"10.9.1.{n}").start(f"n{n}", "--join", "dns:seeds:7900", *WEB) for n in (1, 2, 3)]
+    wait_for_web(old + members, members)
+    time.sleep(4)
+    for seed in old:
+        end(seed)
+    time.sleep(5)
+    new = start_seeds(["10.9.0.11", "10.9.0.12"])
+    seconds = wait_for_web(new + members, members)
+    expect(seconds <= VIEWS_COMPLETE_WITHIN_S, f"the views were complete only after {seconds:.1f} s")
+    return f"views complete after {seconds:.1f} s"
+
+
+def killed_seeds_are_replaced(network: Network) -> str:
+    return replace_seeds(network, Host.stop)
+
+
+def vanished_seeds_are_replaced(network: Network) -> str:
+    return replace_seeds(network, Host.vanish)
+
+
+def seed_gone_for_good(network: Network) -> str:
+    """The join target is a command that counts its runs."""
+    runs, target = network.dir / "runs", network.dir / "target.sh"
+    target.write_text(f"echo >>{runs}; echo 10.9.0.1:7900")
+
+    def runs_within(seconds: int) -> int:
+        before = runs.stat().st_size
+        time.sleep(seconds)
+        return runs.stat().st_size - before
+
+    seed = first_member(network)
+    Host(network, "10.9.0.2").start("joiner", "--join", f"exec:sh {target}").wait_until_ready()
+    idle = runs_within(10)
+    seed.stop()
+    searching, later = runs_within(70), runs_within(30)
+    counts = f"{idle} runs in 10 s with the seed, {searching} in 70 s without it, {later} in the next 30 s"
+    expect(idle <= 1 and 50 <= searching <= 70 and 1 <= later <= 3, counts)
+    return counts
+
+
+def second_address(network: Network) -> str:
+    seed = first_member(network)
+    seed.add_address("10.9.1.1")
+    joiner = Host(network, "10.9.0.2").start("joiner", "--join", "10.9.1.1:7900").wait_until_ready()
+    wait_for_web([joiner], [seed])
+    return "joined"
+
+
+def advertised_second_address(network: Network) -> str:
+    results = []
+    for first, second, other in [("10.9.0.1", "10.9.1.1", "10.9.0.2"), ("fd00::3", "fd01::1", "fd00::2")]:
+        seed = Host(network, first)
+        seed.add_address(second)
+        seed.start("seed", "--advertise", second, *WEB).wait_until_ready()
+        joiner = Host(network, other).start("joiner", "--join", with_port(second)).wait_until_ready()
+        time.sleep(3)
+        expect(joiner.passing("web") == [second], f"the joiner finds {joiner.passing('web')}, not {second}")
+        results.append(second)
+    return f"joined at {' and '.join(results)}"
+
+
+def start_from_manifest(host: Host, manifest: str) -> Host:
+    """Starts an agent with the variables that the manifest gives it."""
+    values = re.findall(r'- name: (TIDINGS_\w+)\n +value: "?(.*?)"?\n', (MANIFESTS / manifest).read_text())
+    fields = {"POD_IP": host.ip, "NODE_IP": host.ip}
+    env = fields | {name: re.sub(r"\$\((\w+)\)", lambda found: fields[found[1]], value) for name, value in values}
+    if "TIDINGS_DATA_DIR" in env:
+        env["TIDINGS_DATA_DIR"] = host.link
+    return host.start(host.link, env=env).wait_until_ready()
+
+
+def manifests(network: Network, node_ip: str, pod_ip: str) -> str:
+    network.set_names({"tidings-seeds": [node_ip]})
+    node = start_from_manifest(Host(network, node_ip), "daemonset.yaml")
+    pod = Host(network, pod_ip)
+    with inside(pod.namespace):
+        command = [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "8080"]
+        server = subprocess.Popen(command, cwd=network.dir, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    network.enter_context(server)
+    network.callback(server.kill)
+    start_from_manifest(pod, "sidecar.yaml")
+    wait_for_web([node, pod], [pod])
+    wait_for("the node's DNS server names the pod", lambda: pod.dns("web", node_ip) == [pod_ip], 5)
+    return "joined, and found over HTTP and DNS"
+
+
+def manifests_with_ipv4(network: Network) -> str:
+    return manifests(network, "10.9.0.1", "10.9.0.2")
+
+
+def manifests_with_ipv6_only(network: Network) -> str:
+    return manifests(network, "fd00::1", "fd00::2")
+
+
+def small_mtu(network: Network) -> str:
+    seed, small = first_member(network), Host(network, "10.9.0.2")
+    small.shell("ip link set eth0 mtu 1200")
+    expect_no_join(small, seed, "answers small UDP datagrams, but not large ones")
+    wait_for("the seed's doctor names the MTU", lambda: "(MTU)" in seed.cli("doctor"))
+    expect(not re.search(r"^ok +mtu", seed.cli("doctor"), re.MULTILINE), "the seed's doctor says: ok mtu")
+    return "named by the joiner and by the seed's doctor"
+
+
+def blocked_udp(network: Network) -> str:
+    seed, blocked = first_member(network), Host(network, "10.9.0.2")
+    network.drop(f"ip daddr {blocked.ip} meta l4proto udp")
+    expect_no_join(blocked, seed, "accepts TCP, but does not answer over UDP")
+    return "named"
+
+
+def no_seed(network: Network) -> str:
+    expect_no_join(Host(network, "10.9.0.2"), Host(network, "10.9.0.1"), "no member runs there")
+    return "named"
+
+
+CASES = [
+    killed_seeds_are_replaced,
+    vanished_seeds_are_replaced,
+    seed_gone_for_good,
+    second_address,
+    advertised_second_address,
+    manifests_with_ipv4,
+    manifests_with_ipv6_only,
+    small_mtu,
+    blocked_udp,
+    no_seed,
+]
+
+
+def passes(binary: str, case: Callable[[Network], str]) -> bool:
+    try:
+        with Network(binary) as network:
+            print(f"ok      {case.__name__}: {case(network)}")
+    except (AssertionError, OSError, subprocess.SubprocessError) as error:
+        print(f"FAILED  {case.__name__}: {error}")
+        return False
+    return True
+
+
+def main() -> int:
+    cases = {case.__name__: case for case in CASES}
+    if len(sys.argv) < 2 or not cases.keys() >= set(sys.argv[2:]):
+        sys.exit(f"{__doc__}\nCases: {', '.join(cases)}")
+    isolate()
+    verdicts = [passes(sys.argv[1], cases[name]) for name in sys.argv[2:] or cases]
+    print(f"{verdicts.count(True)} passed, {verdicts.count(False)} failed")
+    return 0 if all(verdicts) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())
