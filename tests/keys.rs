@@ -9,7 +9,7 @@ use std::time::Duration;
 use support::members::{soon, web};
 use support::polling::eventually;
 use support::{PATIENCE, certificates, cluster};
-use tidings::net::tls::{ClusterTls, MEMBER_NAME};
+use tidings::trust::tls::{ClusterTls, MEMBER_NAME};
 use tidings::registry::{
     Builder, ClusterKey, EventStream, JoinPolicy, KeysError, PemFiles, Plaintext, Registry, StartError, Stats,
 };

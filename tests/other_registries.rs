@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use support::cluster;
 use support::members::{builder, member, soon, until};
 use support::polling::{eventually, poll};
-use tidings::net::operator::{CopyWithdrawal, OperatorChange};
+use tidings::driver::operator::{CopyWithdrawal, OperatorChange};
 use tidings::registry::{JoinPolicy, Registry, Service};
 use tidings::{InstanceStatus, MemberState};
 use tidings_agent::fallback::Fallback;

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use support::cluster;
 use support::members::{until, web};
-use tidings::net::keys::ClusterKey;
-use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+use tidings::trust::keys::ClusterKey;
+use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{Builder, Registry, Service};
 use tidings_core::recording::{BUILD, EndReason, RecordingError, Replay, ReplayStep};
 

@@ -12,9 +12,9 @@ use serde_json::{Value, json};
 use support::blocking::eventually;
 use support::process::Process;
 use support::request::request;
-use tidings::net::data_dir::DataDirError;
-use tidings::net::journal::{Journal, JournalEntry};
-use tidings::net::state_file::StateFile;
+use tidings::store::data_dir::DataDirError;
+use tidings::store::journal::{Journal, JournalEntry};
+use tidings::store::state_file::StateFile;
 
 const FILE: StateFile = StateFile { name: "notes.jsonl", bytes_max: 1 << 20 };
 

@@ -89,9 +89,9 @@ const COMPAT_CALLERS: &[&str] = &[
     // `Channel::new` also takes a picker.
     "crates/tidings/src/select/grpc.rs",
     // Old data directories, and the datagrams of old members.
-    "crates/tidings/src/net/data_dir.rs",
-    "crates/tidings/src/net/driver/effect_runner.rs",
-    "crates/tidings/src/net/saved_view.rs",
+    "crates/tidings/src/store/data_dir.rs",
+    "crates/tidings/src/driver/effect_runner.rs",
+    "crates/tidings/src/store/saved_view.rs",
     // Old recordings, results, and names of scenarios and experiments.
     "crates/core/src/recording.rs",
     "sim/src/experiment/mod.rs",

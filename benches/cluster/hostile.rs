@@ -6,8 +6,8 @@ use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
-use tidings::net::keys::{ClusterKey, Keyring};
-use tidings::net::seal::{Plaintext, Seal};
+use tidings::trust::keys::{ClusterKey, Keyring};
+use tidings::trust::seal::{Plaintext, Seal};
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{DATAGRAM_BYTES_MAX, DatagramKind, HEADER_BYTES, Header, cluster_tag};

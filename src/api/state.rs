@@ -25,7 +25,7 @@ use crate::services::LocalServices;
 use crate::services::dubbo_mapping::DubboMapping;
 use crate::services::owner::Asker;
 use crate::sources::{ExportedServices, SourceCounters};
-use tidings::net::operator::TokenRule;
+use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};

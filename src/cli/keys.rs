@@ -5,7 +5,7 @@ use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tidings::net::key_file::{self, KeyFileError};
+use tidings::trust::key_file::{self, KeyFileError};
 use tidings::registry::{Builder, ClusterKey, KeyId, KeyInfo, KeysStatus, PemFiles, Plaintext, Registry};
 
 use super::exit::{CliFailure, Exit, chain};

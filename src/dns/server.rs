@@ -23,7 +23,7 @@ use super::seen_names::NewNames;
 use super::wire::QUESTION_BYTES_MAX;
 use super::zone::DnsZone;
 use crate::connections::{ClientConnection, ClientConnections, max_connections};
-use tidings::net::panics::Panics;
+use tidings::host::panics::Panics;
 use tidings::registry::{EventStream, Registry, WeakRegistry};
 
 /// Maximum number of open TCP connections; fewer if the process may open fewer file descriptors. At the limit, the

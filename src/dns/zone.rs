@@ -21,7 +21,7 @@ use super::zone_ranks::ZoneRanks;
 use crate::catalog::regions::{UnknownRegion, region_named};
 use crate::catalog::summaries::ServiceSummaries;
 use crate::services::ExternalNode;
-use tidings::net::driver::LoopPulse;
+use tidings::driver::LoopPulse;
 use tidings::registry::IdReader;
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Host;

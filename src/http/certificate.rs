@@ -9,7 +9,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::config::{HTTP_LOG, HttpsFiles};
 use super::counters::HttpCounters;
-use tidings::net::tls::{self, Https, PemError};
+use tidings::trust::tls::{self, Https, PemError};
 
 /// The certificate in use, and the files it came from.
 #[derive(Debug)]

@@ -15,8 +15,8 @@ use crate::catalog::prefixes::PrefixTable;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
 use crate::sources::{DATACENTER_DEFAULT, ExportedServices, SourceCounters};
-use tidings::net::operator::{ShownSetting, TokenRule};
-use tidings::net::tls::PemError;
+use tidings::driver::operator::{ShownSetting, TokenRule};
+use tidings::trust::tls::PemError;
 
 /// Log target of the HTTP server.
 pub(crate) const HTTP_LOG: &str = "tidings::http";

@@ -12,7 +12,7 @@ use super::body::BodyError;
 use super::query::QueryError;
 use crate::services::LocalServiceError;
 use crate::services::owner::ChangeError;
-use tidings::net::operator::{OwnerError, OwnerRefusalKind};
+use tidings::driver::operator::{OwnerError, OwnerRefusalKind};
 use tidings::select::filter::FilterError;
 use tidings_core::records::check_name;
 use tidings_core::view::StopReason;

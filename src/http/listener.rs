@@ -31,7 +31,7 @@ use super::slow_clients::MinimumSpeedStream;
 use super::unsent::UnsentResponses;
 use crate::compat;
 use crate::connections::{ClientConnection, ClientConnections, ClientOrigin};
-use tidings::net::panics::Panics;
+use tidings::host::panics::Panics;
 
 /// Maximum number of connections that wait in the operating system's queue until they are accepted.
 const BACKLOG: u32 = 4_096;

@@ -20,7 +20,7 @@ use crate::api::state::HttpState;
 pub use crate::connections::CONNECTIONS_MAX;
 use crate::connections::ClientOrigin;
 use crate::services::LocalServices;
-use tidings::net::operator::OperatorDesk;
+use tidings::driver::operator::OperatorDesk;
 
 /// When the server closes, requests in progress have this time to finish.
 pub const CLOSE_MAX: Duration = Duration::from_secs(2);

@@ -14,7 +14,7 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::inner::LocalServicesInner;
 use crate::checks::{self, AliasCheck, Check, CheckKind, CheckOutcome, Level, NotRun};
-use tidings::net::panics::Panics;
+use tidings::host::panics::Panics;
 use tidings::registry::{EventStream, Registry};
 use tidings_core::membership::MemberState;
 use tidings_core::records::{InstanceStatus, Key};

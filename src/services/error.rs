@@ -1,8 +1,8 @@
 //! Errors of operations on services registered at this agent.
 
 use crate::checks::CheckError;
-use tidings::net::data_dir::DataDirError;
-use tidings::net::operator::OwnerRefusalKind;
+use tidings::store::data_dir::DataDirError;
+use tidings::driver::operator::OwnerRefusalKind;
 use tidings::registry::{RegisterError, UpdateError};
 use tidings_core::effect::InputError;
 use tidings_core::records::{InstanceError, Key};

@@ -62,7 +62,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::checks::{Check, CheckOutcome};
-use tidings::net::name_counters::NamedCounts;
+use tidings::driver::name_counters::NamedCounts;
 use tidings::registry::{DrainedInstance, Registry};
 use tidings_core::records::{Instance, InstanceStatus, Key};
 

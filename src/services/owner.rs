@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{LocalServiceError, LocalServices, Maintenance};
-use tidings::net::driver::unix_ms;
-use tidings::net::operator::{
+use tidings::driver::unix_ms;
+use tidings::driver::operator::{
     ChangedInstance, CopyWithdrawal, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
 };
 use tidings_core::membership::NodeId;

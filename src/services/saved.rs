@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use crate::checks::{Check, Level};
-use tidings::net::data_dir::DataDirError;
-use tidings::net::journal::{Journal, JournalEntry, replays_whole};
-use tidings::net::state_file::{StateFile, StateFileContent};
+use tidings::store::data_dir::DataDirError;
+use tidings::store::journal::{Journal, JournalEntry, replays_whole};
+use tidings::store::state_file::{StateFile, StateFileContent};
 use tidings_core::records::{Host, Instance, Key};
 
 /// Maximum size in bytes of the file of registered services, when it is written and when it is read.

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::SERVICES_LOG;
 use super::saved::SERVICES_BYTES_MAX;
 use crate::checks::Level;
-use tidings::net::journal::{Journal, JournalEntry};
-use tidings::net::state_file::{StateFile, StateFileContent};
+use tidings::store::journal::{Journal, JournalEntry};
+use tidings::store::state_file::{StateFile, StateFileContent};
 
 const LEVELS: StateFile = StateFile { name: "checks.jsonl", bytes_max: SERVICES_BYTES_MAX };
 

@@ -12,9 +12,9 @@ use super::error::LocalServiceError;
 use super::saved::{self, SavedInstance};
 use super::saved_levels::{self, SavedLevel};
 use super::state::LocalServicesState;
-use tidings::net::data_dir::DataDirError;
-use tidings::net::driver::unix_ms;
-use tidings::net::journal::Journal;
+use tidings::store::data_dir::DataDirError;
+use tidings::driver::unix_ms;
+use tidings::store::journal::Journal;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 

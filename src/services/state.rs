@@ -23,8 +23,8 @@ use super::stats::LocalServiceStats;
 use super::{CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX};
 use crate::catalog::listing::has_cluster_wide_id;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
-use tidings::net::name_counters::NameCounters;
-use tidings::net::state_file::StateFileContent;
+use tidings::driver::name_counters::NameCounters;
+use tidings::store::state_file::StateFileContent;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 

@@ -20,7 +20,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use tidings::net::tls::{certificates, private_key};
+use tidings::trust::tls::{certificates, private_key};
 use tidings_core::text_file::read_text_file;
 
 /// The most addresses of one source.

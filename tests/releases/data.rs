@@ -6,7 +6,7 @@ use std::path::Path;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use tidings::NodeId;
-use tidings::net::data_dir::DataDir;
+use tidings::store::data_dir::DataDir;
 use tidings::registry::SavedView;
 
 use crate::agent::{Agent, MEMBERS, leaves, list, text};

@@ -6,7 +6,7 @@ mod matrix;
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings::registry::Registration;
 use tidings::test_cluster::TestCluster;
 use tidings_agent::http::etcd::entry::EtcdEntry;

@@ -29,17 +29,26 @@
 //! crashes, pauses and partitions).
 
 mod compat;
+mod counter;
+#[doc(hidden)]
+pub mod driver;
 // The guide uses every feature.
 #[cfg(all(any(doc, doctest), feature = "tonic", feature = "test-cluster"))]
 pub mod guide;
+#[doc(hidden)]
+pub mod host;
 #[doc(hidden)]
 pub mod metrics;
 #[doc(hidden)]
 pub mod net;
 pub mod registry;
 pub mod select;
+#[doc(hidden)]
+pub mod store;
 #[cfg(feature = "test-cluster")]
 pub mod test_cluster;
+#[doc(hidden)]
+pub mod trust;
 
 pub use tidings_core::effect::{Event, GoneReason};
 pub use tidings_core::membership::{Member, MemberState, NodeId, Peer};
@@ -49,3 +58,6 @@ pub use self::registry::{Builder, JoinPolicy, Profile, Registration, Registry};
 
 #[doc(hidden)]
 pub use crate::compat::paths::root::*;
+
+/// The `tracing` target of every line that a member logs.
+pub(crate) const NODE_LOG: &str = "tidings";

@@ -31,8 +31,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use crate::net::driver::{DriverCommand, SharedDriverState};
-use crate::net::random::salt;
+use crate::driver::{DriverCommand, SharedDriverState};
+use crate::host::random::salt;
 use crate::registry::{Builder, LookupScope, Registry, StartError};
 use tidings_core::membership::{MemberState, NodeId};
 use tidings_core::records::{Instance, Key};

@@ -37,7 +37,7 @@ use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
 use summaries::ConsulSummaries;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::view::Service;
 use warnings::RegistrationWarnings;
 

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout};
 use super::messages::EtcdMember;
 use crate::api::state::HttpState;
 use crate::connections::ClientOrigin;
-use tidings::net::operator::{MemberSettings, ShownSetting, TokenRule};
+use tidings::driver::operator::{MemberSettings, ShownSetting, TokenRule};
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 
 /// Maximum number of agents in a list, and of members that are asked at once. A client connects to each agent.

@@ -10,7 +10,7 @@ use super::registration::EurekaDetails;
 use crate::api::state::HttpState;
 use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::records::{Host, Instance, InstanceStatus};
 use tidings_core::view::ServiceInstance;
 

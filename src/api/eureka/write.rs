@@ -17,7 +17,7 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
 use crate::services::{Lease, LocalServiceError};
-use tidings::net::operator::InstanceEdit;
+use tidings::driver::operator::InstanceEdit;
 use tidings_core::records::Instance;
 
 pub(super) async fn register(

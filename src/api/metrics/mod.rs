@@ -19,7 +19,7 @@ use super::operations;
 use super::state::HttpState;
 use crate::http::error_response::{ErrorResponse, with_type};
 use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings::registry::Stats;
 
 pub use tidings::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};

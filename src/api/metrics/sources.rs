@@ -2,7 +2,7 @@
 
 use crate::api::state::HttpState;
 use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings::registry::SourceStatus;
 use tidings_core::sources::ImporterCounts;
 

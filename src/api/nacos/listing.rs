@@ -15,7 +15,7 @@ use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use crate::catalog::metadata::public_meta;
 use crate::http::error_response::ErrorResponse;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Clients without a stream ask again after this time, because nothing is pushed over UDP.

@@ -17,7 +17,7 @@ use crate::http::grpc::limited;
 use crate::services::owner::InstanceChange;
 use crate::services::session::{SESSIONS_MAX, SessionError, SessionId, SessionTerms};
 use crate::services::{LocalServiceError, Maintenance};
-use tidings::net::operator::InstanceEdit;
+use tidings::driver::operator::InstanceEdit;
 use tidings_core::records::Instance;
 use tidings_core::view::ServiceInstance;
 

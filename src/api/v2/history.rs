@@ -15,7 +15,7 @@ use crate::api::state::HttpState;
 use crate::catalog::pace::Pace;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings::registry::{EventStream, Registry};
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::MemberState;

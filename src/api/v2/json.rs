@@ -17,7 +17,7 @@ use crate::catalog::metadata::public_record;
 use crate::compat::json::OldInstanceKeys;
 use crate::http::error_response::versioned;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::effect::Partition;
 use tidings_core::membership::Member;
 use tidings_core::records::Instance;

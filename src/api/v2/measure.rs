@@ -19,7 +19,7 @@ use super::types::{
 use crate::api::state::HttpState;
 use crate::http::error_response::ErrorResponse;
 use crate::http::request_json::RequestJson;
-use tidings::net::driver::StallSummary;
+use tidings::driver::StallSummary;
 use tidings_core::detector::STALL_MIN;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::node::{MEASURED_MEMBERS_MAX, ProbeSeries, Tuning};

@@ -40,7 +40,7 @@ use crate::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
 use crate::catalog::summaries::ServiceSummaries;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{QueryError, QueryString};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::view::Status;
 
 /// Refuses query parameters that the operation does not have, because a request with a misspelt filter would

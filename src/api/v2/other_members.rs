@@ -13,7 +13,7 @@ use crate::api::state::HttpState;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::services::owner::InstanceChange;
-use tidings::net::operator::{ChangedInstance, MemberSettings, TokenRule};
+use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_core::membership::Member;
 use tidings_core::records::Key;
 

@@ -8,7 +8,7 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{ExportJson, ImporterJson, SourceJson, SourcesJson};
 use crate::api::state::HttpState;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings::registry::{ImporterStatus, SourceStatus};
 
 pub(super) async fn sources(State(http): State<Arc<HttpState>>) -> Response {

@@ -26,7 +26,7 @@ use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
-use tidings::net::rotate::KeysError;
+use tidings::trust::rotate::KeysError;
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
 use tidings_core::records::limits::WEIGHT_MAX;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceError, Key};

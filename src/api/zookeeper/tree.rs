@@ -13,7 +13,7 @@ use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use crate::services::dubbo_mapping::DubboMapping;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::view::{Service, ViewReader};
 
 /// Maximum number of empty folders that their parents list.

@@ -20,7 +20,7 @@ use crate::catalog::listing::{is_renewed, listed};
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
 use crate::services::session::{SessionError, SessionTerms};
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::records::Instance;
 use tidings_core::view::ServiceInstance;
 

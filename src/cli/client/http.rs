@@ -310,7 +310,7 @@ impl AgentClient {
         let mut roots = rustls::RootCertStore::empty();
         match &self.ca {
             Some(path) => {
-                let certificates = tidings::net::tls::certificates(path, "authority");
+                let certificates = tidings::trust::tls::certificates(path, "authority");
                 for certificate in certificates.map_err(|error| CliFailure::caused(Exit::Failed, &error))? {
                     let failed = |error| CliFailure::new(Exit::Failed, format!("--ca {}: {error}", path.display()));
                     roots.add(certificate).map_err(failed)?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::net::operator::TokenRule;
+use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_agent::dns::DnsServer;
 use tidings_agent::fallback::Fallback;

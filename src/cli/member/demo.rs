@@ -7,7 +7,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use tidings::net::signals::Signals;
+use tidings::host::signals::Signals;
 use tidings::registry::{JoinPolicy, Registration, Registry};
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;

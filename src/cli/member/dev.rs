@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener, UdpSocket};
 use std::time::Duration;
 
 use clap::Arg;
-use tidings::net::machine::{DEFAULT_CLUSTER, host_name};
+use tidings::host::machine::{DEFAULT_CLUSTER, host_name};
 use tidings_agent::http::ConfigEntry;
 use tokio::time::{sleep, timeout};
 

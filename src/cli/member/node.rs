@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tidings::net::signals::Hangup;
+use tidings::host::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
 use tidings_agent::http::server::HttpServer;

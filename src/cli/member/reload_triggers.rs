@@ -1,6 +1,6 @@
 //! What starts a reload of the configuration: SIGHUP, or `consul reload`.
 
-use tidings::net::signals::Hangup;
+use tidings::host::signals::Hangup;
 use tidings_agent::http::server::HttpServer;
 use tokio::sync::{mpsc, oneshot};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Arg;
 use rustix::process::{Pid, Signal, kill_process};
-use tidings::net::command::SECRET_VARIABLES;
+use tidings::host::command::SECRET_VARIABLES;
 use tidings::registry::Registry;
 use tidings_agent::checks::Check;
 use tidings_agent::services::ServiceDefinition;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tidings::net::tls;
+use tidings::trust::tls;
 use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::{Tokens, TokensError};

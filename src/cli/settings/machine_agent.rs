@@ -4,7 +4,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::path::PathBuf;
 
 use clap::Arg;
-use tidings::net::machine::DEFAULT_GOSSIP;
+use tidings::host::machine::DEFAULT_GOSSIP;
 use tidings_core::grammar::parse_socket_addr;
 
 use super::merge::MergedArguments;

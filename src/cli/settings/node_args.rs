@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use tidings::MemberTags;
-use tidings::net::machine::DEFAULT_GOSSIP;
-use tidings::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+use tidings::host::machine::DEFAULT_GOSSIP;
+use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
 use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;

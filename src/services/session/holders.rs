@@ -11,7 +11,7 @@ use super::ended::{RegistrationId, Withdrawal};
 use crate::catalog::listing::owner_answers;
 use crate::services::owner::{Asker, ChangeError, InstanceChange};
 use crate::services::{LocalServiceError, LocalServices, SERVICES_LOG};
-use tidings::net::operator::{CopyWithdrawal, InstanceEdit};
+use tidings::driver::operator::{CopyWithdrawal, InstanceEdit};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 use tidings_core::view::{Service, ServiceInstance};

@@ -19,7 +19,7 @@ use super::entries::{EXPORTED_BY, ExportedService, SERIAL, ServiceToExport};
 use crate::sources::client::SourceError;
 use crate::sources::other_registry::{ChangedNames, registered_here};
 use crate::sources::twins::TwinKey;
-use tidings::net::driver::unix_ms;
+use tidings::driver::unix_ms;
 use tidings_core::records::InstanceStatus;
 
 /// The most instances that are exported to Consul. Each takes a request every ten seconds.

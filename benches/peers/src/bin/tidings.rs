@@ -1,7 +1,7 @@
 //! A tidings member with a cluster key. Its value is the version of its one instance.
 
 use peers::{ADDRESS, Command, Commands, NAME, SEED, View, time_lookups, visit};
-use tidings::net::keys::ClusterKey;
+use tidings::trust::keys::ClusterKey;
 use tidings::{Instance, Registry};
 
 #[tokio::main(flavor = "current_thread")]

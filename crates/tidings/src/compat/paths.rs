@@ -187,8 +187,13 @@ pub(crate) mod root {
 }
 
 pub(crate) mod net {
+    pub use crate::driver::{self, gate, name_counters, operator, stats};
+    pub use crate::host::{command, machine, panics, signals};
+    pub use crate::store::{data_dir, journal, recorder, saved_keyring, saved_view, state_file};
+    pub use crate::trust::{key_file, keys, rotate, seal, tls};
+
     pub mod kept {
-        pub use crate::net::data_dir::{
+        pub use crate::store::data_dir::{
             DataDir, DataDirError as KeptError, MEMBER_BYTES_MAX as STATE_BYTES_MAX, PEERS_MAX, SavedStart as Start,
         };
     }
@@ -196,7 +201,7 @@ pub(crate) mod net {
     pub mod kept_ring {}
 
     pub mod kept_view {
-        pub use crate::net::saved_view::{SAVED_AGE_MAX, SAVED_INSTANCES_MAX, SavedView, VIEW_BYTES_MAX};
+        pub use crate::store::saved_view::{SAVED_AGE_MAX, SAVED_INSTANCES_MAX, SavedView, VIEW_BYTES_MAX};
     }
 
     pub mod quic {

@@ -18,9 +18,9 @@ use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
 
-use crate::net::NODE_LOG;
-use crate::net::data_dir::{DataDirError, io_error};
-use crate::net::state_file::{EntryText, StateFile, copy_aside, replace, restrict};
+use crate::NODE_LOG;
+use crate::store::data_dir::{DataDirError, io_error};
+use crate::store::state_file::{EntryText, StateFile, copy_aside, replace, restrict};
 
 /// Size limit of an old file in bytes. That release wrote no larger one.
 const OLD_BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -269,8 +269,8 @@ mod tests {
     use tidings_core::membership::NodeId;
 
     use super::*;
-    use crate::net::data_dir::DataDir;
-    use crate::net::saved_view::SavedView;
+    use crate::store::data_dir::DataDir;
+    use crate::store::saved_view::SavedView;
 
     const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases/948440e/alpha");
     const ID: NodeId = NodeId(0xbdda_90ff_b3c4_4bef);

@@ -18,9 +18,9 @@ use tidings_core::wire::{
     DatagramKind, HEADER_BYTES, Header, WIRE_NEWEST, WIRE_OLDEST, cluster_tag, encode_hello, encode_key_refusal,
 };
 
-use crate::net::keys::Keyring;
-use crate::net::random::random;
-use crate::net::seal::{Plaintext, Seal};
+use crate::host::random::random;
+use crate::trust::keys::Keyring;
+use crate::trust::seal::{Plaintext, Seal};
 
 /// The length of a sealed Hello of that release, and of its answer: the header, a section of 43 bytes, and the tag of
 /// the cipher.
@@ -127,7 +127,7 @@ mod tests {
     use tidings_core::membership::{Generation, NodeId};
 
     use super::*;
-    use crate::net::keys::ClusterKey;
+    use crate::trust::keys::ClusterKey;
 
     /// A sealed Hello of the program of 948440e, in the cluster `demo`.
     const SEALED_HELLO: &str = "0201ba306345af8a9ff55658cea2b4e2f5d6c48cb0bf2a0100000000005c55e0c3ceeaa915d1973e11ed22988851295bef38e6922c32c1049d9b9d7a7526a9db6ff6c6d0f49c2537fc3aab098378000cc4786e3a8d8f5903";

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::sync::mpsc;
 
-use super::NODE_LOG;
+use crate::NODE_LOG;
 
 /// How often the machine's addresses are listed, to check whether the advertised one has changed.
 const ADDRESS_CHANGED_CHECK_EVERY: Duration = Duration::from_secs(3);
@@ -196,7 +196,7 @@ impl Advertise {
 
     /// Sends the advertised address to `tell` whenever it has changed. If the address cannot be determined, the old
     /// address stays, and the error is logged once.
-    pub(super) async fn follow(self, bound: SocketAddr, mut known: SocketAddr, tell: mpsc::Sender<SocketAddr>) {
+    pub(crate) async fn follow(self, bound: SocketAddr, mut known: SocketAddr, tell: mpsc::Sender<SocketAddr>) {
         let mut said = None;
         loop {
             for _ in 0..ADDRESS_CHANGED_CHECK_EVERY.as_millis() / ADDRESS_GONE_CHECK_EVERY.as_millis() {

@@ -8,9 +8,9 @@ use quinn::udp::UdpSocketState;
 use tokio::net::UdpSocket;
 use tokio::time::timeout;
 
-use super::random::{NoRandomBytes, random, salt};
-use super::rotate::Trust;
-use super::seal::Seal;
+use crate::host::random::{NoRandomBytes, random, salt};
+use crate::trust::rotate::Trust;
+use crate::trust::seal::Seal;
 use tidings_core::membership::{Generation, NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{DATAGRAM_BYTES_MAX, SEAL_BYTES, decode_hello_answer, encode_hello};
@@ -20,14 +20,14 @@ const TRIES: u32 = 3;
 
 /// The size of a Hello.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum HelloSize {
+pub(crate) enum HelloSize {
     Smallest,
     /// Padded to the size of the largest gossip datagram.
     Largest,
 }
 
 /// Sends Hellos to one address.
-pub(super) struct HelloProbe<'a> {
+pub(crate) struct HelloProbe<'a> {
     cluster: &'a str,
     /// Has a random id. A member that gets a Hello under its own id could take it for a later start of itself.
     me: Peer,
@@ -39,7 +39,7 @@ pub(super) struct HelloProbe<'a> {
 impl<'a> HelloProbe<'a> {
     /// # Errors
     /// [`NoRandomBytes`].
-    pub(super) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, NoRandomBytes> {
+    pub(crate) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, NoRandomBytes> {
         let me = Peer { id: NodeId(random()?), addr: to, generation: Generation::first(0), nonce: random()? };
         let seal = Seal::new(cluster, &me, trust.ring.as_ref(), trust.plaintext, now);
         Ok(Self { cluster, me, to, seal, sent: 0 })
@@ -49,7 +49,7 @@ impl<'a> HelloProbe<'a> {
     ///
     /// # Errors
     /// `TimedOut` if no member of this cluster answers, or what the system reports about the datagram.
-    pub(super) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<NodeId> {
+    pub(crate) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<NodeId> {
         let socket = connect(self.to).await?;
         let cookie = self.me.nonce.wrapping_add(self.sent);
         for _ in 0..TRIES {

@@ -5,13 +5,13 @@ use std::net::SocketAddr;
 
 /// An ICMP error about a datagram of this socket.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct DatagramError {
+pub(crate) struct DatagramError {
     /// The address that the datagram was sent to.
-    pub(super) to: SocketAddr,
+    pub(crate) to: SocketAddr,
     /// Whether the error says that no process has the port. Other errors say that the datagram did not arrive.
-    pub(super) is_port_closed: bool,
+    pub(crate) is_port_closed: bool,
     /// The beginning of the datagram, as the error quotes it. May be empty.
-    pub(super) quoted: Vec<u8>,
+    pub(crate) quoted: Vec<u8>,
 }
 
 #[cfg(target_os = "linux")]

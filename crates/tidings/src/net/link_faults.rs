@@ -33,12 +33,12 @@ impl LinkFaults {
         self.cut.borrow().contains(&to)
     }
 
-    pub(super) fn drops_datagram(&self, to: SocketAddr) -> bool {
+    pub(crate) fn drops_datagram(&self, to: SocketAddr) -> bool {
         self.is_mute.load(Ordering::Relaxed) || self.is_cut(to)
     }
 
     /// Waits until the link to `to` is cut, or until it works, as `is_cut` says. Ends early when `other` completes.
-    pub(super) async fn wait_until(&self, to: SocketAddr, is_cut: bool, other: impl Future) {
+    pub(crate) async fn wait_until(&self, to: SocketAddr, is_cut: bool, other: impl Future) {
         let mut changes = self.cut.subscribe();
         tokio::select! {
             _ = changes.wait_for(|cut| cut.contains(&to) == is_cut) => {}

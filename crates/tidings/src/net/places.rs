@@ -6,20 +6,20 @@ use tokio::sync::oneshot;
 
 /// Places for connections, one for each holder. If all are taken, the oldest connection loses its place. So
 /// connections that only stay open cannot keep new ones out.
-pub(super) struct Places<Holder> {
+pub(crate) struct Places<Holder> {
     max: usize,
     /// The oldest comes first. Dropping a sender tells the connection that it has lost its place.
     taken: VecDeque<(Holder, oneshot::Sender<()>)>,
 }
 
 impl<Holder: PartialEq> Places<Holder> {
-    pub(super) const fn new(max: usize) -> Self {
+    pub(crate) const fn new(max: usize) -> Self {
         Self { max, taken: VecDeque::new() }
     }
 
     /// Takes a place, instead of an earlier one of the same holder. The result completes when the place is lost.
     /// Dropping it frees the place.
-    pub(super) fn take(&mut self, holder: Holder) -> oneshot::Receiver<()> {
+    pub(crate) fn take(&mut self, holder: Holder) -> oneshot::Receiver<()> {
         self.taken.retain(|(other, place)| *other != holder && !place.is_closed());
         if self.taken.len() >= self.max {
             self.taken.pop_front();

@@ -7,8 +7,8 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::NODE_LOG;
 use super::target::Target;
+use crate::NODE_LOG;
 use tidings_core::membership::MemberState;
 use tidings_core::view::{Status, ViewReader};
 

@@ -21,7 +21,7 @@ const QUOTED_MIN: usize = HEADER_BYTES + QUOTE_BYTES;
 
 /// The datagrams that were sent last.
 #[derive(Default, Debug)]
-pub(super) struct SentDatagrams(VecDeque<SentDatagram>);
+pub(crate) struct SentDatagrams(VecDeque<SentDatagram>);
 
 #[derive(Debug)]
 struct SentDatagram {
@@ -44,7 +44,7 @@ fn beginning(datagram: &[u8]) -> Beginning {
 
 impl SentDatagrams {
     /// Notes a datagram, as it was sent.
-    pub(super) fn note(&mut self, at: Time, to: SocketAddr, nonce: Option<u64>, datagram: &[u8]) {
+    pub(crate) fn note(&mut self, at: Time, to: SocketAddr, nonce: Option<u64>, datagram: &[u8]) {
         if self.0.len() >= REMEMBERED {
             self.0.pop_front();
         }
@@ -53,13 +53,13 @@ impl SentDatagrams {
 
     /// Finds the datagram that an error quotes, and returns the nonce of the process that it was for. `None` if no such
     /// datagram was just sent to this address. Each datagram is found only once, so an error cannot be replayed.
-    pub(super) fn take_receiver(&mut self, now: Time, to: SocketAddr, quoted: &[u8]) -> Option<u64> {
+    pub(crate) fn take_receiver(&mut self, now: Time, to: SocketAddr, quoted: &[u8]) -> Option<u64> {
         let quoted = beginning(quoted);
         self.take(now, |sent| (sent.to, sent.beginning) == (to, quoted))
     }
 
     /// Like [`take_receiver`](Self::take_receiver), for the quote in a refusal from the address `to`.
-    pub(super) fn take_refused(&mut self, now: Time, to: SocketAddr, quote: DatagramQuote) -> Option<u64> {
+    pub(crate) fn take_refused(&mut self, now: Time, to: SocketAddr, quote: DatagramQuote) -> Option<u64> {
         self.take(now, |sent| sent.to == to && sent.beginning.0[HEADER_BYTES..] == quote.0)
     }
 

@@ -19,9 +19,9 @@ use tokio::io::Interest;
 use tokio::net::UdpSocket;
 
 pub use super::bind_error::BindError;
-use super::counter::AtomicCounter;
 use super::icmp::{self, DatagramError};
 use super::source_address::send_from;
+use crate::counter::AtomicCounter;
 
 /// Datagrams whose first byte is this or higher are QUIC; all others are gossip. Every QUIC packet of a member has
 /// QUIC's fixed bit set (RFC 9000, section 17). The extension that may clear it (RFC 9287) is off at all members.
@@ -123,7 +123,7 @@ pub struct Socket {
     is_send_buffer_full: AtomicBool,
     counters: SocketCounters,
     #[cfg(feature = "test-cluster")]
-    pub(super) faults: Arc<super::link_faults::LinkFaults>,
+    pub(crate) faults: Arc<super::link_faults::LinkFaults>,
 }
 
 impl Socket {
@@ -199,7 +199,7 @@ impl Socket {
     }
 
     /// Takes the ICMP errors about gossip that [`receive`](Self::receive) has found.
-    pub(super) fn take_errors(&self) -> Vec<DatagramError> {
+    pub(crate) fn take_errors(&self) -> Vec<DatagramError> {
         std::mem::take(&mut *lock(&self.errors))
     }
 
@@ -270,7 +270,7 @@ impl Socket {
 
     /// Returns the socket for a QUIC endpoint. Only one may exist at a time: a second would take packets from the
     /// first, and when one is dropped, both get no more packets.
-    pub(super) fn quic_socket(self: &Arc<Self>) -> QuicSocket {
+    pub(crate) fn quic_socket(self: &Arc<Self>) -> QuicSocket {
         lock(&self.quic).is_served = true;
         QuicSocket { socket: Arc::clone(self) }
     }
@@ -370,7 +370,7 @@ struct Question {
 /// The socket of a QUIC endpoint. It sends directly and receives from the driver's queue. Dropping it empties and
 /// closes the queue.
 #[derive(Debug)]
-pub(super) struct QuicSocket {
+pub(crate) struct QuicSocket {
     socket: Arc<Socket>,
 }
 
@@ -525,7 +525,7 @@ fn split(filled: &mut [u8], stride: usize) -> impl Iterator<Item = (DatagramProt
 
 /// Returns an address in the one form in which addresses are compared. IPv4 addresses mapped to IPv6 become IPv4, and
 /// the flow label is removed.
-pub(super) fn canonical(addr: SocketAddr) -> SocketAddr {
+pub(crate) fn canonical(addr: SocketAddr) -> SocketAddr {
     match addr {
         SocketAddr::V6(mut v6) => match v6.ip().to_ipv4_mapped() {
             Some(v4) => SocketAddr::new(v4.into(), v6.port()),

@@ -10,9 +10,9 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::net::lookup_host;
 use tokio::time::timeout;
 
-use super::NODE_LOG;
-use super::command;
-use super::machine::DEFAULT_GOSSIP;
+use crate::NODE_LOG;
+use crate::host::command;
+use crate::host::machine::DEFAULT_GOSSIP;
 use tidings_core::grammar::{split_words, with_default_port};
 use tidings_core::records::Endpoint;
 use tidings_core::text_file::read_text;

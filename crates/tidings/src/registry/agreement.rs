@@ -3,7 +3,7 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use crate::net::driver::{DriverCommand, DriverHandle};
+use crate::driver::{DriverCommand, DriverHandle};
 use tidings_core::node::Agreement;
 use tidings_core::view::StopReason;
 

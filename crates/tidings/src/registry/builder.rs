@@ -8,14 +8,14 @@ use std::time::Duration;
 use super::environment::choose_bind;
 use super::protocol::ProtocolChoice;
 use super::{DiagnosedStartError, Registry};
-use crate::net::NODE_LOG;
+use crate::NODE_LOG;
+use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
 use crate::net::advertise::Advertise;
-use crate::net::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
-use crate::net::keys::{ClusterKey, Keyring, KeyringError};
-use crate::net::recorder::RecordPlan;
-use crate::net::rotate::{PemFiles, Trust};
-use crate::net::seal::Plaintext;
 use crate::net::target::{Target, TargetError};
+use crate::store::recorder::RecordPlan;
+use crate::trust::keys::{ClusterKey, Keyring, KeyringError};
+use crate::trust::rotate::{PemFiles, Trust};
+use crate::trust::seal::Plaintext;
 use tidings_core::effect::Warning;
 use tidings_core::node::Tuning;
 use tidings_core::records::{InstanceError, check_name};
@@ -221,7 +221,7 @@ impl Builder {
     }
 
     /// Authenticates streams with your own certificates, from PEM files, instead of certificates derived from the
-    /// cluster key. Every certificate must carry the DNS name [`MEMBER_NAME`](crate::net::tls::MEMBER_NAME) and be
+    /// cluster key. Every certificate must carry the DNS name [`MEMBER_NAME`](crate::trust::tls::MEMBER_NAME) and be
     /// valid for servers and for clients. Datagrams still need the cluster key, which then cannot be changed at
     /// runtime.
     pub fn tls_pem(mut self, files: PemFiles) -> Self {
@@ -421,10 +421,10 @@ impl From<DriverStartError> for StartError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::net::data_dir::DataDirError;
-    use crate::net::driver::unix_ms;
+    use crate::driver::unix_ms;
     use crate::net::socket::BindError;
     use crate::registry::fixture::{cluster, eventually, is_free, member, silent, soon, until, web};
+    use crate::store::data_dir::DataDirError;
     use tidings_core::membership::NodeId;
     use tidings_core::view::{LookupError, Status};
 
@@ -556,7 +556,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let silent = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
         let peers = vec![(NodeId(2), silent.local_addr().expect("it is bound"))];
-        let open = || crate::net::data_dir::DataDir::open(dir.path(), NodeId(1), 1).expect("it can be used");
+        let open = || crate::store::data_dir::DataDir::open(dir.path(), NodeId(1), 1).expect("it can be used");
         open().0.save(NodeId(1), 1, None, &peers).expect("it is written");
         let a = soon(Registry::builder(cluster(), "a").data_dir(dir.path()).start()).await.expect("it starts");
         soon(a.leave()).await.expect("it leaves");
@@ -602,7 +602,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let ahead = unix_ms() / 1_000 + 1_000;
         let fresh = NodeId(unix_ms());
-        let kept = |at| crate::net::data_dir::DataDir::open(dir.path(), fresh, at).expect("it can be used").1.epoch;
+        let kept = |at| crate::store::data_dir::DataDir::open(dir.path(), fresh, at).expect("it can be used").1.epoch;
         kept(10);
         let old_copy = std::fs::read(dir.path().join("member.jsonl")).expect("it is there");
         kept(ahead);

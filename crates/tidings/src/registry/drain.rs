@@ -8,8 +8,8 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::{Registry, TagEdit};
-use crate::net::driver::{DriverCommand, DriverHandle};
-use crate::net::gate::CALL_IN_FLIGHT_MAX;
+use crate::driver::gate::CALL_IN_FLIGHT_MAX;
+use crate::driver::{DriverCommand, DriverHandle};
 use tidings_core::effect::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
 use tidings_core::records::{Key, MemberTags};
 use tidings_core::view::StopReason;

@@ -12,10 +12,10 @@ use super::{
     ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext,
     RECORDING_BYTES_MAX, RecordPlan, StartError, Target,
 };
-use crate::net::NODE_LOG;
-use crate::net::key_file::{read_key_file, shown_path};
-use crate::net::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
-use crate::net::random::salt;
+use crate::NODE_LOG;
+use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
+use crate::host::random::salt;
+use crate::trust::key_file::{read_key_file, shown_path};
 use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
 use tidings_core::records::check_name;
 use tidings_core::sources::parse_failover_order;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::{Explanation, MissingStory, Registry, ServiceInstance, StopReason, Story};
-use crate::net::driver::DriverCommand;
+use crate::driver::DriverCommand;
 use tidings_core::membership::NodeId;
 use tidings_core::wire::StorySubject;
 

@@ -1,7 +1,7 @@
 //! Removes a member when no other one is left to confirm that it is gone.
 
 use super::{ForgetError, Registry};
-use crate::net::driver::DriverCommand;
+use crate::driver::DriverCommand;
 use tidings_core::membership::NodeId;
 
 impl Registry {

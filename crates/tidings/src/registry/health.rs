@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 
 use super::{Builder, Registration};
-use crate::net::driver::{CheckFn, CheckRunner, DriverCommand};
+use crate::driver::{CheckFn, CheckRunner, DriverCommand};
 use tidings_core::view::StopReason;
 
 /// An async function that says whether an instance can serve; see [`Registration::set_check`].
@@ -155,7 +155,7 @@ mod tests {
     use std::sync::{Mutex, mpsc};
 
     use super::*;
-    use crate::net::driver::RuntimeProgress::{self, Running, StallAnnounced, Stalled};
+    use crate::driver::RuntimeProgress::{self, Running, StallAnnounced, Stalled};
     use crate::registry::fixture::{PATIENCE, cluster, eventually, member, poll, soon, web};
     use crate::registry::{Registry, STALLED_META};
     use tidings_core::records::InstanceStatus::{self, Critical, Draining, Maintenance, Passing, Starting, Warning};

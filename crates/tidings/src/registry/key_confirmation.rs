@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::Registry;
-use crate::net::keys::{KeyId, KeyInfo};
-use crate::net::rotate::{KeyChange, KeysError, KeysStatus, MemberKeys};
+use crate::trust::keys::{KeyId, KeyInfo};
+use crate::trust::rotate::{KeyChange, KeysError, KeysStatus, MemberKeys};
 
 /// The most members that an error message names.
 const NAMED_MAX: usize = 10;

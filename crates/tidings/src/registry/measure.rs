@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Registry, StopReason};
-use crate::net::driver::{DriverCommand, MeasureRequest, Measured};
+use crate::driver::{DriverCommand, MeasureRequest, Measured};
 use tidings_core::membership::NodeId;
 
 impl Registry {

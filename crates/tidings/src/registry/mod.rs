@@ -40,22 +40,22 @@ pub use self::serve::ServeError;
 pub use self::tags::ChangeTagsError;
 pub(crate) use self::tags::TagEdit;
 pub use self::watch::{EventStream, Lagged, ServiceWatch};
-pub use crate::net::advertise::{Advertise, AdvertiseError};
-pub use crate::net::data_dir::DataDirError;
-pub use crate::net::driver::{DriverStartError, STALLED_META};
-pub use crate::net::explanation::{Explanation, MissingStory};
-pub use crate::net::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
-pub use crate::net::keys::{ClusterKey, KeyError, KeyId, KeyInfo, Keyring, KeyringError};
+pub use crate::driver::explanation::{Explanation, MissingStory};
+pub use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
 #[doc(hidden)]
-pub use crate::net::name_counters::COUNTED_NAMES_MAX;
-pub use crate::net::recorder::{RECORDING_BYTES_MAX, RecordPlan};
-pub use crate::net::rotate::{KeysError, KeysStatus, MemberKeys, PemFiles};
-pub use crate::net::saved_view::SavedView;
-pub use crate::net::seal::{Plaintext, SealStats};
+pub use crate::driver::name_counters::COUNTED_NAMES_MAX;
+pub use crate::driver::stats::{DriverStats, HealthStats, Stats};
+pub use crate::driver::{DriverStartError, STALLED_META};
+pub use crate::net::advertise::{Advertise, AdvertiseError};
 pub use crate::net::socket::BindError;
-pub use crate::net::stats::{DriverStats, HealthStats, Stats};
 pub use crate::net::target::{Target, TargetError};
-pub use crate::net::tls::MEMBER_NAME;
+pub use crate::store::data_dir::DataDirError;
+pub use crate::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+pub use crate::store::saved_view::SavedView;
+pub use crate::trust::keys::{ClusterKey, KeyError, KeyId, KeyInfo, Keyring, KeyringError};
+pub use crate::trust::rotate::{KeysError, KeysStatus, MemberKeys, PemFiles};
+pub use crate::trust::seal::{Plaintext, SealStats};
+pub use crate::trust::tls::MEMBER_NAME;
 pub use tidings_core::detector::{DetectorSettings, Rtt};
 pub use tidings_core::effect::{
     DeliveryResult, Fatal, ForgetRefusal, InputError, Partition, UnconfirmedMember, UnconfirmedReason, Warning,

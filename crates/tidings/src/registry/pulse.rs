@@ -1,7 +1,7 @@
 //! Lets the servers of an agent see whether the member's loop stands still.
 
 use super::Registry;
-use crate::net::driver::LoopPulse;
+use crate::driver::LoopPulse;
 
 impl Registry {
     /// Tells whether the member's loop stands still.

@@ -7,7 +7,7 @@ use arc_swap::ArcSwap;
 use tokio::sync::{Mutex, oneshot};
 
 use super::{DrainedInstance, Registry};
-use crate::net::driver::{DriverCommand, Registrant, RegistrationRefusal, unix_ms};
+use crate::driver::{DriverCommand, Registrant, RegistrationRefusal, unix_ms};
 use tidings_core::effect::InputError;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus, Key};
 use tidings_core::view::StopReason;

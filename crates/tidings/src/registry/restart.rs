@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{CONFIRM_WAIT_MAX, Registry};
-use crate::net::driver::DriverCommand;
+use crate::driver::DriverCommand;
 use tidings_core::effect::DeliveryResult;
 use tidings_core::records::{Key, RestartPhase};
 use tidings_core::view::StopReason;

@@ -9,8 +9,8 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::{Drained, LeaveError, Registry};
-use crate::net::NODE_LOG;
-use crate::net::signals::Signals;
+use crate::NODE_LOG;
+use crate::host::signals::Signals;
 use tidings_core::view::StopReason;
 
 /// See [`Registry::serve_until_signal`].
@@ -113,7 +113,7 @@ tidings_core::debug_as_message!(ServeError);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::net::driver::DriverCommand;
+    use crate::driver::DriverCommand;
     use crate::registry::fixture::{PATIENCE, member, soon};
 
     /// A server that ends when the gate closes.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::sync::broadcast;
 
 use super::{Builder, Registry};
-use crate::net::driver::DriverCommand;
+use crate::driver::DriverCommand;
 use tidings_core::effect::{Input, InputError};
 use tidings_core::sources::SourceStatus;
 use tidings_core::view::StopReason;

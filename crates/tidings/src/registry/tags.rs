@@ -1,7 +1,7 @@
 //! Sets and changes the tags of a member.
 
 use super::{Builder, Registry};
-use crate::net::driver::DriverCommand;
+use crate::driver::DriverCommand;
 use tidings_core::effect::InputError;
 use tidings_core::records::{MemberTags, TagError};
 use tidings_core::view::StopReason;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use tokio::sync::{broadcast, watch};
 
-use crate::net::driver::SharedDriverState;
-use crate::net::hub::{Hub, WatchedService};
+use crate::driver::SharedDriverState;
+use crate::driver::hub::{Hub, WatchedService};
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::NodeId;
 use tidings_core::view::scope::LookupScope;

@@ -96,7 +96,7 @@ impl Registrar for crate::registry::Registry {
     }
 }
 
-impl Discovery for crate::net::saved_view::SavedView {
+impl Discovery for crate::store::saved_view::SavedView {
     fn reader(&self) -> ViewReader {
         Self::reader(self)
     }

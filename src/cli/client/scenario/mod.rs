@@ -17,7 +17,7 @@ use tidings_agent::v2::{MeasureRequestJson, MeasurementJson, ProbedMemberJson, m
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::{Output, print_to_stderr};
 use super::http::{AgentClient, ApiArgs};
-use tidings::net::driver::LAST_ANSWERS_WAIT;
+use tidings::driver::LAST_ANSWERS_WAIT;
 use tidings_core::node::MEASURE_FOR_MAX;
 
 const SECOND: Duration = Duration::from_secs(1);

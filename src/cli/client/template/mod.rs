@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use sd_notify::NotifyState;
-use tidings::net::signals::{Hangup, Signals};
+use tidings::host::signals::{Hangup, Signals};
 use tidings_agent::v2::{AgentJson, ViewJson};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, sleep_until};

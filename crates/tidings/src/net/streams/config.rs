@@ -11,7 +11,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 
 use super::StreamsStartError;
 use crate::net::socket::QUIC_DATAGRAM_BYTES_MAX;
-use crate::net::tls::ClusterTls;
+use crate::trust::tls::ClusterTls;
 
 /// Flow-control window of one stream: how many received bytes may wait to be read.
 const STREAM_WINDOW_BYTES: u32 = 256 << 10;

@@ -14,7 +14,7 @@ use super::config::StreamLimits;
 use super::send_stream::ResetOnDropStream;
 use super::tasks::StreamTasks;
 use super::{StreamStats, code};
-use crate::net::counter::AtomicCounter;
+use crate::counter::AtomicCounter;
 use crate::net::socket::canonical;
 
 /// A request from another member.

@@ -40,9 +40,9 @@ use self::inbound::InboundConnections;
 pub use self::inbound::InboundRequest;
 use self::outbound::OutboundConnections;
 use self::tasks::StreamTasks;
-use super::panics::Panics;
 use super::socket::{Socket, canonical};
-use super::tls::{ClusterTls, TlsError};
+use crate::host::panics::Panics;
+use crate::trust::tls::{ClusterTls, TlsError};
 use tidings_core::effect::StreamFailure;
 
 /// Why streams could not be started. Nothing is left running.
@@ -218,7 +218,7 @@ mod tests {
 
     use super::config::HandshakeConfig;
     use super::*;
-    use crate::net::tls::{DEVELOPMENT_KEY, MEMBER_NAME};
+    use crate::trust::tls::{DEVELOPMENT_KEY, MEMBER_NAME};
 
     const BOUND: Duration = Duration::from_secs(10);
     const TAG: u32 = 0x7e57;

@@ -13,7 +13,7 @@ use super::config::{HandshakeConfig, StreamLimits};
 use super::request_attempt::{RequestAttemptError, exchange, failure_of};
 use super::tasks::StreamTasks;
 use super::{StreamStats, code};
-use crate::net::counter::AtomicCounter;
+use crate::counter::AtomicCounter;
 use tidings_core::effect::StreamFailure;
 
 /// Sends requests to other members. Each request uses the open connection to its address, or opens a new one.

@@ -10,7 +10,7 @@ use quinn::{AsyncTimer, AsyncUdpSocket, Runtime, TokioRuntime};
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use crate::net::panics::Panics;
+use crate::host::panics::Panics;
 
 /// Spawns the tasks of one [`Streams`](super::Streams), including those of quinn. With quinn's own runtime, quinn's
 /// tasks would continue after the streams are closed, to send a close packet on every connection.

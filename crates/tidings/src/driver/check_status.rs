@@ -1,0 +1,54 @@
+//! What the program's health check of an instance has found so far.
+
+use tokio::task::AbortHandle;
+
+use super::check_runner::CheckVerdict;
+use crate::NODE_LOG;
+use tidings_core::records::{InstanceStatus, Key};
+
+/// The state of a running check. Dropping it ends the check.
+#[derive(Debug)]
+pub(super) struct CheckStatus {
+    pub(super) serial: u64,
+    runner: AbortHandle,
+    is_failing: bool,
+    has_passed: bool,
+}
+
+impl CheckStatus {
+    /// A check without a result. Until it has one, the findings of the check that it replaces apply.
+    pub(super) fn new(serial: u64, runner: AbortHandle, replaced: Option<&Self>) -> Self {
+        let (is_failing, has_passed) = replaced.map_or((false, false), |old| (old.is_failing, old.has_passed));
+        Self { serial, runner, is_failing, has_passed }
+    }
+
+    pub(super) fn is_failing(&self) -> bool {
+        self.is_failing
+    }
+
+    /// Takes a result, and logs it if it differs from the last one.
+    pub(super) fn note(&mut self, instance: &Key, verdict: &CheckVerdict) {
+        match (verdict, self.is_failing) {
+            (Err(error), false) => tracing::warn!(target: NODE_LOG, %instance, ?error, "the health check fails"),
+            (Ok(()), true) => tracing::info!(target: NODE_LOG, %instance, "the health check passes again"),
+            _ => {}
+        }
+        self.is_failing = verdict.is_err();
+        self.has_passed |= verdict.is_ok();
+    }
+
+    /// The status to publish for an instance to which the program has given the status `stated`.
+    pub(super) fn status(&self, stated: &InstanceStatus) -> InstanceStatus {
+        let status = match stated {
+            InstanceStatus::Starting if self.has_passed => InstanceStatus::Passing,
+            stated => stated.clone(),
+        };
+        if self.is_failing && status.is_serving() { InstanceStatus::Critical } else { status }
+    }
+}
+
+impl Drop for CheckStatus {
+    fn drop(&mut self) {
+        self.runner.abort();
+    }
+}

@@ -1,0 +1,129 @@
+//! The commands that a driver obeys.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::oneshot;
+
+use super::check_runner::{CheckRunner, CheckVerdict};
+use super::measurer::MeasureRequest;
+use super::watchdog::RuntimeProgress;
+use crate::driver::explanation::{Explanation, MissingStory};
+use crate::driver::operator::{ChangedInstance, OperatorChange, OwnerRefusal};
+use crate::driver::stats::Stats;
+use crate::registry::{ChangeTagsError, TagEdit};
+use crate::trust::rotate::{KeyChange, KeysError, KeysStatus};
+use tidings_core::detector::Rtt;
+use tidings_core::effect::{DeliveryResult, Input, InputError, StreamFailure};
+use tidings_core::membership::{Member, NodeId};
+use tidings_core::node::Agreement;
+use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
+use tidings_core::wire::{Story, StorySubject};
+
+/// What handles ask the driver to do.
+#[derive(Debug)]
+pub(crate) enum DriverCommand {
+    /// Register an instance that belongs to the registration `serial`.
+    Register {
+        serial: u64,
+        instance: Arc<Instance>,
+        by: Registrant,
+        done: oneshot::Sender<Result<(), RegistrationRefusal>>,
+    },
+    /// Replace the instance with the same id, if it still belongs to the registration `serial`.
+    Update { serial: u64, instance: Arc<Instance>, done: oneshot::Sender<Result<(), RegistrationRefusal>> },
+    /// Withdraw the instance, if it still belongs to the registration `serial`.
+    Withdraw { serial: u64, key: Key, done: Option<oneshot::Sender<Result<(), RegistrationRefusal>>> },
+    /// Keep the instance although its registration guard is gone, until the member leaves or the instance is registered
+    /// again.
+    Keep { serial: u64, key: Key },
+    /// Run a health check of the instance, if it still belongs to the registration `serial`.
+    SetCheck { serial: u64, runner: CheckRunner },
+    /// A run of the check with the serial `check` has ended.
+    Checked { key: Key, check: u64, verdict: CheckVerdict },
+    /// The watchdog has found a change.
+    Runtime(RuntimeProgress),
+    /// Report how many members have the same records as this one and know the same members. Then ask the members of
+    /// which this is not known yet.
+    Survey(oneshot::Sender<Agreement>),
+    /// Send a canary, if this member is the one that sends them.
+    Canary,
+    /// No member has answered the attempts to join: become ready all the same.
+    StartAlone,
+    /// Tell all members that this one takes no new work, then close the gate, after `within` at the latest. `done` gets
+    /// the members that confirmed this, after `confirm_within` at the latest.
+    Drain { within: Duration, confirm_within: Duration, done: oneshot::Sender<Arc<DeliveryResult>> },
+    /// Send one of this member's own records to all members. `done` gets the members that confirmed the record, after
+    /// `within` at the latest.
+    Confirm { key: Key, within: Duration, done: oneshot::Sender<Arc<DeliveryResult>> },
+    /// From now on, also join through these addresses.
+    Join(Vec<SocketAddr>),
+    /// Send the leave message, then stop.
+    Leave,
+    /// Make a change to the keyring, if one is given. Then send the keyring to all members and report which member has
+    /// which keys.
+    Keys(Option<KeyChange>, oneshot::Sender<Result<KeysStatus, KeysError>>),
+    /// Change the tags of this member, and report all its tags.
+    Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
+    /// Publish where this member stands in a planned restart.
+    SetRestart(RestartPhase),
+    /// Publish the inputs of an importer, and report their results.
+    Import(Vec<Input<'static>>, oneshot::Sender<Vec<Result<(), InputError>>>),
+    /// Report the metrics.
+    Stats(oneshot::Sender<Stats>),
+    /// Report why a member is believed to be in its current state.
+    Explain(NodeId, oneshot::Sender<Option<Explanation>>),
+    /// Fetch a story from another member.
+    Story(Arc<Member>, StorySubject, oneshot::Sender<Result<Story, MissingStory>>),
+    /// Send an operator's request to the member at this address.
+    AskMember(SocketAddr, Bytes, oneshot::Sender<Result<Bytes, StreamFailure>>),
+    /// Make an operator's change of an instance; with `only_of`, only if that registration made it. A drain is only
+    /// begun.
+    Override { key: Key, change: OperatorChange, only_of: Option<u64>, done: oneshot::Sender<OverrideResult> },
+    /// Report the round-trip times to the members that were probed.
+    Rtts(oneshot::Sender<BTreeMap<NodeId, Rtt>>),
+    /// Measure round trips and loss.
+    Measure(MeasureRequest),
+    /// After the first stall, wake up often, to learn the lengths of further ones.
+    TimeStallsClosely,
+    /// Forget a member that is unreachable.
+    Forget(NodeId, oneshot::Sender<Result<(), InputError>>),
+    /// Forget a silent member without asking others.
+    ForceForget(NodeId, oneshot::Sender<Result<(), InputError>>),
+    /// Send a reply after this time. Handles use it because the program's own runtime may have no timers.
+    After(Duration, oneshot::Sender<()>),
+    /// Stop, because a task panicked.
+    TaskPanicked { does: &'static str, error: Arc<str> },
+    /// Answer through `paused`, then stand still until the sender of `resumed` is dropped.
+    #[cfg(feature = "test-cluster")]
+    Pause { paused: oneshot::Sender<()>, resumed: std::sync::mpsc::Receiver<()> },
+    /// Stop without a leave message, although there are handles.
+    #[cfg(feature = "test-cluster")]
+    Kill,
+    /// Panic, as a bug would.
+    #[cfg(test)]
+    Panic,
+}
+
+/// What has registered an instance.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Registrant {
+    Program,
+    /// The driver overrides nothing of an agent's instance, because the agent could not see that or take it back.
+    Agent,
+}
+
+/// The instance after an operator's change, and the serial of the registration that made it.
+pub(crate) type OverrideResult = Result<(ChangedInstance, u64), OwnerRefusal>;
+
+/// Why a command did not change a registration.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum RegistrationRefusal {
+    /// Another registration of this member has the id.
+    IdInUse,
+    /// The node refused the change.
+    Input(InputError),
+}

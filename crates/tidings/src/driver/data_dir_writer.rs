@@ -1,0 +1,277 @@
+//! Saves the member's state in its data directory.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+
+use super::effect_runner::EffectRunner;
+use super::saved_members::{MemberAddresses, UnmetMembers};
+use crate::NODE_LOG;
+use crate::driver::stats::DriverStats;
+use crate::host::clock::unix_ms;
+use crate::host::panics::Panics;
+use crate::store::data_dir::{DataDir, DataDirError, SavedStart};
+use crate::store::disk_watch;
+use crate::store::saved_keyring::KeyringChoice;
+use crate::store::saved_view::SavedView;
+use crate::trust::keys::Keyring;
+use crate::trust::rotate::Trust;
+use tidings_core::membership::{Epoch, NodeId, Peer};
+use tidings_core::node::Config;
+use tidings_core::time::Time;
+use tidings_core::view::ViewReader;
+
+/// Minimum time between two writes of the members' addresses to the data directory. Failed writes are tried again after
+/// the same time.
+const SAVE_EVERY: Duration = Duration::from_secs(10);
+
+/// How long a member that leaves waits for its last write to the data directory.
+const LEAVE_SAVE_MAX: Duration = Duration::from_millis(500);
+
+/// How long a member that has stopped waits for a write in progress, to unlock the data directory.
+const UNLOCK_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// What the data directory should contain.
+#[derive(Clone, Debug)]
+struct DataDirState {
+    id: NodeId,
+    epoch: Epoch,
+    /// The address that this member advertises.
+    address: Option<SocketAddr>,
+    members: Vec<(NodeId, SocketAddr)>,
+    /// The keyring, if it was changed since the start.
+    ring: Option<Keyring>,
+    /// Incremented whenever the view should be saved again.
+    view: u64,
+}
+
+/// Saves the member's state in the data directory. It writes outside the driver's thread, because a slow disk must not
+/// stall the driver.
+pub(super) struct DataDirWriter {
+    path: PathBuf,
+    dir: Arc<Mutex<DataDir>>,
+    state: watch::Sender<DataDirState>,
+    task: JoinHandle<()>,
+    saved_at: Option<Time>,
+    unmet: UnmetMembers,
+    figures: Arc<DataDirWriterStats>,
+    /// How many entries of damaged files were lost at the start.
+    lost: u64,
+}
+
+#[derive(Default, Debug)]
+struct DataDirWriterStats {
+    /// How many instances did not fit into the saved view when it was last written.
+    left_out: AtomicU64,
+    /// Whether the last write failed.
+    is_failing: AtomicBool,
+}
+
+impl DataDirWriter {
+    /// Opens the data directory, and copies what it contains into `config` and `trust`.
+    pub(super) fn open(
+        path: PathBuf,
+        config: &mut Config,
+        trust: &mut Trust,
+        view: ViewReader,
+        panics: &Panics,
+    ) -> Result<(Self, Option<SavedView>), DataDirError> {
+        let now = unix_ms() / 1_000;
+        let (mut dir, start) = DataDir::open(&path, config.id, now)?;
+        if let Some(error) = &start.unwritten {
+            tracing::warn!(target: NODE_LOG, "{error}: the id of this start is not saved, and a restart may come back as \
+                another member; free space, or let this user write there (tried again every {} s)", SAVE_EVERY.as_secs());
+        }
+        (config.id, config.epoch) = (start.id, start.epoch);
+        config.remembered = start.peers.iter().map(|(_, addr)| *addr).collect();
+        let configured = trust.ring.clone();
+        load_saved_ring(&mut dir, trust, now)?;
+        // The saved view is optional, so the member starts even if the view cannot be read.
+        let saved = dir.saved_view(now).unwrap_or_else(|error| {
+            tracing::warn!(target: NODE_LOG, "{error}; it is not used");
+            None
+        });
+        let lost = dir.lost();
+        let dir = Arc::new(Mutex::new(dir));
+        let SavedStart { id, epoch, address, peers: members, unwritten } = start;
+        let unmet = UnmetMembers::new(members.clone());
+        let (tell, told) = watch::channel(DataDirState { id, epoch, address, members, ring: None, view: 0 });
+        let figures = Arc::new(DataDirWriterStats::default());
+        figures.is_failing.store(unwritten.is_some(), Ordering::Relaxed);
+        let view = ViewSaver { view, figures: Arc::clone(&figures) };
+        let keep = save_changes(Arc::clone(&dir), told, configured, view);
+        let task = tokio::spawn(panics.clone().fatal("writes the data directory", keep));
+        Ok((Self { path, dir, state: tell, task, saved_at: None, unmet, figures, lost }, saved))
+    }
+
+    pub(super) fn save_if_due(&mut self, now: Time, effects: &mut EffectRunner) {
+        if self.saved_at.is_some_and(|at| now.since(at) < SAVE_EVERY) {
+            return;
+        }
+        self.saved_at = Some(now);
+        if let Some(members) = effects.take_members() {
+            self.save_members(now, members);
+        }
+        if effects.take_services_changed() {
+            self.state.send_modify(|known| known.view += 1);
+        }
+    }
+
+    fn save_members(&mut self, now: Time, addresses: MemberAddresses) {
+        let members = self.unmet.with_known(now, addresses);
+        self.state.send_if_modified(|known| {
+            let is_new = known.members != members;
+            known.members = members;
+            is_new
+        });
+    }
+
+    pub(super) fn update_ring(&self, ring: Keyring) {
+        self.state.send_modify(|known| known.ring = Some(ring));
+    }
+
+    /// The address that this member advertised last, in this start or in an earlier one.
+    pub(super) fn last_address(&self) -> Option<SocketAddr> {
+        self.state.borrow().address
+    }
+
+    /// Saves this member's id, epoch and address, if one of them has changed.
+    pub(super) fn save_identity(&self, peer: &Peer) {
+        self.state.send_if_modified(|known| {
+            let now = (peer.id, peer.epoch(), Some(peer.addr));
+            let is_new = (known.id, known.epoch, known.address) != now;
+            (known.id, known.epoch, known.address) = now;
+            is_new
+        });
+    }
+
+    pub(super) fn count(&self, stats: &mut DriverStats) {
+        stats.saved_view_left_out = self.figures.left_out.load(Ordering::Relaxed);
+        stats.state_unwritten = self.figures.is_failing.load(Ordering::Relaxed).into();
+        stats.state_hanging = disk_watch::is_hanging(&self.path).into();
+        stats.state_entries_lost = self.lost;
+    }
+
+    /// Writes what is not written yet, but waits no longer than [`LEAVE_SAVE_MAX`].
+    pub(super) async fn finish(mut self, now: Time, members: Option<MemberAddresses>) {
+        if let Some(members) = members {
+            self.save_members(now, members);
+        }
+        self.state.send_modify(|known| known.view += 1);
+        drop(self.state);
+        if tokio::time::timeout(LEAVE_SAVE_MAX, self.task).await.is_err() {
+            tracing::warn!(target: NODE_LOG, "the data directory is too slow: the newest members may not be saved");
+        }
+    }
+
+    /// Returns a function that unlocks the data directory, after any write in progress. If that write hangs, the
+    /// function returns, and the directory stays locked until the write ends.
+    pub(super) fn closer(&self) -> impl FnOnce() + use<> {
+        let dir = Arc::clone(&self.dir);
+        move || {
+            let (tell_closed, closed) = std::sync::mpsc::channel::<()>();
+            // Without a thread, the directory is unlocked when its last user drops it.
+            let _ = std::thread::Builder::new().spawn(move || {
+                dir.lock().unwrap_or_else(PoisonError::into_inner).close();
+                drop(tell_closed);
+            });
+            let _ = closed.recv_timeout(UNLOCK_WAIT_MAX);
+        }
+    }
+}
+
+/// Replaces the configured keyring with the saved one, if the saved one is newer.
+fn load_saved_ring(dir: &mut DataDir, trust: &mut Trust, now: u64) -> Result<(), DataDirError> {
+    let Some(configured) = &trust.ring else {
+        if dir.has_ring() {
+            tracing::warn!(target: NODE_LOG, "this member has no key; the keyring in its data directory is not used");
+        }
+        return Ok(());
+    };
+    match dir.ring(configured, now)? {
+        KeyringChoice::Configured => {}
+        KeyringChoice::Saved(ring) => {
+            tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(),
+                "using the saved keyring, which was changed in the running cluster");
+            trust.ring = Some(ring);
+        }
+        KeyringChoice::Replaced(aside) => {
+            tracing::warn!(target: NODE_LOG, aside = %aside.display(),
+                "other keys are configured than before: the saved keyring is set aside and not used");
+        }
+        KeyringChoice::Lost => {
+            tracing::warn!(target: NODE_LOG, "the saved keyring is damaged: the configured keys are used");
+        }
+    }
+    Ok(())
+}
+
+/// Saves what this member knows of the services of other members.
+#[derive(Clone)]
+struct ViewSaver {
+    view: ViewReader,
+    figures: Arc<DataDirWriterStats>,
+}
+
+impl ViewSaver {
+    fn save(&self, dir: &DataDir, me: NodeId) -> Result<(), DataDirError> {
+        let left_out = dir.save_view(&self.view, me, unix_ms() / 1_000)? as u64;
+        if self.figures.left_out.swap(left_out, Ordering::Relaxed) == 0 && left_out > 0 {
+            tracing::warn!(target: NODE_LOG, left_out,
+                "the saved view has no room for all instances: those of the last services by name are left out");
+        }
+        Ok(())
+    }
+}
+
+/// Writes each new state from `told` to the data directory. If several arrive during a write, only the newest is
+/// written. Tries again after an error.
+async fn save_changes(
+    dir: Arc<Mutex<DataDir>>,
+    mut told: watch::Receiver<DataDirState>,
+    configured: Option<Keyring>,
+    view: ViewSaver,
+) {
+    let figures = Arc::clone(&view.figures);
+    let mut has_failed = figures.is_failing.load(Ordering::Relaxed);
+    let mut ring_kept = None;
+    let mut view_kept = 0;
+    loop {
+        let more = tokio::select! {
+            changed = told.changed() => changed.is_ok(),
+            () = tokio::time::sleep(SAVE_EVERY), if has_failed => true,
+        };
+        if !more {
+            return;
+        }
+        let DataDirState { id, epoch, address, members, ring, view: view_now } = told.borrow_and_update().clone();
+        let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
+        let dir = Arc::clone(&dir);
+        let new_view = (view_now != view_kept).then(|| view.clone());
+        let save = move || {
+            let mut dir = dir.lock().unwrap_or_else(PoisonError::into_inner);
+            let ring = new_ring.map_or(Ok(()), |(ring, configured)| dir.save_ring(&ring, &configured));
+            let view = new_view.map_or(Ok(()), |view| view.save(&dir, id));
+            dir.save(id, epoch, address, &members).and(ring).and(view)
+        };
+        let saved = tokio::task::spawn_blocking(save).await;
+        has_failed = !matches!(saved, Ok(Ok(())));
+        figures.is_failing.store(has_failed, Ordering::Relaxed);
+        match saved {
+            Ok(Ok(())) => (ring_kept, view_kept) = (ring, view_now),
+            Ok(Err(error)) => {
+                tracing::warn!(target: NODE_LOG, "{error}; trying again in {} s", SAVE_EVERY.as_secs());
+            }
+            Err(error) => match error.try_into_panic() {
+                Ok(panic) => std::panic::resume_unwind(panic),
+                // The write was cancelled, because the runtime is shutting down.
+                Err(_) => return,
+            },
+        }
+    }
+}

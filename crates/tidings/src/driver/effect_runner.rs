@@ -1,0 +1,589 @@
+//! Runs the effects that a node asks for: it sends datagrams, requests and responses, updates the view, and notifies
+//! listeners. The driver decides when the node runs.
+
+use std::collections::BTreeMap;
+use std::future::Future;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::{mpsc, oneshot};
+
+use super::event_publisher::EventPublisher;
+use super::key_exchange::KeyExchange;
+use super::saved_members::MemberAddresses;
+use super::shared_state::SharedDriverState;
+use crate::NODE_LOG;
+use crate::compat::wire::{OldMemberAction, OldMembers};
+use crate::driver::explanation::{Explanation, MissingStory};
+use crate::driver::operator;
+use crate::driver::stats::{DriverStats, HealthStats, Stats, WorkStats};
+use crate::host::clock::unix_ms;
+use crate::host::random::salt;
+use crate::net::icmp::DatagramError;
+use crate::net::seeds::ResolvedSeeds;
+use crate::net::sent_datagrams::SentDatagrams;
+use crate::net::socket::Socket;
+use crate::net::streams::{InboundRequest, Streams};
+use crate::registry::{ChangeTagsError, TagEdit};
+use crate::store::recorder::Recorder;
+use crate::trust::keys::Keyring;
+use crate::trust::rotate::{KeyChange, KeysError, KeysStatus, Rotation};
+use crate::trust::seal::{OpenError, Opened, Seal};
+use tidings_core::detector::Rtt;
+use tidings_core::effect::{
+    DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, Report, StreamFailure, StreamReply, StreamRequest,
+    Warning,
+};
+use tidings_core::membership::{Member, NodeId, Peer};
+use tidings_core::node::{Agreement, Node};
+use tidings_core::rate_limit::WarningLimiter;
+use tidings_core::records::MemberTags;
+use tidings_core::time::Time;
+use tidings_core::view::{StopReason, View};
+use tidings_core::wire::{DatagramQuote, Story, StorySubject, is_about_keys};
+
+/// Limit on outgoing requests that are open at a time. More fail as refused.
+const REQUESTS_OPEN_MAX: usize = 64;
+
+/// Limit on incoming requests that are open at a time. More are refused.
+const INBOUND_OPEN_MAX: usize = 256;
+
+/// Minimum time between two log lines about inputs that the node refused.
+const LOG_EVERY: Duration = Duration::from_secs(1);
+
+/// The response to a request that this member sent.
+#[derive(Debug)]
+pub(super) enum StreamResponse {
+    /// The response to a request of the node.
+    Node { token: u64, result: Result<Bytes, StreamFailure> },
+    /// The keyring of another member.
+    Keys(Keyring),
+}
+
+/// What an [`EffectRunner`] is made of.
+pub(super) struct EffectRunnerParts {
+    pub(super) node: Node,
+    pub(super) recorder: Option<Recorder>,
+    pub(super) socket: Arc<Socket>,
+    pub(super) streams: Streams,
+    pub(super) view: View,
+    pub(super) shared: Arc<SharedDriverState>,
+    /// Gets the responses to this member's requests. Pass them to [`EffectRunner::receive_response`].
+    pub(super) answers: mpsc::UnboundedSender<StreamResponse>,
+    pub(super) seal: Seal,
+    pub(super) rotation: Rotation,
+}
+
+/// A node, with everything that is needed to run the effects in its outbox.
+pub(super) struct EffectRunner {
+    node: Node,
+    recorder: Option<Recorder>,
+    outbox: Outbox,
+    socket: Arc<Socket>,
+    streams: Arc<Streams>,
+    shared: Arc<SharedDriverState>,
+    events: EventPublisher,
+    keys: KeyExchange,
+    seal: Seal,
+    sent: SentDatagrams,
+    answers: mpsc::UnboundedSender<StreamResponse>,
+    requests_open: usize,
+    /// Incoming requests that the node has not answered yet, by token.
+    inbound_requests: BTreeMap<u64, oneshot::Sender<Option<Bytes>>>,
+    next_token: u64,
+    /// How many new answers to surveys the node had received when waiters were last notified.
+    survey_answers_seen: u64,
+    refused_log: Throttle,
+    warned: WarningLimiter,
+    old_members: OldMembers,
+    pub(super) stats: DriverStats,
+}
+
+impl EffectRunner {
+    pub(super) fn new(parts: EffectRunnerParts) -> Self {
+        let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation } = parts;
+        let streams = Arc::new(streams);
+        Self {
+            old_members: OldMembers::new(Arc::clone(node.cluster())),
+            node,
+            recorder,
+            outbox: Outbox::default(),
+            socket,
+            events: EventPublisher::new(view, Arc::clone(&shared)),
+            keys: KeyExchange::new(rotation, Arc::clone(&streams), Arc::clone(&shared), answers.clone()),
+            streams,
+            shared,
+            seal,
+            sent: SentDatagrams::default(),
+            answers,
+            requests_open: 0,
+            inbound_requests: BTreeMap::new(),
+            next_token: 0,
+            survey_answers_seen: 0,
+            refused_log: Throttle::default(),
+            warned: WarningLimiter::default(),
+            stats: DriverStats::default(),
+        }
+    }
+
+    /// Passes one input to the node, runs the effects that it asks for, and publishes its events.
+    pub(super) fn handle_input(&mut self, input: Input<'_>) -> Result<(), InputError> {
+        let result = self.handle_unpublished(input);
+        self.publish_events();
+        result
+    }
+
+    /// Passes on the inputs of an importer, up to the first that exceeds the rate limit.
+    pub(super) fn import(&mut self, inputs: Vec<Input<'_>>) -> Vec<Result<(), InputError>> {
+        let mut results = Vec::new();
+        for input in inputs {
+            results.push(self.handle_unpublished(input));
+            if let Some(Err(InputError::TooManyChanges { .. })) = results.last() {
+                break;
+            }
+        }
+        self.publish_events();
+        results
+    }
+
+    /// Changes the tags of this member, and returns all its tags.
+    pub(super) fn edit_tags(&mut self, edit: TagEdit) -> Result<MemberTags, ChangeTagsError> {
+        let tags = edit.apply(self.node.tags())?;
+        self.handle_input(Input::SetTags(tags.clone())).map_err(ChangeTagsError::Refused)?;
+        Ok(tags)
+    }
+
+    /// Like [`handle_input`](Self::handle_input), but only the next [`publish_events`](Self::publish_events)
+    /// publishes the events.
+    fn handle_unpublished(&mut self, input: Input<'_>) -> Result<(), InputError> {
+        self.handle_quoting(input, None)
+    }
+
+    /// Like [`handle_unpublished`](Self::handle_unpublished). If the node answers with a refusal, `quote` is added to
+    /// it. The node cannot do that, because it never sees encrypted bytes.
+    fn handle_quoting(&mut self, input: Input<'_>, quote: Option<DatagramQuote>) -> Result<(), InputError> {
+        let now = self.shared.clock.now();
+        if let Some(recorder) = &mut self.recorder {
+            recorder.before(now, &input);
+        }
+        let mut reports = Vec::new();
+        let result = self.node.handle_packed(now, input, &mut self.outbox, &mut reports);
+        if let Some(recorder) = &mut self.recorder {
+            self.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
+            recorder.after(&result, &self.outbox);
+        }
+        // The outbox is taken out of `self`, because running its effects changes other parts of `self`. It is put back
+        // so that its memory is used again.
+        let mut outbox = std::mem::take(&mut self.outbox);
+        if let Some(quote) = quote {
+            outbox.datagrams.iter_mut().for_each(|datagram| quote.add_to_refusal(&mut datagram.bytes));
+        }
+        self.run_effects(&mut outbox, reports);
+        outbox.clear();
+        self.outbox = outbox;
+        if let Err(error) = &result {
+            self.log_refused(now, error);
+        }
+        result
+    }
+
+    /// Opens a datagram and passes it to the node. A datagram that does not open is only counted. If the reason is that
+    /// there is no common key, the sender and the operator are told. The caller must call
+    /// [`publish_events`](Self::publish_events) afterwards, so that the events of many datagrams are published
+    /// together.
+    pub(super) fn receive(&mut self, from: SocketAddr, bytes: &mut [u8]) {
+        let now = self.shared.clock.now();
+        match self.old_members.inspect(now, from, bytes, &self.node.peer(), self.keys.ring()) {
+            Some(OldMemberAction::Warn(warning)) => return self.warn(now, from, warning),
+            Some(OldMemberAction::Ask(hello)) => return self.send_as_is(from, &hello),
+            None => {}
+        }
+        if self.proves_address_reused(now, from, bytes) {
+            let _ = self.handle_unpublished(Input::PortClosed(from));
+        }
+        // Opening overwrites the body.
+        let quote = DatagramQuote::of(bytes);
+        let opened = self.seal.open(bytes, |id| self.node.nonce_of(id));
+        match opened {
+            Ok(Opened { bytes, is_other_key }) => {
+                if let Err(error) = self.handle_quoting(Input::Datagram { from, bytes }, quote)
+                    && let Some(warning) = OldMembers::explain(from, bytes, &error)
+                {
+                    self.warn(now, from, warning);
+                }
+                if is_other_key {
+                    self.keys.exchange_if_due(from, now);
+                }
+            }
+            Err(OpenError::Key { problem, is_hello }) => self.refuse(from, problem, is_hello, quote),
+            Err(_) => {}
+        }
+    }
+
+    /// Handles an ICMP error about a datagram. If it quotes a datagram that this member has just sent, the answer "no
+    /// process has the port" is proof. Any other error may be forged, and only causes a probe. The caller must call
+    /// [`publish_events`](Self::publish_events) afterwards.
+    pub(super) fn receive_error(&mut self, error: &DatagramError) {
+        let members = self.shared.reader.members();
+        let Some(member) = members.iter().find(|member| member.peer.addr == error.to) else { return };
+        // If the process has been replaced meanwhile, the error says nothing about the new one.
+        let is_proven =
+            self.sent.take_receiver(self.shared.clock.now(), error.to, &error.quoted) == Some(member.peer.nonce);
+        let input = match error.is_port_closed && is_proven {
+            true => Input::PortClosed(error.to),
+            false => Input::Doubt(member.peer.id),
+        };
+        let _ = self.handle_unpublished(input);
+    }
+
+    /// Whether a datagram proves that another process has the address of a member, which is as good as a closed port:
+    /// it is a refusal of that process, and quotes a datagram that was just sent to the member. A member that refuses
+    /// in person, because it lacks our key, still runs.
+    fn proves_address_reused(&mut self, now: Time, from: SocketAddr, datagram: &[u8]) -> bool {
+        let Some((refusal, quote)) = DatagramQuote::in_refusal(datagram) else { return false };
+        let Some(receiver) = self.sent.take_refused(now, from, quote) else { return false };
+        let members = self.shared.reader.members();
+        let is_listed = |nonce| members.iter().any(|member| (member.peer.addr, member.peer.nonce) == (from, nonce));
+        is_listed(receiver) && !is_listed(refusal.nonce)
+    }
+
+    fn refuse(&mut self, from: SocketAddr, problem: KeyProblem, is_hello: bool, quote: Option<DatagramQuote>) {
+        // A datagram that is no Hello and does not open was most likely sealed for an earlier start of this member.
+        // That is no mistake of its sender.
+        if matches!(problem, KeyProblem::DoesNotOpen { .. }) && !is_hello {
+            return;
+        }
+        let now = self.shared.clock.now();
+        if let Some(mut refusal) = self.seal.refusal(&self.node.peer(), now) {
+            if let Some(quote) = quote {
+                quote.add_to_refusal(&mut refusal);
+            }
+            self.send_as_is(from, &refusal);
+        }
+        self.warn(now, from, Warning::Key { from, problem });
+    }
+
+    /// Sends a datagram that is not one of the node, as it is.
+    fn send_as_is(&mut self, to: SocketAddr, datagram: &[u8]) {
+        if self.socket.send(to, datagram).is_err() {
+            self.stats.sends_failed += 1;
+        }
+    }
+
+    fn warn(&mut self, now: Time, from: SocketAddr, warning: Warning) {
+        if self.warned.allows(now, from, &warning) {
+            self.events.add(Event::Warning(warning));
+        }
+    }
+
+    fn run_effects(&mut self, outbox: &mut Outbox, reports: Vec<Report>) {
+        let me = self.node.peer();
+        if me.id != self.shared.peer().id {
+            self.seal.set_identity(&me, self.keys.ring());
+        }
+        for datagram in &mut outbox.datagrams {
+            if let Err(error) = self.seal.seal(datagram.nonce, salt(), &mut datagram.bytes) {
+                tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
+                continue;
+            }
+            self.sent.note(self.shared.clock.now(), datagram.to, datagram.nonce, &datagram.bytes);
+            if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
+                self.stats.sends_failed += 1;
+                tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");
+            }
+        }
+        for request in outbox.requests.drain(..) {
+            self.ask(request);
+        }
+        for reply in outbox.replies.drain(..) {
+            self.reply(reply);
+        }
+        self.events.append(reports);
+        if me != self.shared.peer() {
+            // The events are published first, because handles may see a new identity of this member only after the view
+            // shows it.
+            self.publish_events();
+            self.shared.note_peer(me);
+        }
+        let heard = self.node.survey_changes();
+        if std::mem::replace(&mut self.survey_answers_seen, heard) < heard {
+            self.shared.survey_answered.notify_waiters();
+        }
+    }
+
+    fn ask(&mut self, StreamRequest { token, to, bytes }: StreamRequest) {
+        if self.requests_open >= REQUESTS_OPEN_MAX {
+            self.stats.requests_refused += 1;
+            self.answer_later(token, std::future::ready(Err(StreamFailure::Refused)));
+        } else {
+            let answer = self.streams.ask(to.addr, bytes);
+            self.answer_later(token, answer);
+        }
+    }
+
+    fn answer_later(
+        &mut self,
+        token: u64,
+        answer: impl Future<Output = Result<Bytes, StreamFailure>> + Send + 'static,
+    ) {
+        self.requests_open += 1;
+        let answers = self.answers.clone();
+        let answer = self.shared.panics.clone().contained("asks another member", answer);
+        tokio::spawn(async move {
+            let result = answer.await.unwrap_or(Err(StreamFailure::Connection));
+            // Sending fails only if the driver has ended.
+            let _ = answers.send(StreamResponse::Node { token, result });
+        });
+    }
+
+    pub(super) fn receive_response(&mut self, answer: StreamResponse) {
+        let (token, result) = match answer {
+            StreamResponse::Node { token, result } => (token, result),
+            StreamResponse::Keys(ring) => return self.keys.consider(&ring, &mut self.seal),
+        };
+        self.requests_open -= 1;
+        // The error is ignored, because the node counts the inputs that it refuses, and `handle_input` logs them.
+        let _ = self.handle_input(Input::Response { token, result });
+    }
+
+    pub(super) fn receive_request(&mut self, InboundRequest { from, request, answer }: InboundRequest) {
+        if is_about_keys(&request) {
+            // Sending fails only if the requester no longer waits.
+            let _ = answer.send(self.keys.answer(&request, &mut self.seal));
+            return;
+        }
+        if let Some(subject) = StorySubject::decode(&request) {
+            let story = match subject {
+                StorySubject::Member(id) => self.explain(id).map(|explanation| explanation.story),
+                StorySubject::Instance(id) => Some(self.shared.stories.of_instance(&id)),
+            };
+            let _ = answer.send(story.map(Story::encode));
+            return;
+        }
+        if self.inbound_requests.len() >= INBOUND_OPEN_MAX {
+            self.inbound_requests.retain(|_, answer| !answer.is_closed());
+        }
+        if self.inbound_requests.len() >= INBOUND_OPEN_MAX {
+            self.stats.inbound_refused += 1;
+            // Sending fails only if the requester no longer waits.
+            let _ = answer.send(None);
+            return;
+        }
+        let token = self.next_token;
+        self.next_token += 1;
+        self.inbound_requests.insert(token, answer);
+        if self.handle_input(Input::Request { from, token, bytes: request }).is_err() {
+            self.reply(StreamReply { token, bytes: None });
+        }
+    }
+
+    fn reply(&mut self, StreamReply { token, bytes }: StreamReply) {
+        if let Some(answer) = self.inbound_requests.remove(&token) {
+            // Sending fails only if the requester no longer waits.
+            let _ = answer.send(bytes);
+        }
+    }
+
+    /// See [`KeyExchange::change_and_report`].
+    pub(super) fn change_keys(
+        &mut self,
+        change: Option<KeyChange>,
+        done: oneshot::Sender<Result<KeysStatus, KeysError>>,
+    ) {
+        self.keys.change_and_report(change, &mut self.seal, done);
+    }
+
+    /// Publishes the events that were collected since the last call; see [`EventPublisher::publish`].
+    pub(super) fn publish_events(&mut self) {
+        let imports = self.node.take_import_changes(self.shared.clock.now(), unix_ms);
+        for id in self.events.publish(imports, self.keys.expects_refusals()) {
+            self.seal.forget(id);
+        }
+    }
+
+    /// Makes the member ready although none of its join targets has answered.
+    pub(super) fn start_alone(&mut self) {
+        self.events.start_alone();
+        let _ = self.handle_input(Input::StartAlone);
+    }
+
+    /// Passes on an input that all members must confirm, such as a drain. `done` gets the members that confirmed it,
+    /// and is dropped if the node refuses the input.
+    pub(super) fn handle_until_confirmed(&mut self, input: Input, done: oneshot::Sender<Arc<DeliveryResult>>) {
+        let instance = if let Input::Confirm(key, _) = &input { Some(key.clone()) } else { None };
+        if self.handle_unpublished(input).is_ok() {
+            self.events.add_confirm_waiter(instance, done);
+        }
+        self.publish_events();
+    }
+
+    pub(super) fn seeds(&mut self, ResolvedSeeds { addrs, are_all }: ResolvedSeeds) {
+        let _ = self.handle_input(Input::Seeds { addrs, are_all });
+    }
+
+    fn log_refused(&mut self, now: Time, error: &InputError) {
+        let Some(unsaid) = self.refused_log.allows_at(now) else { return };
+        tracing::trace!(target: NODE_LOG, unsaid, "input refused: {error}");
+    }
+
+    pub(super) const fn node(&self) -> &Node {
+        &self.node
+    }
+
+    pub(super) fn next_wake(&self) -> Option<Time> {
+        self.node.next_wake()
+    }
+
+    /// Makes the driver stop after the current turn of its loop.
+    pub(super) fn stop(&mut self, reason: StopReason) {
+        self.events.stop(reason);
+    }
+
+    /// Why the driver must stop; `None` while it may go on.
+    pub(super) fn take_stop(&mut self) -> Option<StopReason> {
+        self.events.take_stop()
+    }
+
+    /// Returns the addresses of other members, if any member has changed since the last call.
+    pub(super) fn take_members(&mut self) -> Option<MemberAddresses> {
+        let addresses =
+            || MemberAddresses { known: self.node.known_addrs(), sought: self.node.sought_addrs().collect() };
+        self.events.take_members_changed().then(addresses)
+    }
+
+    /// Returns this member's keyring, if it has changed since the last call.
+    pub(super) fn take_ring(&mut self) -> Option<Keyring> {
+        self.keys.take_changed()
+    }
+
+    /// The members to which this one should hold an idle connection.
+    pub(super) fn neighbours(&self) -> Vec<Peer> {
+        self.node.neighbours().collect()
+    }
+
+    pub(super) fn agreement(&self) -> Agreement {
+        self.node.agreement()
+    }
+
+    pub(super) fn services_changed(&self) -> bool {
+        self.events.services_changed()
+    }
+
+    pub(super) fn take_services_changed(&mut self) -> bool {
+        self.events.take_services_changed()
+    }
+
+    pub(super) fn members_changed(&self) -> bool {
+        self.events.members_changed()
+    }
+
+    /// Passes on an input that asks the node to forget a member. `done` gets the result.
+    pub(super) fn forget(&mut self, id: NodeId, input: Input, done: oneshot::Sender<Result<(), InputError>>) {
+        // The waiter is added before the input is handled, because the result may come at once.
+        self.events.add_forget_waiter(id, done);
+        if let Err(error) = self.handle_input(input) {
+            self.events.refuse_to_forget(id, error);
+        }
+    }
+
+    pub(super) fn explain(&self, id: NodeId) -> Option<Explanation> {
+        let listed = self.shared.reader.members();
+        Explanation::local(&self.node, &listed, self.events.departed(), self.shared.clock.now(), id)
+    }
+
+    pub(super) fn fetch_story(
+        &self,
+        from: Arc<Member>,
+        subject: StorySubject,
+        done: oneshot::Sender<Result<Story, MissingStory>>,
+    ) {
+        let (shared, streams) = (Arc::clone(&self.shared), Arc::clone(&self.streams));
+        tokio::spawn(self.shared.panics.clone().contained("fetches a story", async move {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(shared.stories.fetch(&streams, &from, &subject).await);
+        }));
+    }
+
+    pub(super) fn ask_member(
+        &self,
+        to: SocketAddr,
+        request: Bytes,
+        done: oneshot::Sender<Result<Bytes, StreamFailure>>,
+    ) {
+        let desk = Arc::clone(&self.shared.desk);
+        let streams = Arc::clone(&self.streams);
+        tokio::spawn(self.shared.panics.clone().contained("sends an operator's request", async move {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(operator::exchange(&desk, &streams, to, request).await);
+        }));
+    }
+
+    pub(super) fn rtts(&self) -> BTreeMap<NodeId, Rtt> {
+        self.node.rtts().collect()
+    }
+
+    pub(super) fn stats(&self) -> Stats {
+        let (neighbours_connected, neighbours) = self.shared.neighbours.read();
+        Stats {
+            node: self.node.counters(),
+            socket: self.socket.stats(),
+            streams: self.streams.stats(),
+            driver: DriverStats {
+                keyrings_refused: self.keys.refused(),
+                neighbours,
+                neighbours_connected,
+                neighbours_refused: self.shared.neighbours.refused.read(),
+                ..self.stats
+            },
+            health: HealthStats::of(&self.node),
+            seal: self.seal.stats(),
+            recording: self.recorder.as_ref().map(|recorder| recorder.stats).unwrap_or_default(),
+            view: self.events.view_sizes(),
+            work: WorkStats::of(&self.shared.gate),
+            queues: self.node.queues(),
+            rtts: *self.node.rtts_seen(),
+            propagation: *self.node.propagation(),
+        }
+    }
+
+    /// Closes the streams. Afterwards no requests are sent or answered.
+    pub(super) fn close(&self) {
+        self.streams.close();
+    }
+}
+
+/// Limits a log to one line in each [`LOG_EVERY`], and counts the lines that are left out.
+#[derive(Default, Debug)]
+struct Throttle {
+    logged_at: Option<Time>,
+    suppressed: u64,
+}
+
+impl Throttle {
+    /// Whether to log a line now. If so, returns how many lines were left out since the last one.
+    fn allows_at(&mut self, now: Time) -> Option<u64> {
+        if self.logged_at.is_some_and(|said| now.since(said) < LOG_EVERY) {
+            self.suppressed += 1;
+            return None;
+        }
+        self.logged_at = Some(now);
+        Some(std::mem::take(&mut self.suppressed))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_throttle_tells_how_much_it_swallowed() {
+        let mut throttle = Throttle::default();
+        let at = |ms| Time::from(Duration::from_millis(ms));
+        assert_eq!(throttle.allows_at(at(0)), Some(0));
+        assert_eq!(throttle.allows_at(at(10)), None);
+        assert_eq!(throttle.allows_at(at(999)), None);
+        assert_eq!(throttle.allows_at(at(1_000)), Some(2));
+    }
+}

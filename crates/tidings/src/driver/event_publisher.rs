@@ -1,0 +1,256 @@
+//! Publishes the events of a node: to the view, to the log, and to all callers that wait for an event.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+
+use super::shared_state::SharedDriverState;
+use crate::NODE_LOG;
+use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
+use tidings_core::membership::{Member, NodeId};
+use tidings_core::records::Key;
+use tidings_core::sources::{ImportChanges, SourceStatus};
+use tidings_core::view::{Sizes, StopReason, View};
+
+/// How many members that are no longer listed keep their names for explanations.
+const DEPARTED_MAX: usize = 256;
+
+/// Collects events, and publishes them together.
+pub(super) struct EventPublisher {
+    view: View,
+    shared: Arc<SharedDriverState>,
+    unpublished: Vec<Report>,
+    /// Callers that wait until a member is forgotten.
+    forget_waiters: BTreeMap<NodeId, Vec<oneshot::Sender<Result<(), InputError>>>>,
+    /// Callers that wait until all members have confirmed the record of an instance, or a drain (`None`).
+    confirm_waiters: Vec<(Option<Key>, oneshot::Sender<Arc<DeliveryResult>>)>,
+    stop: Option<StopReason>,
+    departed: VecDeque<Arc<Member>>,
+    /// Whether members came, went or changed since the last `take_members_changed`.
+    members_changed: bool,
+    /// Whether services changed since the last `take_services_changed`.
+    services_changed: bool,
+}
+
+impl EventPublisher {
+    pub(super) fn new(view: View, shared: Arc<SharedDriverState>) -> Self {
+        Self {
+            view,
+            shared,
+            unpublished: Vec::new(),
+            forget_waiters: BTreeMap::new(),
+            confirm_waiters: Vec::new(),
+            stop: None,
+            departed: VecDeque::new(),
+            members_changed: false,
+            services_changed: false,
+        }
+    }
+
+    pub(super) fn add(&mut self, event: Event) {
+        self.unpublished.push(event.into());
+    }
+
+    pub(super) fn append(&mut self, mut reports: Vec<Report>) {
+        self.unpublished.append(&mut reports);
+    }
+
+    /// Publishes the collected events: first to the view, then to watches of services, then to listeners. So a listener
+    /// finds each change in the view. If `expects_refusals` is set, there is no warning about members that refuse
+    /// datagrams for lack of a common key. Returns the members that were forgotten.
+    pub(super) fn publish(&mut self, imports: ImportChanges, expects_refusals: bool) -> Vec<NodeId> {
+        let now = self.shared.clock.now();
+        if self.unpublished.is_empty() && imports.is_empty() && !self.view.has_due_returns(now) {
+            return Vec::new();
+        }
+        let mut events = std::mem::take(&mut self.unpublished);
+        if expects_refusals {
+            events.retain(|report| !matches!(report, Report::Event(event) if self.is_expected_refusal(event)));
+        }
+        let (mut is_ready, mut forget_results, mut forgotten) = (false, Vec::new(), Vec::new());
+        self.view.set_time(now);
+        for report in &events {
+            self.view.apply_report(report);
+            let Report::Event(event) = report else { continue };
+            log(event);
+            if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
+                self.departed.push_front(Arc::clone(member));
+                self.departed.truncate(DEPARTED_MAX);
+            }
+            match event {
+                Event::Ready => is_ready = true,
+                Event::Warning(warning) => self.shared.note_refusal(warning),
+                Event::Forgetting { id, result } => {
+                    let waiting = self.forget_waiters.remove(id).into_iter().flatten();
+                    forget_results.extend(waiting.map(|done| (done, result.clone().map_err(InputError::NotForgotten))));
+                }
+                Event::Drained { instance, result } => {
+                    for (_, done) in self.confirm_waiters.extract_if(.., |(awaited, _)| awaited == instance) {
+                        // Sending fails only if the caller no longer waits.
+                        let _ = done.send(Arc::clone(result));
+                    }
+                }
+                Event::Fatal(fatal) => self.stop = Some(StopReason::Fatal(fatal.clone())),
+                Event::MemberUp(_) | Event::MemberChanged(_) | Event::MemberDown(_) | Event::MemberLeft(_) => {
+                    self.members_changed = true;
+                }
+                Event::MemberForgotten(member) => {
+                    self.members_changed = true;
+                    forgotten.push(member.peer.id);
+                }
+                Event::ServiceUp { .. } | Event::ServiceChanged { .. } | Event::ServiceDown { .. } => {}
+                Event::PartitionSuspected(_) | Event::PartitionOver | Event::CutOff(_) => {}
+                Event::MassDrop { .. } | Event::MassDropOver { .. } => {}
+            }
+        }
+        log_sources(&self.shared.reader.sources(), imports.sources.as_deref());
+        if let Some(names) = imports.datacenters.as_ref().filter(|names| names.len() > 1)
+            && *names != *self.shared.reader.stated_datacenters()
+        {
+            tracing::warn!(target: NODE_LOG, "agents of this cluster state the data centres {}, but a cluster is one \
+                region: each agent answers with all instances", names.join(", "));
+        }
+        self.view.apply_imports(&imports);
+        events.extend(imports.local);
+        let services = self.view.publish();
+        for (done, result) in forget_results {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(result);
+        }
+        self.services_changed |= !services.is_empty();
+        for event in self.view.take_mass_drop_events() {
+            log(&event);
+            events.push(event.into());
+        }
+        if is_ready {
+            self.view.set_ready();
+            // The view is not saved while the member is joining, so it must be saved now.
+            self.services_changed = true;
+        }
+        self.shared.hub.publish_abroad(self.view.take_published_abroad());
+        self.shared.hub.publish(services, self.shared.reader.own_region(), events.into_iter());
+        if is_ready {
+            // The status comes last, so that a caller that waits for it finds current data in its watches.
+            self.shared.publish_status();
+        }
+        forgotten
+    }
+
+    /// Whether the event is a refusal for lack of a common key, which is expected while keys are changing.
+    fn is_expected_refusal(&self, event: &Event) -> bool {
+        let Event::Warning(warning @ Warning::Key { problem: KeyProblem::Refused, .. }) = event else { return false };
+        self.shared.note_refusal(warning);
+        tracing::debug!(target: NODE_LOG, "{warning}; keys are changing");
+        true
+    }
+
+    /// Makes the member ready although none of its join targets has answered.
+    pub(super) fn start_alone(&mut self) {
+        self.view.start_alone();
+    }
+
+    /// `done` gets the result when the node has tried to forget the member.
+    pub(super) fn add_forget_waiter(&mut self, id: NodeId, done: oneshot::Sender<Result<(), InputError>>) {
+        let waiting = self.forget_waiters.entry(id).or_default();
+        waiting.retain(|done| !done.is_closed());
+        waiting.push(done);
+    }
+
+    /// Tells the caller that was added last that the node refuses to forget the member. Earlier callers may wait for an
+    /// attempt that is still in progress.
+    pub(super) fn refuse_to_forget(&mut self, id: NodeId, error: InputError) {
+        let waiting = self.forget_waiters.entry(id).or_default();
+        if let Some(done) = waiting.pop() {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(Err(error));
+        }
+        if waiting.is_empty() {
+            self.forget_waiters.remove(&id);
+        }
+    }
+
+    /// `done` gets the members that have confirmed the record of an instance, or a drain (`None`).
+    pub(super) fn add_confirm_waiter(&mut self, instance: Option<Key>, done: oneshot::Sender<Arc<DeliveryResult>>) {
+        self.confirm_waiters.retain(|(_, waiting)| !waiting.is_closed());
+        self.confirm_waiters.push((instance, done));
+    }
+
+    /// Makes the driver stop after the current turn of its loop.
+    pub(super) fn stop(&mut self, reason: StopReason) {
+        self.stop = Some(reason);
+    }
+
+    /// Why the driver must stop; `None` while it may go on.
+    pub(super) fn take_stop(&mut self) -> Option<StopReason> {
+        self.stop.take()
+    }
+
+    pub(super) fn members_changed(&self) -> bool {
+        self.members_changed
+    }
+
+    pub(super) fn take_members_changed(&mut self) -> bool {
+        std::mem::take(&mut self.members_changed)
+    }
+
+    pub(super) fn services_changed(&self) -> bool {
+        self.services_changed
+    }
+
+    pub(super) fn take_services_changed(&mut self) -> bool {
+        std::mem::take(&mut self.services_changed)
+    }
+
+    /// The last members that have left or were forgotten.
+    pub(super) fn departed(&self) -> &VecDeque<Arc<Member>> {
+        &self.departed
+    }
+
+    pub(super) fn view_sizes(&self) -> Sizes {
+        self.view.sizes()
+    }
+}
+
+/// Logs the sources whose state has changed. `after` is `None` if none has.
+fn log_sources(before: &[SourceStatus], after: Option<&[SourceStatus]>) {
+    let Some(after) = after else { return };
+    let state_in = |all: &[SourceStatus], name| all.iter().find(|one| one.name == name).map(SourceStatus::state_word);
+    for source in
+        after.iter().filter(|one| one.is_known && state_in(before, one.name.clone()) != Some(one.state_word()))
+    {
+        let SourceStatus { name, instances, .. } = source;
+        match source.stale_since {
+            None => tracing::info!(target: NODE_LOG, instances, "the source {name} is live"),
+            Some(_) => tracing::warn!(target: NODE_LOG, instances,
+                "no importer reaches the source {name}: its instances stay, marked as stale"),
+        }
+    }
+    for source in before.iter().filter(|one| one.is_known && state_in(after, one.name.clone()).is_none()) {
+        tracing::warn!(target: NODE_LOG, "no member imports the source {} any more: its instances are gone", source.name);
+    }
+}
+
+/// Logs an event that an operator should know of.
+fn log(event: &Event) {
+    match event {
+        Event::Warning(warning) => tracing::warn!(target: NODE_LOG, "{warning}"),
+        Event::PartitionSuspected(split) => {
+            tracing::warn!(target: NODE_LOG, lost = split.unreachable, kept = split.reachable,
+                "a partition is suspected: {split}");
+        }
+        Event::PartitionOver => tracing::info!(target: NODE_LOG, "the suspected partition is over"),
+        Event::CutOff(true) => {
+            tracing::warn!(target: NODE_LOG, "no member answers: this member is cut off and suspects no other");
+        }
+        Event::CutOff(false) => tracing::info!(target: NODE_LOG, "members answer again"),
+        Event::MassDrop { service, lost, healthy: kept } => {
+            tracing::warn!(target: NODE_LOG, %service, lost, kept,
+                "{lost} instances were lost at once: they are kept as the last known good");
+        }
+        Event::MassDropOver { service } => {
+            tracing::info!(target: NODE_LOG, %service, "no instances are kept as the last known good any more");
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,200 @@
+//! Explains in words why a member is in its state. Only the member that reported it has seen the evidence, so the story
+//! is fetched from there.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use tokio::sync::Semaphore;
+
+use crate::net::streams::Streams;
+use tidings_core::detector::Rtt;
+use tidings_core::effect::StreamFailure;
+use tidings_core::membership::history::{HistoryEvent, Observation};
+use tidings_core::membership::status_update::{Finding, MemberStatus};
+use tidings_core::membership::{Member, MemberState, NodeId};
+use tidings_core::node::Node;
+use tidings_core::time::Time;
+use tidings_core::view::Members;
+use tidings_core::wire::{Story, StoryStep, StorySubject};
+
+/// How long a member waits for the story of another: a handshake and a request between continents.
+const STORY_WAIT: Duration = Duration::from_secs(1);
+
+/// Maximum number of stories that are fetched at a time, so that curious clients leave streams for the protocol.
+const STORIES_AT_ONCE: usize = 4;
+
+/// Why a member is believed to be in its current state.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Explanation {
+    /// The explained member, as the view shows it.
+    pub member: Arc<Member>,
+    /// The last status update about the explained member that the local member has accepted.
+    pub standing: MemberStatus,
+    /// The name of the member that published this update; its id if the name is unknown.
+    pub published_by: String,
+    /// The round-trip time from the local member to the explained one, if it was probed.
+    pub rtt: Option<Rtt>,
+    /// Why the member is not reachable, in one sentence; `None` if it is.
+    pub reason: Option<String>,
+    /// What the member [`told_by`](Self::told_by) has seen.
+    pub story: Story,
+    /// The name of the member that reported the explained one, or else of the local member.
+    pub told_by: String,
+    /// Why the story of the member that reported it is missing.
+    pub missing: Option<MissingStory>,
+    /// The other member that has the evidence, and its name.
+    pub(crate) reporter: Option<(NodeId, String)>,
+}
+
+impl Explanation {
+    /// What the local member itself knows about the member `id`.
+    pub(crate) fn local(
+        node: &Node,
+        members: &Members,
+        departed: &VecDeque<Arc<Member>>,
+        now: Time,
+        id: NodeId,
+    ) -> Option<Self> {
+        let find = |id| members.iter().find(|member| member.peer.id == id);
+        let name = |id: NodeId| {
+            let known = find(id).or_else(|| departed.iter().find(|member| member.peer.id == id));
+            known.map_or_else(|| id.to_string(), |member| member.name.to_string())
+        };
+        let (member, me) = (Arc::clone(find(id)?), node.peer().id);
+        let (standing, rtt) =
+            node.reachability(id).map_or((node.own_status(), None), |known| (known.status, known.rtt));
+        let (history, told_by): (Vec<_>, _) = (node.history(id).copied().collect(), name(me));
+        let step = |event: &HistoryEvent| StoryStep {
+            ago_ms: now.since(event.at).as_millis() as u64,
+            what: event.observation.describe(&told_by, name),
+        };
+        let report = standing.finding.is_failure().then(|| first_report(standing, &history, me));
+        let reason = match (report, member.state) {
+            (Some(report), _) => Some(report.finding.describe(&name(report.by), report.confirmations)),
+            (None, MemberState::Reachable) => None,
+            (None, MemberState::Left) => Some("it has left the cluster".to_owned()),
+            (None, _) => Some(format!("{told_by} gets no answer from it; no other member has confirmed that")),
+        };
+        let confirmed_by = report.into_iter().flat_map(|report| confirmations(report.finding, &history));
+        let story =
+            Story { steps: last_reports(&history).map(step).collect(), confirmed_by: confirmed_by.map(name).collect() };
+        let reporter = report.filter(|report| report.by != me).map(|report| (report.by, name(report.by)));
+        let published_by = name(standing.by);
+        Some(Self { member, standing, published_by, rtt, reason, story, told_by, missing: None, reporter })
+    }
+}
+
+/// The history without the reports that the same helper has replaced in the same round.
+fn last_reports(history: &[HistoryEvent]) -> impl Iterator<Item = &HistoryEvent> {
+    let mut reported = Vec::new();
+    let is_last = |event: &&HistoryEvent| {
+        let by = match event.observation {
+            Observation::HelperReported { by, .. } | Observation::HelperRefused { by } => Some(by),
+            Observation::PortClosed => None,
+            _ => {
+                reported.clear();
+                return true;
+            }
+        };
+        let is_new = !reported.contains(&by);
+        reported.extend(is_new.then_some(by));
+        is_new
+    };
+    history.iter().rev().filter(is_last).collect::<Vec<_>>().into_iter().rev()
+}
+
+/// The report that made a member unreachable. The later one that declares it down does not say why.
+fn first_report(mut status: MemberStatus, history: &[HistoryEvent], me: NodeId) -> MemberStatus {
+    let mut reports = history.iter().rev().filter_map(|event| match event.observation {
+        Observation::FailurePublished { finding, confirmations } => Some((finding, me, confirmations)),
+        Observation::UpdateApplied { finding, by, confirmations, .. } => Some((finding, by, confirmations)),
+        _ => None,
+    });
+    if status.finding == Finding::Down
+        && let Some(report) = reports.find(|report| report.0 != Finding::Down).filter(|report| report.0.is_failure())
+    {
+        (status.finding, status.by, status.confirmations) = report;
+    }
+    status
+}
+
+/// The helpers that confirmed the last suspicion of the local member.
+fn confirmations(finding: Finding, history: &[HistoryEvent]) -> Vec<NodeId> {
+    // Only the last report of each helper counts.
+    let mut agrees = BTreeMap::new();
+    for event in history {
+        match event.observation {
+            Observation::HelpersAsked { .. } | Observation::Restarted => agrees.clear(),
+            Observation::HelperRefused { by } => drop(agrees.insert(by, true)),
+            Observation::HelperReported { by, sent, answered, .. } => {
+                agrees.insert(by, answered == 0 || (finding == Finding::Lossy && answered < sent));
+            }
+            _ => {}
+        }
+    }
+    agrees.into_iter().filter_map(|(by, agrees)| agrees.then_some(by)).collect()
+}
+
+/// Why another member did not tell its story. Each variant has the name of that member.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum MissingStory {
+    /// The member is unreachable, down, or has left.
+    #[error("{0} has the details, but is gone or cannot be reached")]
+    Gone(String),
+    /// The member did not answer in time.
+    #[error("{0} has the details, but did not answer within {STORY_WAIT:?}")]
+    NoAnswer(String),
+    /// The member answered without a story.
+    #[error("{0} returned no details: it is busy, no longer has them, or runs an older version")]
+    Unknown(String),
+}
+
+type InstanceStory = dyn Fn(&str) -> Story + Send + Sync;
+
+/// Fetches the stories of other members, and has those of the local member's instances.
+pub(crate) struct Stories {
+    permits: Semaphore,
+    /// Set by an agent, which knows the checks of its instances.
+    pub(crate) of_instances: OnceLock<Box<InstanceStory>>,
+}
+
+impl Stories {
+    pub(crate) fn new() -> Self {
+        Self { permits: Semaphore::new(STORIES_AT_ONCE), of_instances: OnceLock::new() }
+    }
+
+    pub(crate) fn of_instance(&self, id: &str) -> Story {
+        self.of_instances.get().map(|tell| tell(id)).unwrap_or_default()
+    }
+
+    pub(crate) async fn fetch(
+        &self,
+        streams: &Streams,
+        from: &Member,
+        subject: &StorySubject,
+    ) -> Result<Story, MissingStory> {
+        let name = from.name.to_string();
+        if from.state != MemberState::Reachable {
+            return Err(MissingStory::Gone(name));
+        }
+        let ask = async {
+            let _permit = self.permits.acquire().await;
+            streams.ask(from.peer.addr, subject.encode()).await
+        };
+        match tokio::time::timeout(STORY_WAIT, ask).await {
+            Ok(Ok(bytes)) => Story::decode(&bytes).map_err(|_| MissingStory::Unknown(name)),
+            Ok(Err(StreamFailure::Refused)) => Err(MissingStory::Unknown(name)),
+            _ => Err(MissingStory::NoAnswer(name)),
+        }
+    }
+}
+
+impl fmt::Debug for Stories {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Stories").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,118 @@
+//! Finds out why a member cannot join. It tries a small datagram, a large one and a TCP connection at its seeds.
+
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::net::TcpStream;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::SharedDriverState;
+use crate::NODE_LOG;
+use crate::net::hello_probe::{HelloProbe, HelloSize};
+use crate::trust::rotate::Trust;
+use tidings_core::view::Status;
+
+/// How long a member is joining before its seeds are first examined. The wait doubles for each further time.
+const EXAMINE_AFTER_MIN: Duration = Duration::from_secs(2);
+
+/// Longest time between two examinations.
+const EXAMINE_AFTER_MAX: Duration = Duration::from_secs(60);
+
+/// Limit on seeds that are examined.
+const EXAMINED_MAX: usize = 8;
+
+/// How long to wait for the answer to each Hello.
+const ANSWERS_WITHIN: Duration = Duration::from_millis(400);
+
+/// How long to wait for a TCP connection.
+const CONNECTS_WITHIN: Duration = Duration::from_secs(1);
+
+/// What stands between this member and one seed.
+#[derive(Debug, thiserror::Error)]
+enum Obstacle {
+    #[error(
+        "answers small UDP datagrams, but not large ones; the path needs an MTU of at least 1,228 bytes (1,248 with \
+         IPv6)"
+    )]
+    SmallMtu,
+    #[error("accepts TCP, but does not answer over UDP; allow UDP to and from this port in every firewall on the way")]
+    UdpBlocked,
+    #[error("refuses UDP; no member runs there, or a firewall rejects the datagrams")]
+    PortClosed,
+    #[error("answers neither UDP nor TCP; check that a member runs there, and that no firewall drops UDP")]
+    Silent,
+    #[error("cannot be reached: {0}")]
+    Unreachable(std::io::Error),
+    #[error(
+        "answers over UDP, but has not sent its records; check that datagrams of 1,200 bytes reach this member's port \
+         (MTU, firewall), and that the certificates match"
+    )]
+    NoRecords,
+}
+
+/// Examines the seeds for as long as the member is joining. Logs the result whenever it changes, and stores it for the
+/// error of the start.
+pub(super) async fn diagnose_while_joining(
+    shared: Arc<SharedDriverState>,
+    trust: Trust,
+    seeds: watch::Receiver<Vec<SocketAddr>>,
+) {
+    let is_joining = || shared.reader.status() == Status::Joining;
+    let mut wait = EXAMINE_AFTER_MIN;
+    loop {
+        sleep(wait).await;
+        wait = (wait * 2).min(EXAMINE_AFTER_MAX);
+        if !is_joining() {
+            return;
+        }
+        // A seed that refuses this member has said why.
+        if shared.refusal().is_some() {
+            continue;
+        }
+        let addrs = seeds.borrow().clone();
+        let found = diagnose(&shared, &trust, addrs).await.filter(|_| is_joining()).map(Arc::new);
+        let before = shared.join_diagnosis.swap(found.clone());
+        if let Some(found) = found.filter(|found| before.as_ref() != Some(found)) {
+            tracing::warn!(target: NODE_LOG, "not joined yet: {found}");
+        }
+    }
+}
+
+/// Returns a sentence for each seed; `None` if there is no seed but this member itself.
+async fn diagnose(shared: &Arc<SharedDriverState>, trust: &Trust, seeds: Vec<SocketAddr>) -> Option<String> {
+    let mut under_way = JoinSet::new();
+    for seed in seeds.into_iter().take(EXAMINED_MAX) {
+        let (shared, trust) = (Arc::clone(shared), trust.clone());
+        under_way.spawn(async move { Some(format!("{seed} {}", examine(&shared, &trust, seed).await?)) });
+    }
+    let mut sentences: Vec<String> = under_way.join_all().await.into_iter().flatten().collect();
+    sentences.sort();
+    (!sentences.is_empty()).then(|| sentences.join(". "))
+}
+
+/// Returns `None` if the seed is this member itself, or cannot be examined.
+async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) -> Option<Obstacle> {
+    #[cfg(feature = "test-cluster")]
+    if shared.faults.is_cut(seed) {
+        return Some(Obstacle::Silent);
+    }
+    let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), seed).ok()?;
+    Some(match probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await {
+        Ok(id) if id == shared.peer().id => return None,
+        Ok(_) if probe.ask(HelloSize::Largest, ANSWERS_WITHIN).await.is_ok() => Obstacle::NoRecords,
+        Ok(_) => Obstacle::SmallMtu,
+        Err(_) if accepts_tcp(seed).await => Obstacle::UdpBlocked,
+        Err(error) if error.kind() == ErrorKind::ConnectionRefused => Obstacle::PortClosed,
+        Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,
+        Err(error) => Obstacle::Unreachable(error),
+    })
+}
+
+/// Members listen for their [neighbours](super::neighbours) at the port number of their gossip.
+async fn accepts_tcp(addr: SocketAddr) -> bool {
+    matches!(timeout(CONNECTS_WITHIN, TcpStream::connect(addr)).await, Ok(Ok(_)))
+}

@@ -1,0 +1,183 @@
+//! Keeps the keyring of a running member equal to the keyrings of the other members.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::task::JoinSet;
+
+use super::effect_runner::StreamResponse;
+use super::shared_state::SharedDriverState;
+use crate::NODE_LOG;
+use crate::net::streams::Streams;
+use crate::trust::keys::{KeyInfo, Keyring};
+use crate::trust::rotate::{KEY_ASKS_AT_ONCE, KeyChange, KeysError, KeysStatus, MemberKeys, Rotation, read_ring};
+use crate::trust::seal::Seal;
+use crate::trust::tls::ClusterTls;
+use tidings_core::effect::StreamFailure;
+use tidings_core::time::Time;
+
+/// How long connections with old certificates stay open after the keyring has changed, so that responses in progress
+/// arrive.
+const OLD_CONNECTIONS_END_AFTER: Duration = Duration::from_secs(1);
+
+/// Changes the keyring, and exchanges it with other members over streams.
+pub(super) struct KeyExchange {
+    rotation: Rotation,
+    streams: Arc<Streams>,
+    shared: Arc<SharedDriverState>,
+    answers: mpsc::UnboundedSender<StreamResponse>,
+    /// The keyring, if it was changed since the last `take_changed`.
+    changed: Option<Keyring>,
+    /// How many keyrings of other members were refused because their revision is too far above that of this member's
+    /// keyring.
+    refused: u64,
+}
+
+impl KeyExchange {
+    /// Keyrings that other members send in response go to `answers`. Pass them to [`consider`](Self::consider).
+    pub(super) fn new(
+        rotation: Rotation,
+        streams: Arc<Streams>,
+        shared: Arc<SharedDriverState>,
+        answers: mpsc::UnboundedSender<StreamResponse>,
+    ) -> Self {
+        Self { rotation, streams, shared, answers, changed: None, refused: 0 }
+    }
+
+    pub(super) fn ring(&self) -> Option<&Keyring> {
+        self.rotation.ring()
+    }
+
+    /// Returns the keyring, if it has changed since the last call.
+    pub(super) fn take_changed(&mut self) -> Option<Keyring> {
+        self.changed.take()
+    }
+
+    /// How many keyrings of other members were refused because their revision is too far above that of this member's
+    /// keyring.
+    pub(super) fn refused(&self) -> u64 {
+        self.refused
+    }
+
+    /// See [`Rotation::expects_refusals`].
+    pub(super) fn expects_refusals(&self) -> bool {
+        self.rotation.expects_refusals()
+    }
+
+    /// Takes over the requester's keyring if it is newer, and returns this member's.
+    pub(super) fn answer(&mut self, request: &[u8], seal: &mut Seal) -> Option<Bytes> {
+        // This is checked first, because a requester that may not get this member's keyring may not change it either.
+        self.rotation.encoded_ring()?;
+        self.consider(&read_ring(request).ok()?, seal);
+        self.rotation.encoded_ring()
+    }
+
+    /// Takes over the keyring of another member if it is newer. Refuses a keyring whose revision is so high that it
+    /// must be forged.
+    pub(super) fn consider(&mut self, theirs: &Keyring, seal: &mut Seal) {
+        if self.rotation.ring().is_some_and(|ours| theirs.is_too_far_ahead_of(ours)) {
+            self.refused += 1;
+            return;
+        }
+        if let Some((ring, tls)) = self.rotation.newer(theirs) {
+            self.install(ring, &tls, seal);
+        }
+    }
+
+    /// Makes a change to this member's keyring, if one is given. Then sends the keyring to every present member and
+    /// collects the keyrings of these members. `done` gets the result after the last answer.
+    pub(super) fn change_and_report(
+        &mut self,
+        change: Option<KeyChange>,
+        seal: &mut Seal,
+        done: oneshot::Sender<Result<KeysStatus, KeysError>>,
+    ) {
+        let changed = change.map_or(Ok(()), |change| self.change(&change, seal));
+        match changed.and_then(|()| self.rotation.list()) {
+            Ok(ours) => self.ask_members(ours, done),
+            Err(error) => {
+                // Sending fails only if the caller no longer waits.
+                let _ = done.send(Err(error));
+            }
+        }
+    }
+
+    fn change(&mut self, change: &KeyChange, seal: &mut Seal) -> Result<(), KeysError> {
+        let (ring, tls) = self.rotation.plan(change)?;
+        if !matches!(change, KeyChange::DryRun(_)) {
+            self.install(ring, &tls, seal);
+        }
+        Ok(())
+    }
+
+    fn install(&mut self, ring: Keyring, tls: &ClusterTls, seal: &mut Seal) {
+        if let Err(error) = self.streams.renew(tls, Some(OLD_CONNECTIONS_END_AFTER)) {
+            tracing::error!(target: NODE_LOG, %error, "streams cannot use the new keys; the old ones stay in use");
+            return;
+        }
+        seal.set_keys(&ring);
+        let keys: Vec<String> = ring.list().iter().map(ToString::to_string).collect();
+        tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(), ?keys,
+            "the cluster keys have changed");
+        self.shared.keyring.send_replace(Some(ring.clone()));
+        self.changed = Some(ring.clone());
+        self.rotation.take(ring, self.shared.clock.now());
+    }
+
+    /// Sends this member's keyring to every present member and collects theirs.
+    fn ask_members(&self, ours: Vec<KeyInfo>, done: oneshot::Sender<Result<KeysStatus, KeysError>>) {
+        let me = self.shared.peer().id;
+        let members = self.shared.reader.members();
+        let others = members.iter().filter(|member| member.state.is_present() && member.peer.id != me);
+        let asks: Vec<_> = others
+            .map(|member| {
+                let ask = self.rotation.encoded_ring().map(|ring| self.streams.ask(member.peer.addr, ring));
+                (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
+            })
+            .collect();
+        let answers = self.answers.clone();
+        tokio::spawn(self.shared.panics.clone().contained("asks members for their keys", async move {
+            let permits = Arc::new(Semaphore::new(KEY_ASKS_AT_ONCE));
+            let mut tasks = JoinSet::new();
+            for (id, name, addr, ask) in asks {
+                let (permits, answers) = (Arc::clone(&permits), answers.clone());
+                tasks.spawn(async move {
+                    // This never fails, because the semaphore is never closed.
+                    let _permit = permits.acquire().await;
+                    let keys = match ask {
+                        Some(ask) => ask.await.and_then(|bytes| read_ring(&bytes).map_err(|_| StreamFailure::Refused)),
+                        None => Err(StreamFailure::Refused),
+                    };
+                    let told = keys.as_ref().map(Keyring::list).map_err(|failure| *failure);
+                    if let Ok(ring) = keys {
+                        // Sending fails only if the driver has ended.
+                        let _ = answers.send(StreamResponse::Keys(ring));
+                    }
+                    MemberKeys { id, name, addr, keys: told }
+                });
+            }
+            let mut members = tasks.join_all().await;
+            members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(Ok(KeysStatus { ours, members }));
+        }));
+    }
+
+    /// Exchanges keyrings with the member at `to`, unless that happened a short time ago. Call this when a datagram
+    /// from `to` was sealed with a key of the ring that this member does not use.
+    pub(super) fn exchange_if_due(&mut self, to: SocketAddr, now: Time) {
+        if !self.rotation.should_exchange(to, now) {
+            return;
+        }
+        let Some(ring) = self.rotation.encoded_ring() else { return };
+        let (ask, answers) = (self.streams.ask(to, ring), self.answers.clone());
+        tokio::spawn(self.shared.panics.clone().contained("exchanges keys", async move {
+            if let Some(ring) = ask.await.ok().and_then(|bytes| read_ring(&bytes).ok()) {
+                let _ = answers.send(StreamResponse::Keys(ring));
+            }
+        }));
+    }
+}

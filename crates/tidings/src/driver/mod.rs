@@ -1,0 +1,679 @@
+//! Runs one live member on a thread of its own. Each turn of its loop waits for input, reads the socket until it is
+//! empty, and then handles timers. The node gets its clock and its random numbers only from this driver.
+
+mod check_runner;
+mod check_status;
+mod command;
+mod data_dir_writer;
+mod effect_runner;
+mod event_publisher;
+pub(crate) mod explanation;
+pub mod gate;
+mod handle;
+pub(crate) mod hub;
+mod instance_owners;
+mod join_diagnosis;
+mod key_exchange;
+mod measurer;
+pub mod name_counters;
+mod neighbours;
+pub mod operator;
+mod overrides;
+mod pulse;
+mod saved_members;
+mod shared_state;
+mod stall_log;
+pub mod stats;
+mod watchdog;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+use std::time::Duration;
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+
+pub(crate) use self::check_runner::{CheckFn, CheckRunner};
+pub(crate) use self::command::{DriverCommand, Registrant, RegistrationRefusal};
+use self::data_dir_writer::DataDirWriter;
+use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
+pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
+use self::instance_owners::{InstanceOwners, Withdrawal};
+pub(crate) use self::measurer::MeasureRequest;
+use self::measurer::Measurer;
+pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
+#[doc(hidden)]
+pub use self::pulse::LoopPulse;
+pub(crate) use self::shared_state::SharedDriverState;
+use self::stall_log::StallLog;
+pub use self::stall_log::{StallClass, StallSummary};
+#[cfg(test)]
+pub(crate) use self::watchdog::RuntimeProgress;
+pub use self::watchdog::STALLED_META;
+use crate::NODE_LOG;
+use crate::driver::explanation::Stories;
+use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Gate};
+use crate::driver::hub::Hub;
+use crate::driver::join_diagnosis::diagnose_while_joining;
+use crate::driver::name_counters::ServiceCounters;
+use crate::driver::neighbours::{NeighbourConnections, NeighbourCounts};
+use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request};
+pub use crate::host::clock::{MemberClock, unix_ms};
+use crate::host::panics::Panics;
+use crate::host::random::{NoRandomBytes, random};
+use crate::net::advertise::{Advertise, AdvertiseError};
+use crate::net::seeds::{self, ResolvedSeeds};
+use crate::net::socket::{BindError, Socket};
+use crate::net::streams::{InboundRequest, StreamLimits, Streams, StreamsStartError};
+use crate::net::target::Target;
+use crate::store::copy_check;
+use crate::store::data_dir::DataDirError;
+use crate::store::recorder::{RecordError, RecordPlan, Recorder};
+use crate::trust::rotate::{Rotation, Trust, TrustError};
+use crate::trust::seal::Seal;
+use crate::trust::tls::EXPIRES_SOON;
+use tidings_core::effect::{DeliveryResult, Input};
+use tidings_core::membership::{NodeId, Peer};
+use tidings_core::node::{Config, Node, Tuning};
+use tidings_core::records::MemberTags;
+use tidings_core::time::Time;
+use tidings_core::view::{Status, StopReason, View};
+use tidings_core::wire::cluster_tag;
+
+#[doc(hidden)]
+pub use crate::compat::paths::net_driver::*;
+
+/// How long the driver runs on after it has sent its leave message, so that repeats of the message are sent too.
+pub const LEAVE_LINGER: Duration = Duration::from_millis(200);
+
+/// Limit on batches that are read from the socket before the driver does other work.
+const BATCHES_PER_TURN: usize = 64;
+
+/// Limit on incoming requests that wait for the driver. More are refused.
+const INBOUND_QUEUE_MAX: usize = 64;
+
+/// How often the members are chosen to which this one holds connections.
+const NEIGHBOURS_EVERY: Duration = Duration::from_secs(1);
+
+/// Limit on doubts about members that wait for the driver. Further ones are dropped, because they only bring probes
+/// forward.
+const DOUBTS_MAX: usize = 32;
+
+/// How many times the driver tries to bind a port that is in use, before a last attempt. A member that was dropped just
+/// now, perhaps by a cancelled start, frees its port some milliseconds later.
+const BIND_TRIES: usize = 20;
+/// Time between two attempts to bind a port that is in use.
+const BIND_RETRY_AFTER: Duration = Duration::from_millis(5);
+
+/// The configuration with which a driver starts a member.
+#[derive(Clone, Debug)]
+pub(crate) struct DriverConfig {
+    pub(crate) cluster: Arc<str>,
+    pub(crate) name: Arc<str>,
+    pub(crate) zone: Arc<str>,
+    pub(crate) bind: SocketAddr,
+    pub(crate) advertise: Advertise,
+    pub(crate) join: Vec<Target>,
+    pub(crate) data_dir: Option<PathBuf>,
+    pub(crate) trust: Trust,
+    pub(crate) tuning: Tuning,
+    pub(crate) record: Option<RecordPlan>,
+    /// Whether to hold idle TCP connections to a few members.
+    pub(crate) neighbour_connections: bool,
+    /// Whether other members may ask for changes of this member's instances.
+    pub(crate) remote_changes: bool,
+    /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
+    /// which member that is.
+    pub(crate) canary_every: Duration,
+    /// The program's runtime, if a watchdog is to watch it.
+    pub(crate) watched: Option<tokio::runtime::Handle>,
+    pub(crate) tags: MemberTags,
+    /// The other regions to which lookups can fail over.
+    pub(crate) failover: Vec<Arc<str>>,
+}
+
+/// Why a driver could not start. Nothing is left running or open.
+#[derive(Debug, thiserror::Error)]
+pub enum DriverStartError {
+    /// The thread or its runtime could not be created.
+    #[error("cannot start the member's thread: {0}")]
+    Thread(io::Error),
+    /// The operating system gives no random bytes.
+    #[error("the operating system gives no random bytes")]
+    Random,
+    /// The address could not be bound.
+    #[error(transparent)]
+    Bind(#[from] BindError),
+    /// There is no address to advertise.
+    #[error("cannot advertise: {0}")]
+    Advertise(#[from] AdvertiseError),
+    /// The data directory cannot be used.
+    #[error(transparent)]
+    DataDir(#[from] DataDirError),
+    /// The certificates for streams could not be made or used.
+    #[error(transparent)]
+    Trust(#[from] TrustError),
+    /// Streams could not be started.
+    #[error(transparent)]
+    Streams(#[from] StreamsStartError),
+    /// The recording could not be started.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// The member stopped while it was starting.
+    #[error(transparent)]
+    Stopped(StopReason),
+}
+
+impl From<NoRandomBytes> for DriverStartError {
+    fn from(NoRandomBytes: NoRandomBytes) -> Self {
+        Self::Random
+    }
+}
+
+/// What ended a wait of the driver's loop.
+enum DriverEvent {
+    Readable(io::Result<()>),
+    RequestReceived(InboundRequest),
+    ResponseReceived(StreamResponse),
+    Seeds(ResolvedSeeds),
+    AddressChanged(SocketAddr),
+    Doubt(NodeId),
+    Command(Option<DriverCommand>),
+    Due,
+}
+
+/// A running member.
+struct Driver {
+    effects: EffectRunner,
+    shared: Arc<SharedDriverState>,
+    socket: Arc<Socket>,
+    inbound: mpsc::Receiver<InboundRequest>,
+    answers: mpsc::UnboundedReceiver<StreamResponse>,
+    seeds: mpsc::Receiver<ResolvedSeeds>,
+    /// The addresses to which the configured join targets resolved last.
+    seeds_found: ResolvedSeeds,
+    /// Addresses to join through that the program added since the start.
+    seeds_added: BTreeSet<SocketAddr>,
+    address_changes: mpsc::Receiver<SocketAddr>,
+    /// The members to which this one should hold an idle connection.
+    neighbours: watch::Sender<Vec<Peer>>,
+    /// When they are chosen next; `None` if there are to be no connections.
+    neighbours_at: Option<Time>,
+    /// Members that may be dead: a connection to them was closed or refused.
+    doubts: mpsc::Receiver<NodeId>,
+    commands: mpsc::UnboundedReceiver<DriverCommand>,
+    owners: InstanceOwners,
+    operators: OperatorServer,
+    measurer: Measurer,
+    stalls: StallLog,
+    data_dir: Option<DataDirWriter>,
+    /// Waits until the whole recording is in its file.
+    recorded: Option<Box<dyn FnOnce()>>,
+    /// When the driver stops; set once the leave message was sent.
+    leaves_at: Option<Time>,
+}
+
+impl Driver {
+    async fn open(
+        mut plan: DriverConfig,
+        commands: mpsc::UnboundedReceiver<DriverCommand>,
+        to_ourselves: mpsc::WeakUnboundedSender<DriverCommand>,
+        panics: Panics,
+    ) -> Result<Self, DriverStartError> {
+        let clock = MemberClock::start();
+        let socket = bind(plan.bind).await?;
+        let local = socket.local_addr();
+        let tag = cluster_tag(&plan.cluster);
+        let mut config = Config {
+            cluster: plan.cluster,
+            name: plan.name,
+            zone: plan.zone,
+            addr: plan.advertise.resolve(local, None)?,
+            id: NodeId(random()?),
+            epoch: unix_ms() / 1_000,
+            nonce: random()?,
+            seed: random()?,
+            seeds: Vec::new(),
+            must_join: false,
+            remembered: Vec::new(),
+            tuning: plan.tuning,
+        };
+        let mut view = View::new();
+        view.fail_over_to(plan.failover);
+        let open_dir = |path| DataDirWriter::open(path, &mut config, &mut plan.trust, view.reader(), &panics);
+        let (data_dir, saved) = plan.data_dir.map(open_dir).transpose()?.unzip();
+        let last = data_dir.as_ref().and_then(DataDirWriter::last_address).filter(|last| *last != config.addr);
+        if let Some(last) = last {
+            copy_check::replace_copied_id(&mut config, last, &plan.trust, clock).await?;
+        }
+        let tls = plan.trust.tls(tag)?;
+        if tls.expires_soon() {
+            tracing::warn!(target: NODE_LOG, "the certificate expires within {} days, and streams fail after that",
+                EXPIRES_SOON.as_secs() / (24 * 60 * 60));
+        }
+        let (queue, inbound) = mpsc::channel(INBOUND_QUEUE_MAX);
+        let streams = Streams::start(Arc::clone(&socket), &tls, StreamLimits::default(), queue, panics.clone())?;
+
+        let seeds_found = seeds::resolve_first(&plan.join).await;
+        (config.seeds, config.must_join) = (seeds_found.addrs.clone(), !seeds_found.are_all);
+        let (tell_seeds, seeds) = mpsc::channel(1);
+
+        let now = clock.now();
+        let recording = plan.record.map(|plan| Recorder::begin(&plan, &config, now, panics.clone())).transpose()?;
+        let (recorder, recorded) = recording.unzip();
+        let node = Node::new(config.clone(), now);
+        let trust = &plan.trust;
+        let seal = Seal::new(&config.cluster, &node.peer(), trust.ring.as_ref(), trust.plaintext, now);
+        let rotation = Rotation::new(trust.clone(), tag, now);
+        let shared = Arc::new(SharedDriverState {
+            saved: saved.flatten(),
+            had_members: !config.remembered.is_empty(),
+            clock,
+            cluster: Arc::clone(&config.cluster),
+            name: Arc::clone(&config.name),
+            local,
+            reader: view.reader(),
+            pulse: LoopPulse::new(clock),
+            hub: Hub::new(),
+            stories: Stories::new(),
+            desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes)),
+            gate: Gate::new(),
+            has_drain_timed_out: AtomicBool::new(false),
+            survey_answered: Notify::new(),
+            keyring: watch::Sender::new(plan.trust.ring.clone()),
+            is_insecure: match &plan.trust.ring {
+                Some(_) => plan.trust.plaintext.is_accepted(),
+                None => !local.ip().to_canonical().is_loopback(),
+            },
+            peer: ArcSwap::from_pointee(node.peer()),
+            refusal: ArcSwapOption::empty(),
+            join_diagnosis: ArcSwapOption::empty(),
+            status: watch::Sender::new(Status::Joining),
+            serials: AtomicU64::new(0),
+            service_counters: ServiceCounters::default(),
+            panics: panics.clone(),
+            neighbours: NeighbourCounts::default(),
+            #[cfg(feature = "test-cluster")]
+            faults: Arc::clone(&socket.faults),
+        });
+        if !plan.join.is_empty() {
+            let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
+            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), addrs);
+            tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
+            let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs);
+            tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
+        }
+        let (neighbours, to_connect) = watch::channel(Vec::new());
+        let (tell_doubt, doubts) = mpsc::channel(DOUBTS_MAX);
+        let doubt = tell_doubt.clone();
+        // If the queue is full, enough members are about to be probed.
+        view.on_doubt(move |id| {
+            let _ = doubt.try_send(id);
+        });
+        if plan.neighbour_connections {
+            let connections = NeighbourConnections {
+                shared: Arc::clone(&shared),
+                cluster: tag,
+                neighbours: to_connect,
+                doubts: tell_doubt,
+            };
+            tokio::spawn(panics.clone().fatal("keeps connections to neighbours", connections.run()));
+        }
+        let (tell_address, address_changes) = mpsc::channel(1);
+        if plan.advertise.can_change(local) {
+            let follow = plan.advertise.follow(local, config.addr, tell_address);
+            tokio::spawn(panics.fatal("follows the advertised address", follow));
+        }
+        let (tell_answers, answers) = mpsc::unbounded_channel();
+        let mut effects = EffectRunner::new(EffectRunnerParts {
+            node,
+            recorder,
+            socket: Arc::clone(&socket),
+            streams,
+            view,
+            shared: Arc::clone(&shared),
+            answers: tell_answers,
+            seal,
+            rotation,
+        });
+        if !plan.tags.is_empty() {
+            // A node accepts them as its first input.
+            let _ = effects.handle_input(Input::SetTags(plan.tags));
+        }
+        Ok(Self {
+            effects,
+            owners: InstanceOwners::new(Arc::clone(&shared), plan.watched),
+            operators: OperatorServer::new(WeakDriverHandle::new(to_ourselves, Arc::clone(&shared))),
+            measurer: Measurer::default(),
+            stalls: StallLog::new(clock.now()),
+            shared,
+            socket,
+            inbound,
+            answers,
+            seeds,
+            seeds_found,
+            seeds_added: BTreeSet::new(),
+            address_changes,
+            neighbours,
+            neighbours_at: plan.neighbour_connections.then_some(now),
+            doubts,
+            commands,
+            data_dir,
+            recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
+            leaves_at: None,
+        })
+    }
+
+    /// Returns a function to call after the driver and its runtime have ended. It unlocks the data directory, and waits
+    /// until the recording is in its file.
+    fn take_closer(&mut self) -> impl FnOnce() + use<> {
+        let (unlock, recorded) = (self.data_dir.as_ref().map(DataDirWriter::closer), self.recorded.take());
+        move || {
+            if let Some(unlock) = unlock {
+                unlock();
+            }
+            if let Some(recorded) = recorded {
+                recorded();
+            }
+        }
+    }
+
+    /// Runs the driver's loop. Each turn waits for any input, reads the socket until it is empty, handles what ended
+    /// the wait, and only then handles timers. So an answer that has arrived never counts as missing.
+    async fn run(mut self) -> StopReason {
+        // Here and below, errors of the node are ignored, because the node counts the inputs that it refuses, and
+        // `EffectRunner` logs them.
+        let _ = self.effects.handle_input(Input::Wake);
+        loop {
+            self.stalls.note_work(self.shared.clock.now());
+            let due = self.next_due();
+            self.shared.pulse.expect_at(due);
+            let turn = self.wait(due).await;
+            self.shared.pulse.expect_at(Some(self.shared.clock.now()));
+            self.stalls.note_wake_up(self.shared.clock.now(), due);
+            self.operators.note_wake_up(self.shared.clock.now(), due);
+            self.effects.stats.turns += 1;
+            let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers());
+            if let Some(reason) = stop.or_else(|| self.effects.take_stop()) {
+                self.end(&reason).await;
+                return reason;
+            }
+        }
+    }
+
+    async fn wait(&mut self, due: Option<Time>) -> DriverEvent {
+        let due = due.map(|due| self.shared.clock.instant(due));
+        let sleep = async {
+            match due {
+                Some(due) => tokio::time::sleep_until(due).await,
+                None => std::future::pending().await,
+            }
+        };
+        // After the leave message all handles may be dropped. Their closed channel would then end every wait at once.
+        let has_handles = self.leaves_at.is_none() || !self.commands.is_closed();
+        tokio::select! {
+            readable = self.socket.readable() => DriverEvent::Readable(readable),
+            Some(inbound) = self.inbound.recv() => DriverEvent::RequestReceived(inbound),
+            Some(answer) = self.answers.recv() => DriverEvent::ResponseReceived(answer),
+            Some(seeds) = self.seeds.recv() => DriverEvent::Seeds(seeds),
+            Some(addr) = self.address_changes.recv() => DriverEvent::AddressChanged(addr),
+            Some(id) = self.doubts.recv() => DriverEvent::Doubt(id),
+            command = self.commands.recv(), if has_handles => DriverEvent::Command(command),
+            () = sleep => DriverEvent::Due,
+        }
+    }
+
+    fn update_seeds(&mut self) {
+        let mut seeds = self.seeds_found.clone();
+        seeds.addrs.extend(self.seeds_added.iter().filter(|addr| !self.seeds_found.addrs.contains(addr)));
+        self.effects.seeds(seeds);
+    }
+
+    fn next_due(&self) -> Option<Time> {
+        let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
+        [self.effects.next_wake(), self.leaves_at, self.owners.next_due()].into_iter().chain(measuring).flatten().min()
+    }
+
+    fn drain(&mut self) -> Option<StopReason> {
+        let stop = self.drain_socket();
+        self.socket.take_errors().iter().for_each(|error| self.effects.receive_error(error));
+        self.effects.publish_events();
+        stop
+    }
+
+    fn drain_socket(&mut self) -> Option<StopReason> {
+        let effects = &mut self.effects;
+        for _ in 0..BATCHES_PER_TURN {
+            let batch = self.socket.receive(&mut |from, bytes| {
+                effects.receive(from, bytes);
+            });
+            match batch {
+                Ok(0) => break,
+                Ok(_) => {}
+                Err(error) => return Some(StopReason::Socket(error.to_string().into())),
+            }
+        }
+        None
+    }
+
+    fn handle_event(&mut self, turn: DriverEvent) -> Option<StopReason> {
+        match turn {
+            DriverEvent::Readable(Err(error)) => return Some(StopReason::Socket(error.to_string().into())),
+            DriverEvent::Readable(Ok(())) | DriverEvent::Due => {}
+            DriverEvent::RequestReceived(inbound) if is_operator_request(&inbound.request) => {
+                self.operators.receive(inbound);
+            }
+            DriverEvent::RequestReceived(inbound) => self.effects.receive_request(inbound),
+            DriverEvent::ResponseReceived(answer) => self.effects.receive_response(answer),
+            DriverEvent::Seeds(seeds) => {
+                self.seeds_found = seeds;
+                self.update_seeds();
+            }
+            DriverEvent::AddressChanged(addr) => {
+                tracing::warn!(target: NODE_LOG, "the advertised address is {addr} now; all members are told");
+                let _ = self.effects.handle_input(Input::ChangeAddress(addr));
+                self.owners.publish_all(&mut self.effects);
+            }
+            DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
+            DriverEvent::Command(Some(command)) => self.handle_command(command),
+            DriverEvent::Command(None) => return self.leaves_at.is_none().then_some(StopReason::Dropped),
+        }
+        None
+    }
+
+    fn handle_timers(&mut self) -> Option<StopReason> {
+        let now = self.shared.clock.now();
+        if let Some(due) = self.effects.next_wake().filter(|due| *due <= now) {
+            self.effects.stats.note_wake(now.since(due));
+            let _ = self.effects.handle_input(Input::Wake);
+        }
+        self.owners.catch_up(now, &mut self.effects);
+        self.measurer.end_if_due(now, &self.stalls, &mut self.effects);
+        if self.neighbours_at.is_some_and(|at| at <= now) {
+            self.neighbours_at = Some(now + NEIGHBOURS_EVERY);
+            let neighbours = self.effects.neighbours();
+            self.neighbours.send_if_modified(|known| std::mem::replace(known, neighbours) != *known);
+        }
+        if let Some(data_dir) = &mut self.data_dir {
+            // The identity is saved at once. Without the saved id, the next start would be another member. With an old
+            // epoch, it would seem to be an earlier start.
+            data_dir.save_identity(&self.shared.peer());
+            if self.effects.members_changed() || self.effects.services_changed() {
+                data_dir.save_if_due(now, &mut self.effects);
+            }
+            if let Some(ring) = self.effects.take_ring() {
+                // The keyring is saved at once, because a member that restarts with an old key file can only join with
+                // the saved keys.
+                data_dir.update_ring(ring);
+            }
+        }
+        self.leaves_at.is_some_and(|at| at <= now).then_some(StopReason::Left)
+    }
+
+    fn handle_command(&mut self, command: DriverCommand) {
+        match command {
+            DriverCommand::Register { serial, instance, by, done } => {
+                // Here and below, sending fails only if the caller is gone.
+                let _ = done.send(self.owners.register(serial, instance, by, &mut self.effects));
+            }
+            DriverCommand::Update { serial, instance, done } => {
+                let _ = done.send(self.owners.update(serial, instance, &mut self.effects));
+            }
+            DriverCommand::Withdraw { serial, key, done } => {
+                let now = self.shared.clock.now();
+                self.owners.withdraw(serial, Withdrawal { key, done }, now, &mut self.effects);
+            }
+            DriverCommand::Keep { serial, key } => self.owners.keep(serial, &key),
+            DriverCommand::SetCheck { serial, runner } => self.owners.set_check(serial, runner),
+            DriverCommand::Checked { key, check, verdict } => {
+                self.owners.note_check(&key, check, &verdict, &mut self.effects);
+            }
+            DriverCommand::Runtime(progress) => self.owners.note_runtime(progress, &mut self.effects),
+            DriverCommand::TaskPanicked { does, error } => self.effects.stop(StopReason::TaskPanicked { does, error }),
+            #[cfg(feature = "test-cluster")]
+            DriverCommand::Pause { paused, resumed } => {
+                let _ = paused.send(());
+                // This blocks the thread, and with it all tasks of the member.
+                let _ = resumed.recv();
+            }
+            #[cfg(feature = "test-cluster")]
+            DriverCommand::Kill => self.effects.stop(StopReason::Dropped),
+            #[cfg(test)]
+            DriverCommand::Panic => panic!("as a test asked for"),
+            DriverCommand::Survey(done) => {
+                // The report is sent before the members are asked. Their answers are in the next report.
+                let _ = done.send(self.effects.agreement());
+                let _ = self.effects.handle_input(Input::Survey);
+            }
+            DriverCommand::Canary => drop(self.effects.handle_input(Input::Canary)),
+            DriverCommand::StartAlone => self.effects.start_alone(),
+            DriverCommand::Drain { within, confirm_within, done } => {
+                let (tell, heard) = oneshot::channel();
+                self.effects.handle_until_confirmed(Input::Drain(confirm_within), tell);
+                let until = self.shared.clock.now() + within;
+                tokio::spawn(close_gate(Arc::clone(&self.shared), until, heard, done));
+            }
+            DriverCommand::Confirm { key, within, done } => {
+                self.effects.handle_until_confirmed(Input::Confirm(key, within), done);
+            }
+            DriverCommand::Join(seeds) => {
+                self.seeds_added.extend(seeds);
+                while self.seeds_added.len() > seeds::SEED_ADDRS_MAX {
+                    self.seeds_added.pop_first();
+                }
+                self.update_seeds();
+            }
+            DriverCommand::Leave => {
+                let _ = self.effects.handle_input(Input::Leave);
+                self.leaves_at.get_or_insert(self.shared.clock.now() + LEAVE_LINGER);
+            }
+            DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
+            DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
+            DriverCommand::Import(inputs, done) => drop(done.send(self.effects.import(inputs))),
+            DriverCommand::SetRestart(phase) => drop(self.effects.handle_input(Input::SetRestart(phase))),
+            DriverCommand::Stats(done) => {
+                let mut stats = self.effects.stats();
+                if let Some(data_dir) = &self.data_dir {
+                    data_dir.count(&mut stats.driver);
+                }
+                self.owners.count(&mut stats.driver);
+                self.shared.desk.count(&mut stats.driver);
+                stats.driver.task_panics = self.shared.panics.count();
+                let _ = done.send(stats);
+            }
+            DriverCommand::Explain(id, done) => {
+                let _ = done.send(self.effects.explain(id));
+            }
+            DriverCommand::Story(from, subject, done) => self.effects.fetch_story(from, subject, done),
+            DriverCommand::AskMember(to, request, done) => self.effects.ask_member(to, request, done),
+            DriverCommand::Override { key, change, only_of, done } => {
+                let _ = done.send(self.owners.apply_override(&key, change, only_of, &mut self.effects));
+            }
+            DriverCommand::Rtts(done) => {
+                let _ = done.send(self.effects.rtts());
+            }
+            DriverCommand::Measure(request) => self.measurer.begin(self.shared.clock.now(), request, &mut self.effects),
+            DriverCommand::TimeStallsClosely => self.stalls.allow_close_timing(),
+            DriverCommand::Forget(id, done) => self.effects.forget(id, Input::Forget(id), done),
+            DriverCommand::ForceForget(id, done) => self.effects.forget(id, Input::ForceForget(id), done),
+            DriverCommand::After(span, done) => drop(tokio::spawn(reply_after(span, done))),
+        }
+    }
+
+    async fn end(&mut self, reason: &StopReason) {
+        self.effects.close();
+        if let (StopReason::Left, Some(data_dir)) = (reason, self.data_dir.take()) {
+            data_dir.finish(self.shared.clock.now(), self.effects.take_members()).await;
+        }
+    }
+}
+
+async fn bind(addr: SocketAddr) -> Result<Arc<Socket>, BindError> {
+    for _ in 0..BIND_TRIES {
+        match Socket::bind(addr) {
+            Err(BindError::InUse { .. }) => tokio::time::sleep(BIND_RETRY_AFTER).await,
+            bound => return bound,
+        }
+    }
+    Socket::bind(addr)
+}
+
+/// Sends a reply after `span`. Ends early if the receiver is dropped.
+async fn reply_after(span: Duration, mut done: oneshot::Sender<()>) {
+    tokio::select! {
+        () = done.closed() => return,
+        () = tokio::time::sleep(span) => {}
+    }
+    // Sending fails only if the receiver was dropped just now.
+    let _ = done.send(());
+}
+
+/// Closes the gate shortly after all members know that this one drains, so that calls that were already sent are still
+/// accepted. Closes the gate at `until` at the latest.
+async fn close_gate(
+    shared: Arc<SharedDriverState>,
+    until: Time,
+    heard: oneshot::Receiver<Arc<DeliveryResult>>,
+    done: oneshot::Sender<Arc<DeliveryResult>>,
+) {
+    // There is no result if the member leaves or stops. Then the gate is closed elsewhere, when the member has stopped.
+    let Ok(heard) = heard.await else { return };
+    let others = heard.confirmed + heard.unconfirmed.len();
+    // The caller need not wait until the gate is closed.
+    let _ = done.send(heard);
+    if others > 0 {
+        tokio::time::sleep(CALL_IN_FLIGHT_MAX.min(until.since(shared.clock.now()))).await;
+    }
+    shared.gate.close();
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::registry::fixture::{PATIENCE, soon};
+
+    #[tokio::test]
+    async fn a_port_that_is_freed_just_now_can_be_bound() {
+        let before = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port");
+        let addr = before.local_addr().expect("it is bound");
+        let mut bound = std::pin::pin!(bind(addr));
+        tokio::select! {
+            biased;
+            bound = &mut bound => panic!("it is in use: {bound:?}"),
+            () = async {} => drop(before),
+        }
+        assert_eq!(bound.await.expect("it is free").local_addr(), addr);
+    }
+
+    #[tokio::test]
+    async fn a_timer_that_nobody_waits_for_any_more_ends() {
+        let (done, is_over) = oneshot::channel();
+        let timer = tokio::spawn(reply_after(3 * PATIENCE, done));
+        drop(is_over);
+        soon(timer).await.expect("it does not panic");
+    }
+}

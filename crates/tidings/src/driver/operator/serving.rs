@@ -1,0 +1,241 @@
+//! Answers the requests that operators make at other members.
+
+use std::collections::VecDeque;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use tokio::sync::OnceCell;
+
+use super::message::{OperatorRequest, decode, encode};
+use super::{ChangedInstance, OperatorAnswer, OperatorChange, OperatorSubject, OwnerRefusal, OwnerRefusalKind};
+use crate::NODE_LOG;
+use crate::driver::{DriverCommand, WeakDriverHandle};
+use crate::net::streams::InboundRequest;
+use crate::registry::Registry;
+use tidings_core::records::Key;
+use tidings_core::time::Time;
+
+/// The most requests that are served at a time. More are refused.
+const SERVED_AT_ONCE: usize = 64;
+
+/// How many answers to changes are kept for requests that arrive twice.
+const ANSWERS_KEPT: usize = 256;
+
+/// The longest wait of a drain for the members, so that the answer comes within the 5 s that its receiver waits.
+const DRAIN_WAIT_MAX_MS: u64 = 3_000;
+
+/// After a pause of this length, requests in the socket may be so old that their senders have reported a failure. A
+/// sender gives up after 3 s without a handshake, and a pause shows only from the next timer on.
+const LONG_PAUSE: Duration = Duration::from_secs(2);
+
+/// How long after a long pause changes are refused. By then, the socket has been read.
+const REFUSE_AFTER_PAUSE: Duration = Duration::from_millis(500);
+
+/// Serves each request in a task of the member's thread.
+#[derive(Debug)]
+pub(crate) struct OperatorServer {
+    driver: WeakDriverHandle,
+    /// Each task holds a clone.
+    open: Arc<()>,
+    /// The answers to the last changes, by the serial of the request. A second deregistration would fail, or remove a
+    /// later registration.
+    answers: VecDeque<(u64, Arc<OnceCell<Bytes>>)>,
+    refuses_changes_until: Time,
+}
+
+impl OperatorServer {
+    pub(crate) fn new(driver: WeakDriverHandle) -> Self {
+        Self { driver, open: Arc::default(), answers: VecDeque::new(), refuses_changes_until: Time::ZERO }
+    }
+
+    /// Notes that the driver, which wanted to wake up at `due`, runs at `now`.
+    pub(crate) fn note_wake_up(&mut self, now: Time, due: Option<Time>) {
+        if due.is_some_and(|due| now.since(due) > LONG_PAUSE) {
+            self.refuses_changes_until = now + REFUSE_AFTER_PAUSE;
+        }
+    }
+
+    pub(crate) fn receive(&mut self, InboundRequest { from, request, answer }: InboundRequest) {
+        let Some(registry) = self.driver.upgrade().map(Registry::new) else { return };
+        let request = match self.admit(&registry, &request) {
+            Ok(request) => request,
+            Err(refusal) => {
+                // Here and below, sending fails only if the requester no longer waits.
+                let _ = answer.send(Some(count_and_encode(&registry, Err(refusal))));
+                return;
+            }
+        };
+        let kept = self.kept_answer(&request);
+        let open = Arc::clone(&self.open);
+        tokio::spawn(registry.panics().clone().contained("serves an operator's request", async move {
+            let _open = open;
+            let serve = async || count_and_encode(&registry, serve(&registry, from, request).await);
+            let _ = answer.send(Some(kept.get_or_init(serve).await.clone()));
+        }));
+    }
+
+    fn admit(&self, registry: &Registry, request: &[u8]) -> Result<OperatorRequest, OwnerRefusal> {
+        let unavailable = |text| Err(OwnerRefusal::new(OwnerRefusalKind::Unavailable, text));
+        let Some(request) = decode::<OperatorRequest>(request) else {
+            return Err(OwnerRefusal::new(OwnerRefusalKind::Invalid, "the request is too long, or of a later version"));
+        };
+        if request.to != registry.peer().nonce {
+            return unavailable("another process has its address now; try again");
+        }
+        if Arc::strong_count(&self.open) > SERVED_AT_ONCE {
+            return unavailable("this member serves too many requests; try again");
+        }
+        let is_change = matches!(request.subject, OperatorSubject::Change { .. });
+        if is_change && registry.clock().now() < self.refuses_changes_until {
+            return unavailable("this member has just stood still, so the request may be old; try again");
+        }
+        Ok(request)
+    }
+
+    fn kept_answer(&mut self, request: &OperatorRequest) -> Arc<OnceCell<Bytes>> {
+        if let Some((_, kept)) = self.answers.iter().find(|(serial, _)| *serial == request.serial) {
+            return Arc::clone(kept);
+        }
+        let kept = Arc::default();
+        if matches!(request.subject, OperatorSubject::Change { .. }) {
+            self.answers.truncate(ANSWERS_KEPT - 1);
+            self.answers.push_front((request.serial, Arc::clone(&kept)));
+        }
+        kept
+    }
+}
+
+fn count_and_encode(registry: &Registry, answer: Result<OperatorAnswer, OwnerRefusal>) -> Bytes {
+    let desk = registry.operator_desk();
+    if answer.is_ok() { &desk.served } else { &desk.refused }.add(1);
+    encode(&answer.unwrap_or_else(OperatorAnswer::Refused))
+}
+
+async fn serve(
+    registry: &Registry,
+    addr: SocketAddr,
+    request: OperatorRequest,
+) -> Result<OperatorAnswer, OwnerRefusal> {
+    let OperatorRequest { from, has_token, subject, .. } = request;
+    let answer = answer(registry, &subject, has_token).await;
+    let known = registry.members().iter().find(|member| member.peer.id == from).map(|member| member.name.to_string());
+    let asked_by = known.unwrap_or_else(|| from.to_string());
+    match (&answer, &subject) {
+        (Ok(_), OperatorSubject::Change { id, change }) => tracing::info!(target: NODE_LOG, %asked_by, %addr,
+            has_token, instance = %id, ?change, "an instance was changed for another member"),
+        (Err(refusal), OperatorSubject::Change { id, .. }) => tracing::warn!(target: NODE_LOG, %asked_by, %addr,
+            has_token, instance = ?id.as_str(), "a change for another member was refused: {}", refusal.text),
+        (answer, _) => tracing::debug!(target: NODE_LOG, %asked_by, %addr, has_token, ?subject,
+            is_refused = answer.is_err(), "another member has asked"),
+    }
+    answer
+}
+
+async fn answer(
+    registry: &Registry,
+    subject: &OperatorSubject,
+    has_token: bool,
+) -> Result<OperatorAnswer, OwnerRefusal> {
+    let desk = registry.operator_desk();
+    desk.check_rights(subject, has_token)?;
+    Ok(match subject {
+        OperatorSubject::Change { id, change } => OperatorAnswer::Changed(apply(registry, id, change).await?.into()),
+        OperatorSubject::Stats => OperatorAnswer::Stats(desk.with_added_stats(registry.stats().await?.each())),
+        OperatorSubject::Settings => OperatorAnswer::Settings(desk.settings()),
+    })
+}
+
+async fn apply(registry: &Registry, id: &Key, change: &OperatorChange) -> Result<ChangedInstance, OwnerRefusal> {
+    let mut change = change.clone();
+    if let OperatorChange::Drain { timeout_ms } = &mut change {
+        *timeout_ms = DRAIN_WAIT_MAX_MS.min(*timeout_ms);
+    }
+    if let Some(by_agent) = registry.operator_desk().agents_change(id, &change) {
+        match by_agent.await {
+            Err(refusal) if refusal.kind == OwnerRefusalKind::NoSuchInstance => {}
+            result => return result,
+        }
+    }
+    let ask_driver = async |change, only_of| {
+        registry.driver().request(|done| DriverCommand::Override { key: id.clone(), change, only_of, done }).await?
+    };
+    let (changed, serial) = ask_driver(change.clone(), None).await?;
+    let OperatorChange::Drain { timeout_ms } = change else { return Ok(changed) };
+    let drained = registry.wait_until_confirmed(id, Duration::from_millis(timeout_ms)).await?;
+    match ask_driver(OperatorChange::Deregister, Some(serial)).await {
+        Err(refusal) if refusal.kind != OwnerRefusalKind::NoSuchInstance => Err(refusal),
+        // If the program has withdrawn the instance or registered its id again, nothing is left to do.
+        _ => Ok(ChangedInstance::withdrawn(changed.record, Some(drained))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::sync::oneshot;
+
+    use super::*;
+    use crate::registry::fixture::{PATIENCE, member, soon, web};
+    use tidings_core::records::InstanceStatus;
+
+    fn request(owner: &Registry, serial: u64, change: OperatorChange) -> OperatorRequest {
+        let subject = OperatorSubject::Change { id: Key::from("w"), change };
+        OperatorRequest { from: owner.id(), to: owner.peer().nonce, serial, has_token: false, subject }
+    }
+
+    async fn send(server: &mut OperatorServer, request: &OperatorRequest) -> Result<(), OwnerRefusalKind> {
+        let (answer, answered) = oneshot::channel();
+        server.receive(InboundRequest { from: ([127, 0, 0, 1], 1).into(), request: encode(request), answer });
+        match decode(&soon(answered).await.unwrap().unwrap()).unwrap() {
+            OperatorAnswer::Refused(refusal) => Err(refusal.kind),
+            _ => Ok(()),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_deregistration_that_arrives_twice_leaves_a_later_registration_alone() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        for is_repeated in [false, true] {
+            soon(a.register(web(80).with_id("w"))).await.unwrap().keep();
+            assert_eq!(send(&mut server, &request(&a, 7, OperatorChange::Deregister)).await, Ok(()));
+            assert_eq!(a.lookup("web").is_ok(), is_repeated);
+        }
+    }
+
+    #[tokio::test]
+    async fn a_change_for_another_start_or_after_a_long_pause_is_refused() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
+        let right = request(&a, 7, OperatorChange::Deregister);
+        let misdirected = OperatorRequest { to: !right.to, ..right.clone() };
+        assert_eq!(send(&mut server, &misdirected).await, Err(OwnerRefusalKind::Unavailable));
+        server.note_wake_up(a.clock().now() + PATIENCE, Some(Time::ZERO));
+        assert_eq!(send(&mut server, &right).await, Err(OwnerRefusalKind::Unavailable));
+        assert!(a.lookup("web").is_ok());
+    }
+
+    #[tokio::test]
+    async fn the_library_edits_the_instances_of_a_program_but_not_those_of_an_agent() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        let edit = |key: &str| {
+            let meta = vec![(key.into(), "v".into())];
+            let edit = crate::driver::operator::InstanceEdit {
+                status: Some(InstanceStatus::Warning),
+                meta,
+                ..Default::default()
+            };
+            OperatorChange::Edit(Box::new(edit))
+        };
+        soon(a.register_for_agent(web(80).with_id("w"))).await.unwrap().keep();
+        assert_eq!(send(&mut server, &request(&a, 1, edit("k"))).await, Err(OwnerRefusalKind::NoSuchInstance));
+        let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
+        assert_eq!(send(&mut server, &request(&a, 2, edit(""))).await, Err(OwnerRefusalKind::Invalid));
+        assert_eq!(send(&mut server, &request(&a, 3, edit("k"))).await, Ok(()));
+        let edited = Arc::clone(&a.lookup("web").unwrap().healthy()[0].instance);
+        assert_eq!((&edited.status, edited.meta.len()), (&InstanceStatus::Warning, 1));
+    }
+}

@@ -1,0 +1,127 @@
+//! The state that a driver shares with the handles.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use arc_swap::{ArcSwap, ArcSwapOption};
+use tokio::sync::{Notify, watch};
+
+use super::neighbours::NeighbourCounts;
+use super::pulse::LoopPulse;
+use crate::driver::explanation::Stories;
+use crate::driver::gate::Gate;
+use crate::driver::hub::Hub;
+use crate::driver::name_counters::ServiceCounters;
+use crate::driver::operator::OperatorDesk;
+use crate::host::clock::MemberClock;
+use crate::host::panics::Panics;
+use crate::store::saved_view::SavedView;
+use crate::trust::keys::Keyring;
+use tidings_core::effect::Warning;
+use tidings_core::membership::Peer;
+use tidings_core::view::{Status, StopReason, ViewReader};
+
+/// The state of a driver that handles can read without sending a command.
+#[derive(Debug)]
+pub(crate) struct SharedDriverState {
+    pub(crate) clock: MemberClock,
+    pub(crate) cluster: Arc<str>,
+    pub(crate) name: Arc<str>,
+    pub(crate) local: SocketAddr,
+    pub(crate) reader: ViewReader,
+    pub(crate) pulse: LoopPulse,
+    pub(crate) hub: Hub,
+    pub(crate) stories: Stories,
+    pub(crate) desk: Arc<OperatorDesk>,
+    /// The view that an earlier start saved in the data directory.
+    pub(crate) saved: Option<SavedView>,
+    /// Whether an earlier start saved other members in the data directory.
+    pub(crate) had_members: bool,
+    /// Counts the program's calls and tasks, and admits no new ones once the member drains.
+    pub(crate) gate: Gate,
+    /// Whether a drain of the member has timed out.
+    pub(crate) has_drain_timed_out: AtomicBool,
+    /// Notifies waiters when a member has answered a survey.
+    pub(crate) survey_answered: Notify,
+    /// Counters by service.
+    pub(crate) service_counters: ServiceCounters,
+    /// The current keyring. A program that saves the keys itself waits here for changes.
+    pub(crate) keyring: watch::Sender<Option<Keyring>>,
+    /// Whether a process without a key can become a member: there is no key and other machines reach the port, or there
+    /// is a key but plaintext is accepted too.
+    pub(crate) is_insecure: bool,
+    pub(crate) panics: Panics,
+    /// Whom this member is connected to; see [`neighbours`](super::neighbours).
+    pub(crate) neighbours: NeighbourCounts,
+    #[cfg(feature = "test-cluster")]
+    pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
+    /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
+    pub(crate) join_diagnosis: ArcSwapOption<String>,
+    pub(super) peer: ArcSwap<Peer>,
+    /// The last warning about a process that has another cluster, wire version or key.
+    pub(super) refusal: ArcSwapOption<Warning>,
+    pub(super) status: watch::Sender<Status>,
+    /// The serial of the last registration. The first registration has the serial 1.
+    pub(super) serials: AtomicU64,
+}
+
+impl SharedDriverState {
+    /// The last reason why this member could not join through a process that answered: the process has another cluster,
+    /// wire version or key.
+    pub(crate) fn refusal(&self) -> Option<Arc<Warning>> {
+        self.refusal.load_full()
+    }
+
+    /// Stores the warning if it says why this member could not join through a process.
+    pub(super) fn note_refusal(&self, warning: &Warning) {
+        if matches!(warning, Warning::OtherCluster { .. } | Warning::WireVersion { .. } | Warning::Key { .. }) {
+            self.refusal.store(Some(Arc::new(warning.clone())));
+        }
+    }
+
+    pub(crate) fn peer(&self) -> Peer {
+        **self.peer.load()
+    }
+
+    pub(crate) fn note_peer(&self, peer: Peer) {
+        self.peer.store(Arc::new(peer));
+    }
+
+    pub(crate) fn next_serial(&self) -> u64 {
+        self.serials.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    pub(crate) fn status(&self) -> watch::Receiver<Status> {
+        self.status.subscribe()
+    }
+
+    /// Waits until `is_such` is true for the status, and returns that status.
+    pub(crate) async fn wait_for_status(&self, is_such: impl FnMut(&Status) -> bool) -> Status {
+        // `self` owns the sender, so it cannot be dropped during the wait.
+        self.status().wait_for(is_such).await.map_or_else(|_| self.reader.status(), |status| status.clone())
+    }
+
+    /// Waits until the driver has stopped, and returns why.
+    pub(crate) async fn stop_reason(&self) -> StopReason {
+        match self.wait_for_status(|status| matches!(status, Status::Stopped(_))).await {
+            Status::Stopped(reason) => reason,
+            Status::Joining | Status::Ready => StopReason::Dropped,
+        }
+    }
+
+    pub(crate) fn publish_status(&self) {
+        self.status.send_replace(self.reader.status());
+    }
+
+    /// Publishes that the driver has stopped. Call it after everything that belongs to the driver was dropped.
+    pub(super) fn publish_stop(&self, reason: StopReason) {
+        self.reader.stop(reason);
+        self.pulse.expect_at(None);
+        // Closing the gate ends the servers that wait for it. The stop reason is stored first, so that they can read
+        // it.
+        self.gate.close();
+        self.publish_status();
+        self.hub.close();
+    }
+}

@@ -1,0 +1,169 @@
+//! Notices that the program's runtime stands still, and decides what the member's instances show meanwhile.
+//!
+//! The watchdog works in two steps, so that it never empties a service. First it only adds the metadata key
+//! [`STALLED_META`], and the instances still serve. A second later, an instance becomes critical, but only while
+//! another member has a passing instance without that key. Two instances that stall at the same moment have seen each
+//! other's key by then, so both keep serving. The owner decides this, and not the reader: so it holds at every
+//! interface, and at members that know nothing of watchdogs.
+
+use std::time::Duration;
+
+use tokio::runtime::Handle;
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use super::command::DriverCommand;
+use super::shared_state::SharedDriverState;
+use crate::NODE_LOG;
+use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::view::scope::LookupScope;
+use tidings_core::wire::encode_instance;
+
+/// A metadata key that the [watchdog](crate::Builder::watchdog) adds to the instances of a program while its runtime
+/// stands still.
+pub const STALLED_META: &str = "tidings-stalled";
+
+/// The watchdog counts ticks of this length, and reads no clock. So a pause of the whole process counts as one tick,
+/// however long it lasts.
+const TICK: Duration = Duration::from_millis(500);
+
+/// For how many ticks the runtime must stand still until the instances get [`STALLED_META`].
+const STALLED_AFTER_TICKS: u32 = 6;
+
+/// How many ticks later they may become critical. Gossip needs far less to bring the key to all members. If it needs
+/// more, two instances may both become critical, and serve again as soon as they learn of each other.
+const ANNOUNCED_AFTER_TICKS: u32 = 2;
+
+/// What the watchdog has found out about the program's runtime.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) enum RuntimeProgress {
+    /// It runs tasks, or it is not watched.
+    #[default]
+    Running,
+    /// It stands still, and the other members are being told.
+    Stalled,
+    /// It stands still, and the other members have had time to learn this.
+    StallAnnounced,
+}
+
+impl RuntimeProgress {
+    /// Marks an instance of this member. An instance that does not serve keeps its status. So does one that has no room
+    /// for [`STALLED_META`], because the other members rely on an instance without that key.
+    pub(super) fn mark(self, instance: &mut Instance, shared: &SharedDriverState) {
+        if self == Self::Running || !instance.status.is_serving() {
+            return;
+        }
+        let mut marked = instance.clone().with_meta(STALLED_META, "true");
+        if self == Self::StallAnnounced && has_substitute(instance, shared) {
+            marked.status = InstanceStatus::Critical;
+        }
+        if marked.check().is_ok() && encode_instance(&marked).is_ok() {
+            *instance = marked;
+        }
+    }
+}
+
+/// Whether an instance of another member can take the calls of this one. It must be passing, because some clients of
+/// the agent ask for passing instances only.
+fn has_substitute(instance: &Instance, shared: &SharedDriverState) -> bool {
+    let scope = LookupScope::of(instance.namespace.as_deref(), instance.group.as_deref());
+    let Some(service) = shared.reader.scoped(scope).service(&instance.service) else { return false };
+    let me = shared.peer().id;
+    let mut others = service.healthy().iter().filter(|other| other.member.peer.id != me).map(|other| &other.instance);
+    others.any(|other| {
+        other.status == InstanceStatus::Passing && other.weight > 0 && !other.meta.contains_key(STALLED_META)
+    })
+}
+
+/// Gives the program's runtime an empty task after each tick, and tells the driver if the task does not run. This runs
+/// on the member's thread, with the member's timers. It ends when the program's runtime is shut down.
+pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<DriverCommand>) {
+    // The sender is only upgraded for a moment, because a strong one would keep the member running. Sending fails only
+    // if the member has stopped, which ends this task.
+    let tell = |progress| drop(member.upgrade().map(|member| member.send(DriverCommand::Runtime(progress))));
+    loop {
+        sleep(TICK).await;
+        let mut task = program.spawn(async {});
+        let mut ticks = 0u32;
+        let result = loop {
+            if let Ok(result) = timeout(TICK, &mut task).await {
+                break result;
+            }
+            ticks = ticks.saturating_add(1);
+            if ticks == STALLED_AFTER_TICKS {
+                tell(RuntimeProgress::Stalled);
+            } else if ticks == STALLED_AFTER_TICKS + ANNOUNCED_AFTER_TICKS {
+                tell(RuntimeProgress::StallAnnounced);
+            }
+        };
+        if ticks >= STALLED_AFTER_TICKS {
+            tell(RuntimeProgress::Running);
+        }
+        if result.is_err() {
+            tracing::debug!(target: NODE_LOG, "the watchdog ends: the runtime that started the member was shut down");
+            return;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::runtime::{Builder, Runtime};
+
+    use super::*;
+    use crate::driver::command::DriverCommand::Runtime as Told;
+
+    /// A runtime without timers that runs only when a test drives it.
+    fn program() -> Runtime {
+        Builder::new_current_thread().build().unwrap()
+    }
+
+    fn member_thread() -> Runtime {
+        Builder::new_current_thread().enable_time().start_paused(true).build().unwrap()
+    }
+
+    /// Lets simulated time pass.
+    async fn pass(time: Duration) {
+        let _ = timeout(time, std::future::pending::<()>()).await;
+    }
+
+    #[test]
+    fn a_stall_is_told_in_two_steps_and_ends_when_the_runtime_runs() {
+        let (program, member) = (program(), member_thread());
+        let (commands, mut told) = mpsc::unbounded_channel();
+        member.spawn(watch(program.handle().clone(), commands.downgrade()));
+        let began = member.block_on(async { tokio::time::Instant::now() });
+        let mut next = || {
+            member.block_on(async {
+                let Some(Told(progress)) = timeout(100 * TICK, told.recv()).await.unwrap() else { panic!("another") };
+                (progress, began.elapsed().as_millis() / 100)
+            })
+        };
+        assert_eq!(next(), (RuntimeProgress::Stalled, 35));
+        assert_eq!(next(), (RuntimeProgress::StallAnnounced, 45));
+        program.block_on(program.spawn(async {})).unwrap();
+        assert_eq!(next(), (RuntimeProgress::Running, 45));
+    }
+
+    #[test]
+    fn a_pause_of_the_whole_process_is_no_stall() {
+        let (program, member) = (program(), member_thread());
+        let (commands, mut told) = mpsc::unbounded_channel();
+        member.spawn(watch(program.handle().clone(), commands.downgrade()));
+        member.block_on(async {
+            pass(TICK + TICK / 2).await;
+            // The clock jumps while the task waits, and afterwards the member's thread runs first.
+            tokio::time::advance(Duration::from_secs(3_600)).await;
+            pass(2 * TICK).await;
+        });
+        assert!(told.try_recv().is_err());
+    }
+
+    #[test]
+    fn a_runtime_that_was_shut_down_is_not_watched() {
+        let gone = program().handle().clone();
+        let (commands, mut told) = mpsc::unbounded_channel();
+        member_thread().block_on(async { timeout(2 * TICK, watch(gone, commands.downgrade())).await }).unwrap();
+        assert!(told.try_recv().is_err());
+    }
+}

@@ -1,0 +1,47 @@
+//! The clocks of a live member.
+
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+
+use tidings_core::time::Time;
+
+/// The clock of a member: the time since its driver started.
+#[derive(Clone, Copy, Debug)]
+pub struct MemberClock {
+    origin: Instant,
+}
+
+impl MemberClock {
+    #[expect(clippy::disallowed_methods, reason = "the driver reads the clock and passes the time to the node")]
+    pub(crate) fn start() -> Self {
+        Self { origin: Instant::now() }
+    }
+
+    /// Returns the current time. It is never [`Time::ZERO`], because a stored time of 0 means "never".
+    pub fn now(self) -> Time {
+        Time::from_nanos(1) + self.origin.elapsed()
+    }
+
+    /// Converts the time `at` of this clock to a time for tokio's timers.
+    pub(crate) fn instant(self, at: Time) -> tokio::time::Instant {
+        (self.origin + at.since(Time::ZERO)).into()
+    }
+}
+
+/// The time in milliseconds since the Unix epoch; 0 before it.
+#[expect(clippy::disallowed_methods, reason = "for epochs and saved timestamps, not for the time of the node")]
+pub fn unix_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_clock_never_says_zero_and_gives_back_what_it_said() {
+        let clock = MemberClock::start();
+        let now = clock.now();
+        assert!(now > Time::ZERO);
+        assert!(clock.instant(now) >= clock.instant(Time::ZERO));
+    }
+}

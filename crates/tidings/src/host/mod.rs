@@ -1,0 +1,8 @@
+//! What a member takes from its process and its machine: clocks, random bytes, signals, commands and panics.
+
+pub(crate) mod clock;
+pub mod command;
+pub mod machine;
+pub mod panics;
+pub(crate) mod random;
+pub mod signals;

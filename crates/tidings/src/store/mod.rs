@@ -1,0 +1,10 @@
+//! What a member writes to its disk: the data directory with its files, and recordings.
+
+pub(crate) mod copy_check;
+pub mod data_dir;
+pub(crate) mod disk_watch;
+pub mod journal;
+pub mod recorder;
+pub mod saved_keyring;
+pub mod saved_view;
+pub mod state_file;
