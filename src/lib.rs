@@ -4,7 +4,8 @@
 //!
 //! - [`services`] holds the service instances that local programs registered, with their checks.
 //! - [`checks`] runs the health checks.
-//! - [`http`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page.
+//! - [`server`] serves the HTTP APIs: `/v2`, those of other registries, xDS, metrics, and the web page. [`http`] is its
+//!   transport.
 //! - [`dns`] answers DNS queries from the view.
 
 mod api;
@@ -19,9 +20,11 @@ pub mod dns;
 pub mod fallback;
 #[cfg(test)]
 mod fixture;
+mod formats;
 pub mod http;
 #[doc(hidden)]
 pub mod log;
+pub mod server;
 pub mod services;
 #[doc(hidden)]
 pub mod sources;

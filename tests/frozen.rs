@@ -17,8 +17,8 @@ use support::request::request;
 use support::{PATIENCE, polling};
 use tidings::test_cluster::TestCluster;
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
-use tidings_agent::http::server::{HttpServer, HttpServerConfig};
 use tidings_agent::log::{LOG_WAITING_BYTES_MAX, LogThread};
+use tidings_agent::server::{HttpServer, HttpServerConfig};
 use tidings_agent::services::LocalServices;
 
 fn get(http: &str, path: &str) -> (u16, String) {

@@ -19,7 +19,7 @@ use support::{PATIENCE, cluster};
 use tidings::registry::{JoinPolicy, Registry};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::Tokens;
-use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
+use tidings_agent::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
 use tidings_core::records::Instance;
 use tokio::task::JoinHandle;

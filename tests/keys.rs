@@ -9,10 +9,10 @@ use std::time::Duration;
 use support::members::{soon, web};
 use support::polling::eventually;
 use support::{PATIENCE, certificates, cluster};
-use tidings::trust::tls::{ClusterTls, MEMBER_NAME};
 use tidings::registry::{
     Builder, ClusterKey, EventStream, JoinPolicy, KeysError, PemFiles, Plaintext, Registry, StartError, Stats,
 };
+use tidings::trust::tls::{ClusterTls, MEMBER_NAME};
 use tidings_core::effect::{Event, KeyProblem, Warning};
 use tidings_core::records::Instance;
 use tidings_core::wire::{DatagramKind, HEADER_BYTES, Header, cluster_tag};

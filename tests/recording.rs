@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use support::cluster;
 use support::members::{until, web};
-use tidings::trust::keys::ClusterKey;
-use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{Builder, Registry, Service};
+use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+use tidings::trust::keys::ClusterKey;
 use tidings_core::recording::{BUILD, EndReason, RecordingError, Replay, ReplayStep};
 
 const KEY: [u8; 32] = *b"never in any recording, not once";

@@ -14,7 +14,7 @@ use support::process::{output, tidings_at};
 use support::request::request;
 use tidings::select::{Picker, Selector};
 use tidings_agent::dns::{DnsServer, DnsServerConfig};
-use tidings_agent::http::server::{HttpServer, HttpServerConfig};
+use tidings_agent::server::{HttpServer, HttpServerConfig};
 use tidings_agent::services::LocalServices;
 use tidings_core::view::Service;
 use tidings_core::view::scope::LookupScope;

@@ -125,8 +125,8 @@ const COMPAT_CALLERS: &[&str] = &[
 /// The folders of the protocols in `src/api`.
 const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prometheus", "v2", "xds", "zookeeper"];
 
-/// The two files of `src/http` that join the transport and the APIs, and keep their public paths.
-const JOINING_FILES: [&str; 2] = ["src/http/mod.rs", "src/http/server.rs"];
+/// The file that exports parts of the APIs under their public paths.
+const PUBLIC_PATHS: &str = "src/http/mod.rs";
 
 /// So that a protocol can be added, changed or left out by itself.
 #[test]
@@ -137,10 +137,10 @@ fn no_protocol_imports_another_and_no_lower_layer_imports_one() {
         let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("api/{name}"))) {
             let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("api/{name}")));
             others.flat_map(|name| [format!("api::{name}"), format!("super::{name}")]).collect()
-        } else if ["catalog", "services", "sources", "dns"].into_iter().any(is_in) {
-            vec!["crate::api".to_owned(), "crate::http".to_owned()]
-        } else if is_in("http") && !JOINING_FILES.contains(&file.name.as_str()) {
-            vec!["crate::api".to_owned()]
+        } else if ["catalog", "formats", "services", "sources", "dns"].into_iter().any(is_in) {
+            ["crate::api", "crate::http", "crate::server"].map(str::to_owned).to_vec()
+        } else if is_in("http") && file.name != PUBLIC_PATHS {
+            vec!["crate::api".to_owned(), "crate::server".to_owned()]
         } else {
             continue;
         };

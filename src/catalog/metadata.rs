@@ -15,7 +15,7 @@ pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
 pub(crate) const GUARDED: &str = "tidings-guarded";
 
 /// The key with the parts of a registration through Consul's API that the record cannot hold.
-pub(super) const CONSUL_ORIGINAL: &str = "tidings-consul";
+pub(crate) const CONSUL_ORIGINAL: &str = "tidings-consul";
 
 /// The keys with the session and the version, the path, and the data of a ZooKeeper node.
 pub(crate) const ZOOKEEPER: &str = "tidings-zookeeper";
@@ -103,12 +103,12 @@ pub(crate) fn remove_private_meta(instance: &mut Instance) {
 }
 
 /// The set of ids in which the id of this instance is unique. `None` if it is unique only within its member.
-pub(super) fn id_space(instance: &Instance) -> Option<&'static str> {
+pub(crate) fn id_space(instance: &Instance) -> Option<&'static str> {
     ID_SPACES.into_iter().find(|key| instance.meta.contains_key(*key))
 }
 
 /// Whether the instance has an [`id_space`].
-pub(super) fn has_id_space(instance: &PackedInstance) -> bool {
+pub(crate) fn has_id_space(instance: &PackedInstance) -> bool {
     ID_SPACES.into_iter().any(|key| instance.has_meta(key))
 }
 

@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use super::zone_ranks::ZoneRanks;
-use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::listing::listed;
+use crate::formats::consul_original::ConsulOriginal;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Host, InstanceStatus};
 use tidings_core::view::scope::{LookupRegion, LookupScope};

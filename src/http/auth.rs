@@ -8,8 +8,8 @@ use std::sync::OnceLock;
 use ring::hmac;
 use ring::rand::SystemRandom;
 
-pub use tidings::trust::key_file::mode_if_exposed;
 use tidings::driver::operator::TokenRule;
+pub use tidings::trust::key_file::mode_if_exposed;
 use tidings_core::grammar::parse_word;
 use tidings_core::text_file::{TextFileError, read_text};
 

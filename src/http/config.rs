@@ -11,9 +11,9 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::auth::{Tokens, TokensError};
 use super::ports::nacos_grpc_addr;
-use crate::catalog::prefixes::PrefixTable;
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
+use crate::formats::prefixes::PrefixTable;
 use crate::sources::{DATACENTER_DEFAULT, ExportedServices, SourceCounters};
 use tidings::driver::operator::{ShownSetting, TokenRule};
 use tidings::trust::tls::PemError;

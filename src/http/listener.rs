@@ -63,7 +63,7 @@ pub(crate) struct Transport {
     pub(crate) panics: Panics,
 }
 
-pub(super) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
+pub(crate) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
     let socket = if addr.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     #[cfg(unix)]
     socket.set_reuseaddr(true)?;
@@ -101,16 +101,16 @@ pub(crate) struct AcceptedStream {
 
 /// What is needed to accept and serve connections. Each connection gets a clone.
 #[derive(Clone)]
-pub(super) struct ConnectionHandler {
-    pub(super) connections: Arc<ClientConnections>,
-    pub(super) protocol: PortProtocol,
-    pub(super) certificate: Option<Arc<ServerCertificate>>,
-    pub(super) transport: Transport,
-    pub(super) origin: ClientOrigin,
+pub(crate) struct ConnectionHandler {
+    pub(crate) connections: Arc<ClientConnections>,
+    pub(crate) protocol: PortProtocol,
+    pub(crate) certificate: Option<Arc<ServerCertificate>>,
+    pub(crate) transport: Transport,
+    pub(crate) origin: ClientOrigin,
 }
 
 impl ConnectionHandler {
-    pub(super) async fn accept(mut self, listener: TcpListener, open: Arc<watch::Sender<()>>) {
+    pub(crate) async fn accept(mut self, listener: TcpListener, open: Arc<watch::Sender<()>>) {
         loop {
             let accepted = tokio::select! {
                 biased;

@@ -1,24 +1,14 @@
-//! The HTTP server of the agent, for programs that do not embed the crate.
+//! The transport below the agent's APIs: connections, TLS, tokens, request bodies and their limits.
 //!
-//! [`server::HttpServer`] serves, on one address:
-//!
-//! - `/v2`, the native API in JSON, described by the OpenAPI file at `/v2/openapi.json`;
-//! - `/v1`, the part of Consul's API that its clients need: catalog, health, agent and blocking queries;
-//! - `/ui`, a page that displays the cluster in a browser;
-//! - `/livez`, `/readyz`, and `/metrics` for Prometheus;
-//! - `/v1/sd/prometheus`, service discovery for Prometheus;
-//! - `/eureka`, for reading;
-//! - if they are [opened](server::OptionalApis): writes to `/eureka`, and over gRPC the API of etcd and xDS.
-//!
-//! The APIs of ZooKeeper and Nacos have addresses of their own. [`crate::dns`] answers DNS queries.
+//! [`crate::server`] joins it with the APIs.
 
 pub mod auth;
 pub mod body {
     //! Reads JSON bodies as Consul's clients write them: keys in upper or lower case, with or without underscores.
 
-    pub use crate::catalog::json_body::{BodyError, JsonBody, parse};
+    pub use crate::formats::json_body::{BodyError, JsonBody, parse};
 }
-mod certificate;
+pub(crate) mod certificate;
 pub(crate) mod config;
 pub(crate) mod content_negotiation;
 pub(crate) mod counters;
@@ -28,10 +18,9 @@ pub(crate) mod grpc;
 #[cfg(any(feature = "etcd", feature = "nacos", feature = "xds"))]
 mod grpc_framing;
 pub(crate) mod listener;
-mod ports;
+pub(crate) mod ports;
 pub mod query;
 pub(crate) mod request_json;
-pub mod server;
 mod slow_clients;
 pub(crate) mod unfinished;
 mod unsent;
@@ -63,4 +52,6 @@ pub use crate::api::xds;
 pub use crate::api::zookeeper;
 pub use crate::catalog::index::VANISHED_SERVICES_MAX;
 #[doc(hidden)]
-pub use crate::catalog::prefixes;
+pub use crate::formats::prefixes;
+#[doc(no_inline)]
+pub use crate::server;

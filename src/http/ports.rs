@@ -15,17 +15,17 @@ const NACOS_GRPC_OFFSET: u16 = 1_000;
 const FREE_PORT_ATTEMPTS: usize = 16;
 
 /// The listeners of one API.
-pub(super) struct ApiPorts {
+pub(crate) struct ApiPorts {
     /// The address that clients are given.
-    pub(super) addr: SocketAddr,
-    pub(super) listeners: Vec<TcpListener>,
+    pub(crate) addr: SocketAddr,
+    pub(crate) listeners: Vec<TcpListener>,
 }
 
-pub(super) fn listen_for_zookeeper(addr: SocketAddr) -> Result<ApiPorts, HttpError> {
+pub(crate) fn listen_for_zookeeper(addr: SocketAddr) -> Result<ApiPorts, HttpError> {
     bind("ZooKeeper", addr)
 }
 
-pub(super) fn listen_for_nacos(addr: SocketAddr) -> Result<ApiPorts, HttpError> {
+pub(crate) fn listen_for_nacos(addr: SocketAddr) -> Result<ApiPorts, HttpError> {
     let bind_both = || {
         let mut ports = bind("Nacos", addr)?;
         ports
@@ -37,7 +37,7 @@ pub(super) fn listen_for_nacos(addr: SocketAddr) -> Result<ApiPorts, HttpError> 
     (1..attempts).find_map(|_| bind_both().ok()).map_or_else(bind_both, Ok)
 }
 
-pub(super) fn nacos_grpc_addr(mut addr: SocketAddr) -> Result<SocketAddr, HttpError> {
+pub(crate) fn nacos_grpc_addr(mut addr: SocketAddr) -> Result<SocketAddr, HttpError> {
     let Some(port) = addr.port().checked_add(NACOS_GRPC_OFFSET) else {
         let highest = u16::MAX - NACOS_GRPC_OFFSET;
         let text = format!("its gRPC needs the port plus {NACOS_GRPC_OFFSET}, so the highest is {highest}");

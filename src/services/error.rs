@@ -1,9 +1,9 @@
 //! Errors of operations on services registered at this agent.
 
 use crate::checks::CheckError;
-use tidings::store::data_dir::DataDirError;
 use tidings::driver::operator::OwnerRefusalKind;
 use tidings::registry::{RegisterError, UpdateError};
+use tidings::store::data_dir::DataDirError;
 use tidings_core::effect::InputError;
 use tidings_core::records::{InstanceError, Key};
 use tidings_core::view::StopReason;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{LocalServiceError, LocalServices, Maintenance};
-use tidings::driver::unix_ms;
 use tidings::driver::operator::{
     ChangedInstance, CopyWithdrawal, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
 };
+use tidings::driver::unix_ms;
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
 

@@ -8,8 +8,8 @@ use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use super::service_definition::Origin;
 use super::session::copies::can_move;
-use crate::catalog::consul_original::ConsulOriginal;
 use crate::checks::Level;
+use crate::formats::consul_original::ConsulOriginal;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::time::Time;
 

@@ -6,8 +6,8 @@ use std::path::Path;
 use regex_lite::Regex;
 use serde_json::{Value, json};
 use tidings::NodeId;
-use tidings::store::data_dir::DataDir;
 use tidings::registry::SavedView;
+use tidings::store::data_dir::DataDir;
 
 use crate::agent::{Agent, MEMBERS, leaves, list, text};
 use crate::command_line::{CommandLine, captured};

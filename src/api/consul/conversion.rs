@@ -9,12 +9,12 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::ConsulSummaries;
-use crate::catalog::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
-use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::{ListedInstance, listed, services_with, with_replaced};
 use crate::catalog::regions::region_of;
 use crate::catalog::spellings::Spellings;
+use crate::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
+use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus, Origin};

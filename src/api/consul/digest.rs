@@ -11,10 +11,10 @@ use xxhash_rust::xxh3::{Xxh3, Xxh3Default};
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
 use super::summaries::EntryHashes;
-use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::listed;
 use crate::catalog::regions::abroad_hash;
+use crate::formats::consul_original::ConsulOriginal;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ServiceInstance, ViewReader};
 

@@ -6,9 +6,9 @@ use serde_json::json;
 
 use super::ConsulApi;
 use super::query::ConsulQuery;
-use crate::catalog::consul_original::nearest_name;
 use crate::catalog::listing::listed;
 use crate::catalog::regions::region_of;
+use crate::formats::consul_original::nearest_name;
 use crate::http::error_response::ErrorResponse;
 use tidings_core::view::scope::LookupRegion;
 

@@ -6,8 +6,8 @@ use axum::http::StatusCode;
 
 use super::{NAMESPACE_DEFAULT, check_definition};
 use crate::api::state::HttpState;
-use crate::catalog::consul_instance::{self, weights};
-use crate::catalog::consul_original::ConsulOriginal;
+use crate::formats::consul_instance::{self, weights};
+use crate::formats::consul_original::ConsulOriginal;
 use crate::http::body::{BodyError, JsonBody};
 use crate::http::error_response::ErrorResponse;
 use crate::services::{ExternalNode, Origin, ServiceDefinition};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::catalog::consul_original::{ConsulAddress, ConsulWeights};
 use crate::checks::CheckKind;
+use crate::formats::consul_original::{ConsulAddress, ConsulWeights};
 use crate::services::LocalCheck;
 
 /// A node in Consul's shape: a member, or an external node, which has no member.

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::catalog::consul_original::ConsulOriginal;
 use crate::catalog::listing::{ListedInstance, listed};
 use crate::catalog::summaries::ServiceSummaries;
+use crate::formats::consul_original::ConsulOriginal;
 use tidings_core::view::{Service, ViewReader};
 
 pub(super) struct ConsulSummaries {

@@ -13,8 +13,8 @@ use super::messages::{
     ResponseOp, TxnRequest, TxnResponse,
 };
 use super::{EtcdApi, lease, needs_consensus, not_joined};
-use crate::catalog::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::catalog::listing::listed;
+use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::services::LocalServiceError;

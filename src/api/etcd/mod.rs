@@ -8,7 +8,7 @@ mod agents;
 pub mod entry {
     //! Turns a key and its value into a service instance, and back.
 
-    pub use crate::catalog::etcd_entry::EtcdEntry;
+    pub use crate::formats::etcd_entry::EtcdEntry;
 }
 mod keyspace;
 mod kv;

@@ -18,8 +18,8 @@ use axum::routing::get;
 use super::operations;
 use super::state::HttpState;
 use crate::http::error_response::{ErrorResponse, with_type};
-use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
 use tidings::driver::unix_ms;
+use tidings::metrics::{AddedSeries, MetricFamily, MetricKind, MetricsPage, write_member};
 use tidings::registry::Stats;
 
 pub use tidings::metrics::{SELECTIONS_SHOWN_MAX, SERVICES_SHOWN_MAX};

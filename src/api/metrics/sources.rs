@@ -1,8 +1,8 @@
 //! The metrics of sources: their state as this agent sees it, and the work of its own imports and exports.
 
 use crate::api::state::HttpState;
-use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
 use tidings::driver::unix_ms;
+use tidings::metrics::{MetricFamily, MetricKind, MetricsPage};
 use tidings::registry::SourceStatus;
 use tidings_core::sources::ImporterCounts;
 

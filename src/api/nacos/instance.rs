@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::name::NacosName;
-use crate::catalog::json_body::as_text;
 use crate::catalog::metadata::{NACOS, NACOS_WEIGHT, id_for, set_metadata};
+use crate::formats::json_body::as_text;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::catalog::dubbo::{DubboRole, is_provider};
+use crate::formats::dubbo::{DubboRole, is_provider};
 use crate::http::error_response::{ErrorResponse, check_service};
 use tidings_core::records::{Instance, check_name};
 use tidings_core::view::scope::LookupScope;

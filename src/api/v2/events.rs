@@ -214,7 +214,7 @@ mod tests {
     use super::*;
     use crate::fixture::members::member;
     use crate::fixture::polling::eventually;
-    use crate::http::server::HttpServerConfig;
+    use crate::server::HttpServerConfig;
     use crate::services::LocalServices;
 
     #[tokio::test]

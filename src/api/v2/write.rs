@@ -26,8 +26,8 @@ use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
-use tidings::trust::rotate::KeysError;
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
+use tidings::trust::rotate::KeysError;
 use tidings_core::records::limits::WEIGHT_MAX;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceError, Key};
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-use crate::catalog::dubbo::{DubboRole, is_provider, provider_url};
-use crate::catalog::prefixes::{PrefixRule, PrefixTable, ValueFormat};
+use crate::formats::dubbo::{DubboRole, is_provider, provider_url};
+use crate::formats::prefixes::{PrefixRule, PrefixTable, ValueFormat};
 use crate::services::dubbo_mapping::MappedName;
 use tidings_core::records::Instance;
 

@@ -7,11 +7,11 @@ use data_encoding::BASE64;
 use serde_json::Value;
 
 use super::layout::{InstancePlace, PathPlace, TreeLayout, is_valid_path, url_decoded};
-use crate::catalog::dubbo::instance_of_url;
-use crate::catalog::json_body::{JsonBody, as_text};
 use crate::catalog::metadata::{ZOOKEEPER, ZOOKEEPER_DATA, ZOOKEEPER_PATH, id_for, set_metadata};
-use crate::catalog::prefixes::PrefixTable;
-use crate::catalog::stored_value;
+use crate::formats::dubbo::instance_of_url;
+use crate::formats::json_body::{JsonBody, as_text};
+use crate::formats::prefixes::PrefixTable;
+use crate::formats::stored_value;
 use crate::services::session::SessionTerms;
 use tidings_core::records::{Instance, InstanceStatus};
 

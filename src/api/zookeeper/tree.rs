@@ -228,7 +228,7 @@ fn has_its_node(listed: &ListedInstance<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalog::prefixes::PrefixTable;
+    use crate::formats::prefixes::PrefixTable;
 
     #[test]
     fn empty_folders_are_listed_up_to_their_limit() {

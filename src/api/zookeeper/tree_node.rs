@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::node::{EphemeralNode, NodeHead};
 use super::replies::NodeStat;
-use crate::catalog::prefixes::ValueFormat;
+use crate::formats::prefixes::ValueFormat;
 use tidings_core::records::Instance;
 
 /// A zxid is a time, so that it goes on growing after a restart. This many changes fit into a millisecond.

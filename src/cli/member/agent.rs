@@ -7,7 +7,7 @@ use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
 use tidings_agent::dns::DnsServer;
 use tidings_agent::fallback::Fallback;
-use tidings_agent::http::server::HttpServer;
+use tidings_agent::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices};
 use tidings_agent::sources::Sources;
 use tidings_core::settings::estimate::Estimate;

@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use tidings::host::signals::Hangup;
 use tidings::registry::{CONFIRM_WAIT_MAX, Registry};
 use tidings_agent::dns::{DnsCountersHandle, DnsServer};
-use tidings_agent::http::server::HttpServer;
 use tidings_agent::log::flush_log;
+use tidings_agent::server::HttpServer;
 use tidings_core::view::{Status, StopReason};
 use tokio::time::MissedTickBehavior;
 

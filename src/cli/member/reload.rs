@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings_agent::http::auth::Tokens;
-use tidings_agent::http::server::HttpServer;
+use tidings_agent::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
 use tidings_core::records::{Key, MemberTags};
 use tokio::sync::{Semaphore, oneshot};

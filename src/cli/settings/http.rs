@@ -10,7 +10,7 @@ use tidings_agent::checks::{CHECK_SPAN_MAX, SPAN_MIN};
 use tidings_agent::http::ConfigEntry;
 use tidings_agent::http::auth::{Tokens, TokensError};
 use tidings_agent::http::prefixes::{PrefixRule, PrefixTable};
-use tidings_agent::http::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
+use tidings_agent::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
 use tidings_core::grammar::parse_socket_addr;
 

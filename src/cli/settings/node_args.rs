@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tidings::MemberTags;
 use tidings::host::machine::DEFAULT_GOSSIP;
-use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
+use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
 use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;

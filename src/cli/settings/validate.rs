@@ -8,7 +8,7 @@ use clap::CommandFactory as _;
 use tidings::registry::Builder;
 use tidings_agent::dns::DnsServerConfig;
 use tidings_agent::http::ConfigEntry;
-use tidings_agent::http::server::HttpServerConfig;
+use tidings_agent::server::HttpServerConfig;
 use tidings_agent::services::{LOCAL_INSTANCES_MAX, LocalServiceError, check_definitions};
 use tidings_agent::sources::SourcesConfig;
 use tidings_core::settings::estimate::Estimate;

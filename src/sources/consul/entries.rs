@@ -6,10 +6,10 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::catalog::consul_instance::{self, MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
-use crate::catalog::consul_original::{ConsulAddress, ConsulOriginal};
-use crate::catalog::json_body::{BodyError, JsonBody};
 use crate::catalog::listing::ListedInstance;
+use crate::formats::consul_instance::{self, MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
+use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
+use crate::formats::json_body::{BodyError, JsonBody};
 use crate::sources::mirror::MirrorEntry;
 use crate::sources::other_registry::gets_calls_elsewhere;
 use tidings_core::records::{Instance, InstanceStatus};

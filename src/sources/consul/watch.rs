@@ -13,7 +13,7 @@ use super::ConsulSource;
 use super::api::{ConsulClient, escaped};
 use super::entries::{ExportedService, HealthEntry};
 use super::export::EXPORTERS;
-use crate::catalog::consul_original::nearest_name;
+use crate::formats::consul_original::nearest_name;
 use crate::sources::client::SourceError;
 use crate::sources::feed::{Feed, rejection};
 use crate::sources::mirror::MirrorEntries;

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::api::GatewayKey;
-use crate::catalog::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::catalog::metadata::IMPORTED_ETCD_VALUE;
-use crate::catalog::prefixes::PrefixTable;
+use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
+use crate::formats::prefixes::PrefixTable;
 use crate::sources::export::ExportedServices;
 use crate::sources::mirror::MirrorEntry;
 use tidings_core::sources::Import;

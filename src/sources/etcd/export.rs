@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep};
 use super::EtcdSource;
 use super::api::{EtcdClient, Streamed, encoded, number};
 use super::entries::{lease_of, leases_of};
-use crate::catalog::etcd_keys::KeySource;
+use crate::formats::etcd_keys::KeySource;
 use crate::sources::client::SourceError;
 use crate::sources::other_registry::{ChangedNames, gets_calls_elsewhere, registered_here};
 use crate::sources::twins::TwinKey;

@@ -16,7 +16,7 @@ use super::export::ExportedServices;
 use super::feed::Feed;
 use super::other_registry::OtherRegistry;
 use super::source::Source;
-use crate::catalog::prefixes::PrefixTable;
+use crate::formats::prefixes::PrefixTable;
 
 /// The etcd that an agent imports.
 #[derive(Clone, Debug)]

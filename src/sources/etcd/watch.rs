@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::EtcdSource;
 use super::api::{EtcdClient, GatewayHeader, GatewayKey, Streamed, encoded, number};
 use super::entries::ExportedKey;
-use crate::catalog::prefixes::PrefixTable;
+use crate::formats::prefixes::PrefixTable;
 use crate::sources::client::SourceError;
 use crate::sources::feed::{Feed, rejection};
 use crate::sources::mirror::{MirrorEntries, MirrorEntry};

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::metadata::{meta_with_fields, set_metadata};
+use crate::catalog::metadata::{meta_with_fields, set_metadata};
 use tidings_core::records::{Endpoint, Instance};
 
 /// An instance with one of these protocols is a provider, however it was registered.

@@ -3,8 +3,8 @@
 use std::borrow::Cow;
 
 use super::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
-use super::metadata::IMPORTED_ETCD_VALUE;
 use super::prefixes::{PrefixTable, ValueFormat};
+use crate::catalog::metadata::IMPORTED_ETCD_VALUE;
 use tidings_core::records::Instance;
 use tidings_core::sources::SourceKind;
 

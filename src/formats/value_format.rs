@@ -6,7 +6,7 @@ use std::str::FromStr;
 use serde_json::{Value, json};
 
 use super::dubbo;
-use super::metadata::meta_with_fields;
+use crate::catalog::metadata::meta_with_fields;
 use tidings_core::grammar::parse_word;
 use tidings_core::records::{Endpoint, Instance};
 

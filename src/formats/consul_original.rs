@@ -9,7 +9,7 @@ use std::sync::Arc;
 use http::Uri;
 use serde::{Deserialize, Serialize};
 
-use super::metadata::CONSUL_ORIGINAL;
+use crate::catalog::metadata::CONSUL_ORIGINAL;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus, limits};
 
 /// What a client has registered, as far as it differs from the record.

@@ -1,4 +1,17 @@
-//! The HTTP server: joins the APIs and the transport, on threads of its own.
+//! The HTTP server of the agent, for programs that do not embed the crate. It joins the APIs and the transport, on
+//! threads of its own.
+//!
+//! [`HttpServer`] serves, on one address:
+//!
+//! - `/v2`, the native API in JSON, described by the OpenAPI file at `/v2/openapi.json`;
+//! - `/v1`, the part of Consul's API that its clients need: catalog, health, agent and blocking queries;
+//! - `/ui`, a page that displays the cluster in a browser;
+//! - `/livez`, `/readyz`, and `/metrics` for Prometheus;
+//! - `/v1/sd/prometheus`, service discovery for Prometheus;
+//! - `/eureka`, for reading;
+//! - if they are [opened](OptionalApis): writes to `/eureka`, and over gRPC the API of etcd and xDS.
+//!
+//! The APIs of ZooKeeper and Nacos have addresses of their own. [`crate::dns`] answers DNS queries.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -7,18 +20,18 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
-use super::auth::Tokens;
-use super::certificate::ServerCertificate;
-use super::config::{ConfigEntry, ReloadRequest, ReloadableConfig};
-pub use super::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
-use super::counters::HttpCounters;
-use super::listener::{ConnectionHandler, PortProtocol, listen};
-pub use super::listener::{HEAD_BYTES_MAX, HEAD_WAIT_MAX, HTTP2_STREAMS_MAX};
-use super::ports::{listen_for_nacos, listen_for_zookeeper};
 use crate::api;
 use crate::api::state::HttpState;
 pub use crate::connections::CONNECTIONS_MAX;
 use crate::connections::ClientOrigin;
+use crate::http::auth::Tokens;
+use crate::http::certificate::ServerCertificate;
+use crate::http::config::{ConfigEntry, ReloadRequest, ReloadableConfig};
+pub use crate::http::config::{HttpError, HttpServerConfig, HttpsFiles, OptionalApis};
+use crate::http::counters::HttpCounters;
+use crate::http::listener::{ConnectionHandler, PortProtocol, listen};
+pub use crate::http::listener::{HEAD_BYTES_MAX, HEAD_WAIT_MAX, HTTP2_STREAMS_MAX};
+use crate::http::ports::{listen_for_nacos, listen_for_zookeeper};
 use crate::services::LocalServices;
 use tidings::driver::operator::OperatorDesk;
 

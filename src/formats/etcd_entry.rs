@@ -87,7 +87,7 @@ pub(crate) fn stated_status(instance: &Instance) -> InstanceStatus {
     instance
         .meta
         .get(VALUE)
-        .or(instance.meta.get(super::metadata::IMPORTED_ETCD_VALUE))
+        .or(instance.meta.get(crate::catalog::metadata::IMPORTED_ETCD_VALUE))
         .map_or(InstanceStatus::Passing, |value| stored_value::status(value))
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::consul_original::{ConsulAddress, ConsulOriginal, nearest_name};
 use super::json_body::{BodyError, JsonBody};
-use super::metadata::public_meta;
+use crate::catalog::metadata::public_meta;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus};
 
 /// Id of the check that a member has while it is in maintenance.
