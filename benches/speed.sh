@@ -3,7 +3,7 @@
 # /v1/health/service/web`, for ten instances. etcd has the same bytes under ten keys with one prefix. wrk asks both in
 # turn, on this machine, with the same number of connections.
 #
-# Usage: tests/system/clients/speed.sh [TIDINGS]; TIDINGS is the command under test, by default target/release/tidings.
+# Usage: benches/speed.sh [TIDINGS]; TIDINGS is the command under test, by default target/release/tidings.
 # Variables: SECONDS_EACH (10), CONNECTIONS (64) and RATE_MIN (20000), the lowest rate that passes. Missing programs are
 # installed with apt, as root. If that fails the test is skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
 #

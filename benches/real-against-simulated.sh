@@ -2,7 +2,7 @@
 # Runs the same experiments with real processes on loopback and in the simulator, and prints their medians side by side
 # in Markdown. Exits with 0 if every ratio is between 0.7 and 1.4, and with 1 otherwise.
 #
-#     sim/real-against-simulated.sh [MEMBERS ...]
+#     benches/real-against-simulated.sh [MEMBERS ...]
 #
 # Takes a quarter of an hour for 20 and 50 members, because each crashed member must first disappear from every view.
 #
