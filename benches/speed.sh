@@ -17,7 +17,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${1:-${TIDINGS:-$here/../../target/release/tidings}}
+tidings=${1:-${TIDINGS:-$here/../target/release/tidings}}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build --release, or name one" >&2; exit 2; }
 seconds=${SECONDS_EACH:-10}
 connections=${CONNECTIONS:-64}
@@ -46,7 +46,7 @@ beside() {
     disown
 }
 
-. "$here/../need.sh"
+. "$here/../tests/system/harness/need.sh"
 need wrk wrk h2load nghttp2-client etcd etcd-server
 
 beside "$work/agent.log" "$tidings" node --name a --cluster speed --bind "127.0.0.1:$((first + 1))" \

@@ -169,8 +169,8 @@ def sizes(output: str) -> Rows:
 
 
 # The profile of `cargo install`.
-BENCH = "cargo bench --profile release --bench"
-EXAMPLE = "cargo run --release -p tidings-sim --example"
+BENCH = "cargo bench --profile release -p tidings-benches --bench"
+EXAMPLE = "cargo run --release -p tidings-benches --features simulator --example"
 TABLES = [
     Table("large", large, [f"{EXAMPLE} large -- 10000"]),
     Table("layers", printed, [f"{EXAMPLE} layers"]),

@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 from fleet import Fleet
-from hosts import Network, wait_for
+from harness.hosts import Network, wait_for
 from machine import Machine
 from settings import CHECK_INTERVAL_S, CHECK_TIMEOUT_S, CHECK_URL, SERVER_PORT
 

@@ -1,11 +1,12 @@
 """The hosts of a day, and the steps that each system takes in its own way."""
 
+import os
 import signal
 import time
 from abc import ABC, abstractmethod
 from pathlib import Path
 
-from hosts import Network, wait_for
+from harness.hosts import Network, wait_for
 from lookups import addresses_in, health_path
 from machine import Machine, script
 from settings import WEB_HOSTS
@@ -39,7 +40,7 @@ class Fleet(ABC):
             self.start_agent(seed)
 
     def start_callers(self) -> None:
-        self.callers.spawn("calls", script("caller.py"))
+        self.callers.spawn("calls", script("caller.py"), {"PYTHONPATH": os.environ["PYTHONPATH"]})
 
     def wait_until_whole(self) -> None:
         """Waits until the agent of the callers lists exactly the instances that run."""

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from contextlib import closing, suppress
 from pathlib import Path
 
-from hosts import HTTP_PORT, Host, Network, inside, wait_for
+from harness.hosts import HTTP_PORT, Host, Network, inside, wait_for
 from settings import SERVER_PORT
 
 EXIT_WITHIN_S = 30

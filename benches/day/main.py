@@ -14,7 +14,7 @@ from pathlib import Path
 from consul_fleet import ConsulFleet
 from events import EVENTS
 from fleet import Fleet
-from hosts import Network, isolate
+from harness.hosts import Network, isolate
 from report import CONSUL_WAYS, RIVALS, missed_goals, table
 from settings import CALL_TIMEOUT_S, DNS_TIMEOUT_S
 from tally import Tally, Timeline

@@ -27,8 +27,8 @@ build() {
     cargo build --locked --release --manifest-path "$here/../../Cargo.toml" "$@"
 }
 # Apart, so that the features of the example's dependencies do not get into the command.
-[ -n "${DAY_TIDINGS:-}" ] || build --bin tidings
-[ -n "${DAY_CALLER:-}" ] || build --example day-caller
+[ -n "${DAY_TIDINGS:-}" ] || build -p tidings-agent --bin tidings
+[ -n "${DAY_CALLER:-}" ] || build -p tidings-benches --example day-caller
 
 consul="${DAY_CONSUL:-$(command -v consul || true)}"
 if [ -z "$consul" ]; then
@@ -37,5 +37,7 @@ if [ -z "$consul" ]; then
         consul >&2 || lack "cannot install Consul with micromamba: set DAY_CONSUL"
 fi
 
+PYTHONPATH="$(realpath "$here/../../tests/system")"
+export PYTHONPATH
 TMPDIR="$work" python3 -B "$here/main.py" "${DAY_TIDINGS:-$target/release/tidings}" \
     "${DAY_CALLER:-$target/release/examples/day-caller}" "$consul" "$target/day" "$@"

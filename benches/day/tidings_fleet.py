@@ -4,7 +4,7 @@ import signal
 from pathlib import Path
 
 from fleet import Fleet
-from hosts import DNS_PORT, GOSSIP_PORT, HTTP_PORT, Network, wait_for, with_port
+from harness.hosts import DNS_PORT, GOSSIP_PORT, HTTP_PORT, Network, wait_for, with_port
 from machine import Machine
 from settings import (
     CALL_TIMEOUT_S,

@@ -9,7 +9,7 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${TIDINGS:-$here/../../target/debug/tidings}
+tidings=${TIDINGS:-$here/../../../target/debug/tidings}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 work=$(mktemp -d)
 kept=${1:-$work/installed}
@@ -19,7 +19,7 @@ kept=$(cd "$kept" && pwd)
 # The requests make the agent join and check invented addresses, so it runs in a network of its own.
 if [ -z "${IS_ISOLATED:-}" ]; then
     trap 'rm -rf "$work"' EXIT INT TERM
-    . "$here/../need.sh"
+    . "$here/../harness/need.sh"
     need ip iproute2 unshare util-linux
     unshare --net true 2>/dev/null || lack "network namespaces are not allowed here"
     IS_ISOLATED=1 unshare --net "$0" "$kept"

@@ -6,11 +6,11 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-export TIDINGS="${TIDINGS:-$here/../../target/debug/tidings}"
+export TIDINGS="${TIDINGS:-$here/../../../target/debug/tidings}"
 [ -x "$TIDINGS" ] || { echo "no command at $TIDINGS; cargo build, or set TIDINGS" >&2; exit 2; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT INT TERM
-. "$here/../need.sh"
+. "$here/../harness/need.sh"
 kept=${1:-$work/installed}
 [ $# -eq 0 ] || shift
 mkdir -p "$kept"

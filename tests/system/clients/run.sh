@@ -5,7 +5,7 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${TIDINGS:-$here/../../target/debug/tidings}
+tidings=${TIDINGS:-$here/../../../target/debug/tidings}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 work=$(mktemp -d)
 kept=${1:-$work/installed}

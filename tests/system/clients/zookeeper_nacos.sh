@@ -8,13 +8,13 @@
 # `answers` or `kazoo-suite`. TIDINGS is the command under test, by default target/debug/tidings.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-export TIDINGS="${TIDINGS:-$here/../../target/debug/tidings}"
+export TIDINGS="${TIDINGS:-$here/../../../target/debug/tidings}"
 [ -x "$TIDINGS" ] || { echo "no command at $TIDINGS; cargo build, or set TIDINGS" >&2; exit 2; }
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 2' INT TERM
-# shellcheck source=../need.sh
-. "$here/../need.sh"
+# shellcheck source=../harness/need.sh
+. "$here/../harness/need.sh"
 kept="$(realpath -m "${1:-$work/installed}")"
 tests=("${@:2}")
 [ $# -gt 1 ] || tests=(kazoo go curator node dubbo nacos-grpc nacos-http nacos-node refusals answers kazoo-suite)

@@ -23,7 +23,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-ROOT = Path(__file__).resolve().parents[2]
+ROOT = Path(__file__).resolve().parents[3]
 
 # The agent nN has its HTTP port at the base plus N, and its DNS port DNS_OFFSET above that.
 CONSUL = 8500

@@ -8,15 +8,15 @@
 # TIDINGS names the command. Consul and etcd come from conda-forge with micromamba, unless PATH has the right versions.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../target}")"
+target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"
 export TIDINGS="${TIDINGS:-$target/debug/tidings}"
 [ -x "$TIDINGS" ] || { echo "no command at $TIDINGS; cargo build, or set TIDINGS" >&2; exit 2; }
 
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 2' INT TERM
-# shellcheck source=../need.sh
-. "$here/../need.sh"
+# shellcheck source=../harness/need.sh
+. "$here/../harness/need.sh"
 need python3 python3 ip iproute2 unshare util-linux dig bind9-dnsutils openssl openssl
 unshare --net --map-root-user true 2>/dev/null || lack "network namespaces are not allowed here"
 

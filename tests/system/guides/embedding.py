@@ -18,7 +18,7 @@ import tempfile
 import time
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[3]
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 TIDINGS = Path(os.environ.get("TIDINGS", TARGET / "debug/tidings")).resolve()
 SHOP = TARGET / "embedding/debug/shop"

@@ -7,7 +7,7 @@
 # Missing programs are installed with apt. If that fails the test is skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-root=$(cd "$here/.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
 readonly NO_KUBERNETES="there is no Kubernetes here; tests/system/kubernetes/kubernetes.sh runs the pods without it"
@@ -47,7 +47,7 @@ if [ -z "${INSIDE:-}" ]; then
     [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
     work=$(mktemp -d)
     trap 'rm -rf "$work"' EXIT INT TERM
-    . "$here/need.sh"
+    . "$here/../harness/need.sh"
     need ip iproute2 unshare util-linux systemd-nspawn systemd-container sudo sudo dig bind9-dnsutils curl curl \
         openssl openssl /usr/bin/python3 python3 jq jq podman podman crun crun /usr/lib/podman/netavark netavark \
         /usr/lib/podman/aardvark-dns aardvark-dns iptables iptables

@@ -1,5 +1,5 @@
-# Installs the programs that a test needs. For scripts in tests/: `. "$here/../need.sh"`. Expects a temporary directory
-# in $work.
+# Installs the programs that a test needs. For scripts in tests/system: `. "$here/../harness/need.sh"`. Expects a
+# temporary directory in $work.
 
 # lack REASON: ends the script because the test cannot run. That is a skipped test, or a failure with
 # TIDINGS_REQUIRE_PEERS=1.

@@ -7,7 +7,7 @@
 # DIST is the directory with the files; without it, contrib/release.sh makes them. Needs root, Linux, and a mirror of
 # Debian. Takes about two minutes, and prints a line for each case. The first failure ends the test with exit code 1.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 readonly NET="tdi$$" PATIENCE_S=30 IN_TIME_S=60
 WORK="$(mktemp -d)"

@@ -2,7 +2,7 @@
 # Runs the install command of README.md, into a temporary directory, and tests the programs that it installs. Takes
 # about ten minutes unless the release profile is built already. The first failure ends the test with exit code 1.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 root="$(mktemp -d)"
 trap 'rm -rf "$root"' EXIT

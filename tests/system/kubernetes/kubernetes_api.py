@@ -18,10 +18,10 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from hosts import HTTP_PORT, Host, Network, inside, isolate, shell, wait_for
+from harness.hosts import HTTP_PORT, Host, Network, inside, isolate, shell, wait_for
 from kubernetes_cluster import API_PORT, ControlPlane, Json
 
-MANIFEST = Path(__file__).resolve().parent.parent / "contrib/kubernetes/importer.yaml"
+MANIFEST = Path(__file__).resolve().parents[3] / "contrib/kubernetes/importer.yaml"
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
 ALL_SLICES = "/apis/discovery.k8s.io/v1/endpointslices"
 SLICES = "/apis/discovery.k8s.io/v1/namespaces/{}/endpointslices"

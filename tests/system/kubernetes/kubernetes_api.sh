@@ -6,15 +6,15 @@
 # skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
-target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../target}")"
+target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"
 tidings="${1:-${TIDINGS:-$target/debug/tidings}}"
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 
 work="$(mktemp -d)"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 2' INT TERM
-# shellcheck source=need.sh
-. "$here/need.sh"
+# shellcheck source=../harness/need.sh
+. "$here/../harness/need.sh"
 need python3 python3 ip iproute2 nft nftables unshare util-linux openssl openssl
 unshare --net true 2>/dev/null || lack "network namespaces are not allowed here"
 
@@ -26,4 +26,4 @@ if ! hash kube-apiserver kube-controller-manager kubectl etcd 2>/dev/null; then
     hash -r
 fi
 
-timeout 900 python3 -B "$here/kubernetes_api.py" "$tidings"
+PYTHONPATH="$here/.." timeout 900 python3 -B "$here/kubernetes_api.py" "$tidings"

@@ -9,7 +9,7 @@ import ssl
 import subprocess
 from typing import Any
 
-from hosts import Host, inside, wait_for
+from harness.hosts import Host, inside, wait_for
 
 Json = Any
 API_PORT = 6443

@@ -12,7 +12,7 @@
 # port mapping, a path with an MTU of 1280, hosts with IPv6 alone, an address that changes, and another cluster, with
 # and without the same key, on the same network.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 readonly NET="tdg$$"
 readonly PATIENCE_S=25
@@ -35,9 +35,9 @@ clean_up() {
 trap clean_up EXIT
 trap 'exit 1' INT TERM HUP
 
-for tool in ip nft dnsmasq; do
-    command -v "$tool" >/dev/null || { echo "$tool is not installed" >&2; exit 1; }
-done
+work="$WORK"
+. tests/system/harness/need.sh
+need ip iproute2 nft nftables dnsmasq dnsmasq-base sysctl procps
 [ "$(id -u)" = 0 ] || { echo "only root can make network namespaces" >&2; exit 1; }
 
 BINARY="${1:-}"

@@ -15,10 +15,11 @@ from collections.abc import Callable
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1]))
 
-from hosts import Host, Network, inside, isolate, wait_for, with_port
+from harness.hosts import Host, Network, inside, isolate, wait_for, with_port
 
-MANIFESTS = Path(__file__).resolve().parent.parent / "contrib/kubernetes"
+MANIFESTS = Path(__file__).resolve().parents[3] / "contrib/kubernetes"
 WEB = ["--service", "name=web,addr=:8080"]
 VIEWS_COMPLETE_WITHIN_S = 3
 

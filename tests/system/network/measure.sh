@@ -9,7 +9,7 @@
 set -euo pipefail
 [ $# -ge 2 ] || { echo "usage: $0 TIDINGS TIDINGS_SIM [TIDINGS_OF_THE_OTHERS]" >&2; exit 2; }
 BINARY="$(realpath "$1")" SIMULATOR="$(realpath "$2")" OTHERS="$(realpath "${3:-$1}")"
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 readonly NET="tdm$$" HOSTS=12 ZONES=(a b c)
 # The delay of a host's link in each direction, by zone. A round trip crosses two links twice.

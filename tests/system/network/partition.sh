@@ -6,7 +6,7 @@
 # BINARY is the tidings command to test; without it, `cargo build` makes one. Needs root, Linux, ip (iproute2) and nft
 # (nftables). Takes two minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
 set -euo pipefail
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
 readonly NET="tdp$$" ZONES="a b c" EACH=3 APART_S=60
 WORK="$(mktemp -d)"

@@ -7,14 +7,16 @@ set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT INT TERM
-# shellcheck source=need.sh
-. "$here/need.sh"
+# shellcheck source=../harness/need.sh
+. "$here/../harness/need.sh"
 kept=${1:-$work}
 [ "$(id -u)" = 0 ] || lack "network namespaces need root"
 need ip iproute2 nft nftables openssl openssl curl curl
 [ -d "$kept/python" ] || { python3 -m venv "$kept/python" && "$kept/python/bin/pip" -q install grpcio==1.86.1; }
-debug="${CARGO_TARGET_DIR:-$here/../target}/debug"
-[ -n "${TIDINGS_CALLER:-}" ] || (cd "$here/.." && cargo build --locked --quiet --bin tidings --example day-caller)
+debug="${CARGO_TARGET_DIR:-$here/../../../target}/debug"
+build() { cargo build --locked --quiet --manifest-path "$here/../../../Cargo.toml" "$@"; }
+[ -n "${TIDINGS:-}" ] || build -p tidings-agent --bin tidings
+[ -n "${TIDINGS_CALLER:-}" ] || build -p tidings-benches --example day-caller
 
-PYTHONPATH="$here" "$kept/python/bin/python" -B "$here/regions/drive.py" "${TIDINGS:-$debug/tidings}" \
+PYTHONPATH="$here/.." "$kept/python/bin/python" -B "$here/regions/drive.py" "${TIDINGS:-$debug/tidings}" \
     "${TIDINGS_CALLER:-$debug/examples/day-caller}"

@@ -8,7 +8,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${TIDINGS:-$here/../../target/debug/tidings}
+tidings=${TIDINGS:-$here/../../../target/debug/tidings}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 most="ask forward haproxy caddy nginx"
 parts=${*:-$most}
@@ -40,7 +40,7 @@ beside() {
     disown
 }
 
-. "$here/../need.sh"
+. "$here/../harness/need.sh"
 
 ok() { echo "  ok: $1"; }
 wrong() {

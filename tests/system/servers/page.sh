@@ -7,7 +7,7 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${TIDINGS:-$here/../../target/debug/tidings}
+tidings=${TIDINGS:-$here/../../../target/debug/tidings}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT INT TERM
@@ -15,7 +15,7 @@ kept=${1:-$work}
 mkdir -p "$kept"
 kept=$(cd "$kept" && pwd)
 
-. "$here/../need.sh"
+. "$here/../harness/need.sh"
 
 need node nodejs npm npm chromium chromium
 [ -d "$kept/node_modules/playwright-core" ] && [ -d "$kept/node_modules/axe-core" ] ||
@@ -24,5 +24,5 @@ need node nodejs npm npm chromium chromium
     lack "playwright-core and axe-core cannot be installed: $(tail -1 "$work/npm.log")"
 
 cp "$here/page/"*.mjs "$kept/"
-PAGE="$here/../../src/api/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
+PAGE="$here/../../../src/api/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
     CHROMIUM="$(command -v chromium)" timeout 600 node "$kept/drive.mjs"

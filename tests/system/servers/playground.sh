@@ -6,7 +6,7 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-sim=${TIDINGS_SIM:-$here/../../target/release/tidings-sim}
+sim=${TIDINGS_SIM:-$here/../../../target/release/tidings-sim}
 [ -x "$sim" ] || { echo "no command at $sim; cargo build --release, or set TIDINGS_SIM" >&2; exit 2; }
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT INT TERM
@@ -14,7 +14,7 @@ kept=${1:-$work}
 mkdir -p "$kept"
 kept=$(cd "$kept" && pwd)
 
-. "$here/../need.sh"
+. "$here/../harness/need.sh"
 
 need node nodejs npm npm chromium chromium
 [ -d "$kept/node_modules/playwright-core" ] && [ -d "$kept/node_modules/axe-core" ] ||

@@ -13,7 +13,7 @@
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
-root=$(cd "$here/../.." && pwd)
+root=$(cd "$here/../../.." && pwd)
 
 if [ -z "${INSIDE:-}" ]; then
     tidings=${TIDINGS:-$root/target/debug/tidings}
@@ -24,7 +24,7 @@ if [ -z "${INSIDE:-}" ]; then
     kept=${1:-$work/installed}
     mkdir -p "$kept"
     kept=$(cd "$kept" && pwd)
-    . "$here/../need.sh"
+    . "$here/../harness/need.sh"
 
     # The package is only unpacked. Installing it would start its service.
     if ! command -v prometheus >/dev/null && [ ! -x "$kept/usr/bin/prometheus" ]; then

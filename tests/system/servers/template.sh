@@ -10,14 +10,14 @@
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
-tidings=${TIDINGS:-$here/../../target/debug/tidings}
+tidings=${TIDINGS:-$here/../../../target/debug/tidings}
 [ -x "$tidings" ] || { echo "no command at $tidings; cargo build, or set TIDINGS" >&2; exit 2; }
 tidings=$(cd "$(dirname "$tidings")" && pwd)/$(basename "$tidings")
 work=$(mktemp -d)
 # The workers of nginx run as another user, who must be able to read this directory.
 chmod 755 "$work"
 trap 'rm -rf "$work"' EXIT INT TERM
-. "$here/../need.sh"
+. "$here/../harness/need.sh"
 export PYTHONDONTWRITEBYTECODE=1
 
 need python3 python3
@@ -37,6 +37,6 @@ for server in ${*:-nginx caddy haproxy hosts}; do
     fi
     for driver in $drivers; do
         # shellcheck disable=SC2086
-        timeout 180 $inside python3 "$here/template/$driver" "$server" "$tidings" "$here/../../contrib/templates" "$work"
+        timeout 180 $inside python3 "$here/template/$driver" "$server" "$tidings" "$here/../../../contrib/templates" "$work"
     done
 done

@@ -218,7 +218,7 @@ def calls(name):
 
 def envoy(api_type):
     agent, port = Agent(), next(PORTS)
-    config = (HERE / "../../../contrib/envoy.yaml").read_text().replace("DELTA_GRPC", api_type)
+    config = (HERE / "../../../../contrib/envoy.yaml").read_text().replace("DELTA_GRPC", api_type)
     config = config.replace("8500", str(agent.port)).replace("10000", str(port))
     Program(os.environ["ENVOY"], "--config-yaml", config, "--disable-hot-restart").says("starting workers")
     for service in ["web", "after-a-restart"]:

@@ -10,7 +10,7 @@ from collections import Counter
 from functools import partial
 from pathlib import Path
 
-from hosts import Host, Network, inside, isolate, shell, wait_for
+from harness.hosts import Host, Network, inside, isolate, shell, wait_for
 
 WAYS = ("library", "dns", "xds")
 NETS = {"eu": "10.9.1", "us": "10.9.2"}

@@ -1,1 +1,0 @@
-../../tests/system/harness/hosts.py
