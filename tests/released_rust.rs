@@ -1,11 +1,12 @@
-//! Rust programs that were written against a release still compile, and its examples still work.
+//! Rust programs that were written against the agent of a release still compile, and all Cargo features exist.
 //!
 //! A compile error in `releases/COMMIT/rust/` means that a change breaks such programs. Undo the change, or keep the
-//! old name in the crate's `compat` module. Never edit those files. `sim/tests/released_rust.rs` does the same for the
-//! simulator.
+//! old name in the crate's `compat` module. Never edit those files. The library and the simulator each have a test of
+//! this name for their own part.
 
 #[path = "releases/frozen_rust.rs"]
 mod frozen_rust;
+#[allow(dead_code, reason = "the checks of the agent need only a part of it")]
 #[path = "releases/type_checks.rs"]
 mod type_checks;
 
@@ -15,17 +16,10 @@ use std::process::Command;
 
 use frozen_rust::{assert_each_release_is_included, include_releases, release_folders};
 use serde_json::Value;
-use tidings::registry::ForgetRefusal;
-use tidings::select::chain::When;
 
 include_releases! {
-    release_948440e = "releases/948440e/rust/mod.rs",
-    release_f32790b = "releases/f32790b/rust/mod.rs",
+    release_f32790b = "releases/f32790b/rust/tidings_agent.rs",
 }
-
-// Variants of 948440e that are constants today. The frozen checks match references, so they leave these out.
-#[allow(deprecated)]
-const _: (When, ForgetRefusal) = (When::Nobody, ForgetRefusal::Ourselves);
 
 fn releases() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases")
@@ -33,7 +27,7 @@ fn releases() -> PathBuf {
 
 #[test]
 fn the_rust_of_every_release_is_compiled() {
-    assert_each_release_is_included(&releases(), INCLUDED, "mod.rs");
+    assert_each_release_is_included(&releases(), INCLUDED, "tidings_agent.rs");
 }
 
 #[test]

@@ -18,7 +18,7 @@ include_releases! {
     release_f32790b = "../../tests/releases/f32790b/rust/tidings_sim.rs",
 }
 
-// Variants of 948440e that are constants today. The frozen checks match references, so they leave these out.
+// Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.
 #[allow(deprecated)]
 const _: (ReplayEnd, ReportAccuracy) = (ReplayEnd::Asked, ReportAccuracy::Across);
 

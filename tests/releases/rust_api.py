@@ -4,7 +4,6 @@
 TREE holds the sources of the release. OUT is tests/releases/COMMIT/rust. It gets:
 
   LIBRARY.rs      a `use` of each public path, and checks of types, fields, variants, signatures and traits
-  mod.rs          the libraries but the simulator's, and the programs, as modules for tests/released_rust.rs
   programs/       the examples and the program of the README, unchanged
   programs.txt    each program, and the features of `tidings` that the release documents for it
   manifest.toml   a package of the programs, for examples.sh
@@ -130,8 +129,8 @@ def manifest(package: Json, programs: list[str], code: str) -> str:
     return "\n".join(lines) + "\n"
 
 
-def write_programs(tree: Path, package: Json, out: Path) -> list[str]:
-    """Copies the programs, writes what they need, and returns their names."""
+def write_programs(tree: Path, package: Json, out: Path) -> None:
+    """Copies the programs, and writes what they need."""
     folder = out / "programs"
     folder.mkdir(exist_ok=True)
     program, readme_features = readme_program(tree)
@@ -144,14 +143,6 @@ def write_programs(tree: Path, package: Json, out: Path) -> list[str]:
     (out / "programs.txt").write_text("".join(f"{' '.join([name, *features[name]])}\n" for name in names))
     code = "".join((folder / f"{name}.rs").read_text() for name in names)
     (out / "manifest.toml").write_text(manifest(package, names, code))
-    return names
-
-
-def program_module(out: Path, name: str) -> str:
-    module = f'#[path = "programs/{name}.rs"] mod {name};'
-    # A test that starts itself again by its name cannot run inside a module. In a block it is only compiled.
-    starts_itself = "current_exe" in (out / "programs" / f"{name}.rs").read_text()
-    return f"const _: () = {{ {module} }};" if starts_itself else module
 
 
 def freeze(tree: Path, packages: list[Json], workspace: Workspace, out: Path) -> None:
@@ -165,9 +156,7 @@ def freeze(tree: Path, packages: list[Json], workspace: Workspace, out: Path) ->
     public = {package["name"]: package for package in packages if package["name"].replace("-", "_") in LIBRARIES}
     features = ([name, *sorted(public[name]["features"])] for name in sorted(public))
     (out / "features.txt").write_text("".join(f"{' '.join(line)}\n" for line in features))
-    lines = [f"// {HEADER}", *(f'#[path = "{name}.rs"] mod {name}_api;' for name in libraries if name != "tidings_sim")]
-    lines += [program_module(out, name) for name in write_programs(tree, public["tidings"], out)]
-    (out / "mod.rs").write_text("\n".join(lines) + "\n")
+    write_programs(tree, public["tidings"], out)
 
 
 def main() -> None:
