@@ -76,10 +76,10 @@ impl HttpServer {
     ///
     /// # Errors
     /// See [`HttpError`].
-    pub fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<Self, HttpError> {
-        plan.check()?;
-        let read = |files| ServerCertificate::read(files, plan.apis.xds_client_authority.clone());
-        let certificate = plan.https.clone().map(read).transpose()?.map(Arc::new);
+    pub fn open(services: LocalServices, config: HttpServerConfig) -> Result<Self, HttpError> {
+        config.check()?;
+        let read = |files| ServerCertificate::read(files, config.apis.xds_client_authority.clone());
+        let certificate = config.https.clone().map(read).transpose()?.map(Arc::new);
         let threads = std::thread::available_parallelism().map_or(1, std::num::NonZero::get).min(THREADS_MAX);
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(threads)
@@ -90,15 +90,15 @@ impl HttpServer {
         let handle = runtime.handle().clone();
         let threads = ServerRuntime(Some(runtime));
         let inside = handle.enter();
-        let failed = |error| HttpError::Bind { addr: plan.bind, error };
-        let listener = listen(plan.bind).map_err(failed)?;
+        let failed = |error| HttpError::Bind { addr: config.bind, error };
+        let listener = listen(config.bind).map_err(failed)?;
         let addr = listener.local_addr().map_err(failed)?;
-        let zookeeper = plan.apis.zookeeper.map(listen_for_zookeeper).transpose()?;
-        let nacos = plan.apis.nacos.map(listen_for_nacos).transpose()?;
+        let zookeeper = config.apis.zookeeper.map(listen_for_zookeeper).transpose()?;
+        let nacos = config.apis.nacos.map(listen_for_nacos).transpose()?;
         let [zookeeper_addr, nacos_addr] = [&zookeeper, &nacos].map(|ports| ports.as_ref().map(|ports| ports.addr));
         let closing = watch::Sender::new(false);
         let (closed_by_all, closed) = watch::channel(());
-        let http = Arc::new(HttpState::new(offers, plan, addr, closing.subscribe()));
+        let http = Arc::new(HttpState::new(services, config, addr, closing.subscribe()));
         let desk = Arc::clone(http.registry.operator_desk());
         http.show_to_other_members();
         let panics = http.registry.panics().clone();

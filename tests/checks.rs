@@ -57,14 +57,14 @@ fn instance(service: &str) -> Instance {
     Instance::new(service, SocketAddr::from(([127, 0, 0, 1], 80))).expect("it is right").with_id(service)
 }
 
-async fn register(offers: &LocalServices, service: &str, check: Check) {
-    let offer = ServiceDefinition::new(instance(service), Origin::Program).with_check(check);
-    soon(offers.register(offer, ExistingInstance::Refuse)).await.expect("it is registered");
+async fn register(services: &LocalServices, service: &str, check: Check) {
+    let definition = ServiceDefinition::new(instance(service), Origin::Program).with_check(check);
+    soon(services.register(definition, ExistingInstance::Refuse)).await.expect("it is registered");
 }
 
 /// Waits until `is_so` accepts a check, and returns the check.
-async fn check_when(offers: &LocalServices, id: &str, is_so: impl Fn(&LocalCheck) -> bool) -> Arc<LocalCheck> {
-    poll(async || match offers.check(id) {
+async fn check_when(services: &LocalServices, id: &str, is_so: impl Fn(&LocalCheck) -> bool) -> Arc<LocalCheck> {
+    poll(async || match services.check(id) {
         Some(check) if is_so(&check) => Ok(check),
         other => Err(format!("{id} is {other:?}")),
     })
@@ -139,9 +139,9 @@ async fn dies_and_recovers(registries: &[Registry], service: &str, mut set_alive
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn network_checks_remove_a_killed_service_and_restore_it() {
-    let (offers, registries) = three().await;
-    let services: [(&str, Serve); 3] = [("http", http), ("tcp", tcp), ("grpc", grpc)];
-    for (name, serve) in services {
+    let (services, registries) = three().await;
+    let kinds: [(&str, Serve); 3] = [("http", http), ("tcp", tcp), ("grpc", grpc)];
+    for (name, serve) in kinds {
         let mut subject = Subject::start(serve);
         let addr = subject.port.addr.to_string();
         let kind = match name {
@@ -149,7 +149,7 @@ async fn network_checks_remove_a_killed_service_and_restore_it() {
             "tcp" => CheckKind::Tcp { addr },
             _ => CheckKind::Grpc(GrpcCheck { addr, service: "shop".into(), tls: None }),
         };
-        register(&offers, name, quick(kind)).await;
+        register(&services, name, quick(kind)).await;
         dies_and_recovers(&registries, name, |is_alive| if is_alive { subject.revive() } else { subject.kill() }).await;
         subject.kill();
     }
@@ -157,7 +157,7 @@ async fn network_checks_remove_a_killed_service_and_restore_it() {
     let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.expect("a free port"));
     let addr = socket.local_addr().expect("it is bound").to_string();
     let mut running = udp(Arc::clone(&socket));
-    register(&offers, "udp", quick(CheckKind::Udp(UdpCheck { addr, payload: "?".into(), must_answer: true }))).await;
+    register(&services, "udp", quick(CheckKind::Udp(UdpCheck { addr, payload: "?".into(), must_answer: true }))).await;
     let set_alive = |is_alive| if is_alive { running = udp(Arc::clone(&socket)) } else { running.abort() };
     dies_and_recovers(&registries, "udp", set_alive).await;
 }
@@ -165,7 +165,7 @@ async fn network_checks_remove_a_killed_service_and_restore_it() {
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn command_function_and_alias_checks_remove_a_failed_service() {
-    let (offers, registries) = three().await;
+    let (services, registries) = three().await;
     let dir = tempfile::tempdir().expect("a temporary directory");
     let sign = dir.path().join("alive");
     let set_sign = |is_alive: bool| {
@@ -180,7 +180,7 @@ async fn command_function_and_alias_checks_remove_a_failed_service() {
         program: "sh".into(),
         args: vec!["-c".into(), format!("{} {} || exit 2", line.program, line.args.join(" "))],
     };
-    register(&offers, "command", quick(CheckKind::Command(line))).await;
+    register(&services, "command", quick(CheckKind::Command(line))).await;
     dies_and_recovers(&registries, "command", set_sign).await;
 
     let is_well = Arc::new(AtomicBool::new(true));
@@ -189,24 +189,24 @@ async fn command_function_and_alias_checks_remove_a_failed_service() {
         let is_well = asked.load(Ordering::SeqCst);
         async move { if is_well { CheckOutcome::passing("") } else { CheckOutcome::critical("ill") } }
     });
-    register(&offers, "function", function.every(INTERVAL).within(TIMEOUT)).await;
+    register(&services, "function", function.every(INTERVAL).within(TIMEOUT)).await;
     dies_and_recovers(&registries, "function", |is| is_well.store(is, Ordering::SeqCst)).await;
     let alias = CheckKind::Alias(AliasCheck { instance: Some("function".into()), member: None });
-    register(&offers, "alias", Check::new(alias)).await;
+    register(&services, "alias", Check::new(alias)).await;
     dies_and_recovers(&registries, "alias", |is| is_well.store(is, Ordering::SeqCst)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_without_ttl_reports_becomes_critical() {
-    let (offers, registries) = three().await;
-    register(&offers, "ttl", Check::ttl(INTERVAL)).await;
+    let (services, registries) = three().await;
+    register(&services, "ttl", Check::ttl(INTERVAL)).await;
     let report = || {
-        let offers = offers.clone();
+        let services = services.clone();
         tokio::spawn(async move {
             let mut beat = tokio::time::interval(INTERVAL / 4);
             loop {
                 beat.tick().await;
-                offers.report("service:ttl", CheckOutcome::passing("")).await.expect("it is there");
+                services.report("service:ttl", CheckOutcome::passing("")).await.expect("it is there");
             }
         })
     };
@@ -224,20 +224,20 @@ async fn a_service_without_ttl_reports_becomes_critical() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_alias_of_a_member_follows_it_and_its_instances() {
-    let (offers, [_, b, c]) = three().await;
+    let (services, [_, b, c]) = three().await;
     let alias = |instance: Option<&str>| {
         let alias = AliasCheck { instance: instance.map(str::to_owned), member: Some("c".into()) };
         Check::new(CheckKind::Alias(alias))
     };
     let registration = soon(c.register(instance("db"))).await.expect("it is registered");
-    register(&offers, "behind-member", alias(None)).await;
-    register(&offers, "behind-instance", alias(Some("db"))).await;
+    register(&services, "behind-member", alias(None)).await;
+    register(&services, "behind-instance", alias(Some("db"))).await;
     let mut watches = [b.watch("behind-member"), b.watch("behind-instance")];
     everywhere(&mut watches, 1).await;
     soon(registration.update(|db| db.status = InstanceStatus::Critical)).await.expect("it is changed");
     until(&mut watches[1], |service| service.healthy().is_empty()).await;
     assert_eq!(watches[0].current().healthy().len(), 1);
-    assert!(offers.check("service:behind-instance").expect("there").output.contains("db is critical"));
+    assert!(services.check("service:behind-instance").expect("there").output.contains("db is critical"));
     registration.keep();
     soon(c.leave()).await.expect("it leaves");
     until(&mut watches[0], |service| service.healthy().is_empty()).await;
@@ -245,7 +245,7 @@ async fn an_alias_of_a_member_follows_it_and_its_instances() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
-    let (offers, registries) = three().await;
+    let (services, registries) = three().await;
     let is_well = Arc::new(AtomicBool::new(true));
     let asked = Arc::clone(&is_well);
     let mut check = Check::function(move || {
@@ -255,7 +255,7 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
     let hold = Duration::from_millis(1_500);
     check.interval = Duration::from_millis(20);
     check.hold_down = Some(HoldDown { falls: 3, within: PATIENCE, first: hold, longest: hold });
-    register(&offers, "web", check).await;
+    register(&services, "web", check).await;
     let mut watches: Vec<ServiceWatch> = registries.iter().map(|registry| registry.watch("web")).collect();
     for _ in 0..2 {
         everywhere(&mut watches, 1).await;
@@ -263,23 +263,23 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
         everywhere(&mut watches, 0).await;
         is_well.store(true, Ordering::SeqCst);
         everywhere(&mut watches, 1).await;
-        assert_eq!(offers.stats().held_down, 0, "it has not fallen three times yet");
+        assert_eq!(services.stats().held_down, 0, "it has not fallen three times yet");
     }
     is_well.store(false, Ordering::SeqCst);
     everywhere(&mut watches, 0).await;
     let began = Instant::now();
     is_well.store(true, Ordering::SeqCst);
-    let held = check_when(&offers, "service:web", |check| check.held_down_for.is_some_and(|left| left < hold)).await;
+    let held = check_when(&services, "service:web", |check| check.held_down_for.is_some_and(|left| left < hold)).await;
     assert_eq!((held.level, &*held.output), (Level::Critical, ""), "it passes, and is held down");
     everywhere(&mut watches, 1).await;
     // A slow machine only adds to the measured time.
     assert!(began.elapsed() >= hold, "held down for {:?}", began.elapsed());
-    assert!(offers.stats().held_down > 10);
+    assert!(services.stats().held_down > 10);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_that_passes_while_it_is_held_down_is_not_deregistered() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let runs = AtomicU16::new(0);
     let mut check = Check::function(move || {
         let is_first = runs.fetch_add(1, Ordering::SeqCst) == 0;
@@ -288,22 +288,22 @@ async fn a_service_that_passes_while_it_is_held_down_is_not_deregistered() {
     let hold = Duration::from_secs(2);
     check.hold_down = Some(HoldDown { falls: 1, within: PATIENCE, first: hold, longest: hold });
     check.deregister_critical_after = Some(hold * 3 / 4);
-    register(&offers, "web", check.every(Duration::from_millis(20)).with_initial(Level::Passing)).await;
-    check_when(&offers, "service:web", |check| check.level == Level::Passing && &*check.output == "well").await;
-    assert!(offers.stats().held_down > 0);
+    register(&services, "web", check.every(Duration::from_millis(20)).with_initial(Level::Passing)).await;
+    check_when(&services, "service:web", |check| check.level == Level::Passing && &*check.output == "well").await;
+    assert!(services.stats().held_down > 0);
 }
 
 /// Registers a check in Consul's format, and returns it with its first result.
-async fn first_result(offers: &LocalServices, definition: Value) -> Arc<LocalCheck> {
+async fn first_result(services: &LocalServices, definition: Value) -> Arc<LocalCheck> {
     let check = consul_check(JsonBody::of(&definition).expect("it is an object")).expect("it is accepted");
-    let service = format!("web{}", offers.instances().len());
-    register(offers, &service, check).await;
-    check_when(offers, &format!("service:{service}"), |check| check.checked_ms.is_some()).await
+    let service = format!("web{}", services.instances().len());
+    register(services, &service, check).await;
+    check_when(services, &format!("service:{service}"), |check| check.checked_ms.is_some()).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn targets_and_redirections_lead_where_they_lead_in_consul() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     // Redirects to the query, if there is one. Otherwise it repeats the request.
     let app = axum::Router::new().fallback(async |request: axum::extract::Request| {
         let status = if request.uri().query().is_some() { StatusCode::FOUND } else { StatusCode::OK };
@@ -324,11 +324,11 @@ async fn targets_and_redirections_lead_where_they_lead_in_consul() {
         (format!("{user}/a?./ok"), "GET /ok Basic dXNlcjpwQHNz"),
         (format!("{user}/a?//localhost:{port}/ok"), "GET /ok anonymous"),
     ] {
-        let check = first_result(&offers, json!({ "http": url, "method": "PUT", "interval": "20ms" })).await;
+        let check = first_result(&services, json!({ "http": url, "method": "PUT", "interval": "20ms" })).await;
         assert!(check.level == Level::Passing && check.output.ends_with(seen), "{url}: {}", check.output);
         assert!(!check.output.contains("p%40ss"), "{}", check.output);
     }
-    let tcp = first_result(&offers, json!({ "tcp": format!(":{port}"), "interval": "20ms" })).await;
+    let tcp = first_result(&services, json!({ "tcp": format!(":{port}"), "interval": "20ms" })).await;
     assert_eq!(tcp.level, Level::Passing, "{}", tcp.output);
     server.abort();
 }
@@ -349,7 +349,7 @@ fn version_1_certificate() -> rustls::sign::CertifiedKey {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_status_decides_at_a_server_with_an_old_certificate_that_sends_no_close_notify() {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     for (version, status, level) in [(&TLS12, 200, Level::Passing), (&TLS13, 429, Level::Warning)] {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = rustls::ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]);
@@ -364,14 +364,14 @@ async fn the_status_decides_at_a_server_with_an_old_certificate_that_sends_no_cl
             stream.write_all(format!("HTTP/1.0 {status} So\r\n\r\nthe body").as_bytes()).await?;
             stream.flush().await
         });
-        let check = first_result(&offers, json!({ "http": url, "tls_skip_verify": true, "interval": "1h" })).await;
+        let check = first_result(&services, json!({ "http": url, "tls_skip_verify": true, "interval": "1h" })).await;
         assert!(check.level == level && check.output.ends_with("the body"), "{}", check.output);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_http_check_sends_its_request_and_evaluates_the_response() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let status = Arc::new(AtomicU16::new(200));
     let answer = Arc::clone(&status);
     let app = axum::Router::new().fallback(move |request: axum::extract::Request| {
@@ -396,32 +396,32 @@ async fn an_http_check_sends_its_request_and_evaluates_the_response() {
     post.method = "POST".into();
     post.headers.insert("X-Mine".into(), vec!["1".into()]);
     post.body = "hello".into();
-    register(&offers, "post", quick(CheckKind::Http(post))).await;
-    let check = check_when(&offers, "service:post", |check| check.level == Level::Passing).await;
+    register(&services, "post", quick(CheckKind::Http(post))).await;
+    let check = check_when(&services, "service:post", |check| check.level == Level::Passing).await;
     assert!(check.output.contains("200 OK Output: POST /path Some(\"1\") b\"hello\""), "{}", check.output);
     for (code, level) in [(429, Level::Warning), (503, Level::Critical), (204, Level::Passing), (404, Level::Critical)]
     {
         status.store(code, Ordering::SeqCst);
-        check_when(&offers, "service:post", |check| check.level == level).await;
+        check_when(&services, "service:post", |check| check.level == level).await;
     }
     status.store(200, Ordering::SeqCst);
     let follow = HttpCheck::new(format!("http://{addr}/from"));
     let stay = HttpCheck { follows_redirects: false, ..follow.clone() };
-    register(&offers, "follow", quick(CheckKind::Http(follow))).await;
-    register(&offers, "stay", quick(CheckKind::Http(stay))).await;
-    register(&offers, "long", quick(CheckKind::Http(HttpCheck::new(format!("http://{addr}/long"))))).await;
-    let followed = check_when(&offers, "service:follow", |check| check.checked_ms.is_some()).await;
+    register(&services, "follow", quick(CheckKind::Http(follow))).await;
+    register(&services, "stay", quick(CheckKind::Http(stay))).await;
+    register(&services, "long", quick(CheckKind::Http(HttpCheck::new(format!("http://{addr}/long"))))).await;
+    let followed = check_when(&services, "service:follow", |check| check.checked_ms.is_some()).await;
     assert!(followed.level == Level::Passing && followed.output.contains("GET /to"), "{}", followed.output);
-    let stayed = check_when(&offers, "service:stay", |check| check.checked_ms.is_some()).await;
+    let stayed = check_when(&services, "service:stay", |check| check.checked_ms.is_some()).await;
     assert!(stayed.level == Level::Critical && stayed.output.contains("302"), "{}", stayed.output);
-    let long = check_when(&offers, "service:long", |check| check.checked_ms.is_some()).await;
+    let long = check_when(&services, "service:long", |check| check.checked_ms.is_some()).await;
     assert_eq!((long.level, long.output.len()), (Level::Passing, OUTPUT_BYTES_MAX));
     server.abort();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_check_that_gets_no_answer_is_critical_at_its_timeout() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     // This server accepts connections and never answers.
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
     let addr = silent.local_addr().expect("it is bound").to_string();
@@ -430,21 +430,21 @@ async fn a_check_that_gets_no_answer_is_critical_at_its_timeout() {
         let addr = deaf.local_addr().expect("it is bound").to_string();
         CheckKind::Udp(UdpCheck { addr, payload: String::new(), must_answer })
     };
-    register(&offers, "http", quick(CheckKind::Http(HttpCheck::new(format!("http://{addr}/"))))).await;
-    register(&offers, "grpc", quick(CheckKind::Grpc(GrpcCheck { addr, service: String::new(), tls: None }))).await;
-    register(&offers, "udp", quick(udp(true))).await;
-    register(&offers, "quiet", quick(udp(false))).await;
+    register(&services, "http", quick(CheckKind::Http(HttpCheck::new(format!("http://{addr}/"))))).await;
+    register(&services, "grpc", quick(CheckKind::Grpc(GrpcCheck { addr, service: String::new(), tls: None }))).await;
+    register(&services, "udp", quick(udp(true))).await;
+    register(&services, "quiet", quick(udp(false))).await;
     for id in ["service:http", "service:grpc", "service:udp"] {
-        let check = check_when(&offers, id, |check| check.checked_ms.is_some()).await;
+        let check = check_when(&services, id, |check| check.checked_ms.is_some()).await;
         assert_eq!(check.level, Level::Critical, "{id}");
         assert!(check.output.contains("250ms"), "{id}: {}", check.output);
     }
-    check_when(&offers, "service:quiet", |check| check.level == Level::Passing).await;
+    check_when(&services, "service:quiet", |check| check.level == Level::Passing).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_self_signed_certificate_is_refused_unless_verification_is_off() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let key = rustls::pki_types::PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("it is a key");
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -467,18 +467,18 @@ async fn a_self_signed_certificate_is_refused_unless_verification_is_off() {
     });
     let strict = HttpCheck::new(format!("https://{addr}/"));
     let trusting = HttpCheck { tls: TlsVerification { skips_verify: true, server_name: None }, ..strict.clone() };
-    register(&offers, "strict", quick(CheckKind::Http(strict)).within(PATIENCE)).await;
-    register(&offers, "trusting", quick(CheckKind::Http(trusting)).within(PATIENCE)).await;
-    let refused = check_when(&offers, "service:strict", |check| check.checked_ms.is_some()).await;
+    register(&services, "strict", quick(CheckKind::Http(strict)).within(PATIENCE)).await;
+    register(&services, "trusting", quick(CheckKind::Http(trusting)).within(PATIENCE)).await;
+    let refused = check_when(&services, "service:strict", |check| check.checked_ms.is_some()).await;
     assert!(refused.level == Level::Critical && refused.output.contains("certificate"), "{}", refused.output);
-    let taken = check_when(&offers, "service:trusting", |check| check.checked_ms.is_some()).await;
+    let taken = check_when(&services, "service:trusting", |check| check.checked_ms.is_some()).await;
     assert_eq!((taken.level, taken.output.ends_with("Output: ok")), (Level::Passing, true), "{}", taken.output);
     server.abort();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_grpc_check_works_over_tls_if_verification_is_off() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let plain = Subject::start(grpc);
     let own = rcgen::generate_simple_self_signed(["localhost".to_owned()]).expect("a certificate");
     let key = rustls::pki_types::PrivateKeyDer::try_from(own.signing_key.serialize_der()).expect("it is a key");
@@ -505,15 +505,15 @@ async fn a_grpc_check_works_over_tls_if_verification_is_off() {
         let tls = Some(TlsVerification { skips_verify, server_name: None });
         quick(CheckKind::Grpc(GrpcCheck { addr: addr.clone(), service: "shop".into(), tls })).within(PATIENCE)
     };
-    register(&offers, "strict", check(false)).await;
-    register(&offers, "trusting", check(true)).await;
-    let refused = check_when(&offers, "service:strict", |check| check.checked_ms.is_some()).await;
+    register(&services, "strict", check(false)).await;
+    register(&services, "trusting", check(true)).await;
+    let refused = check_when(&services, "service:strict", |check| check.checked_ms.is_some()).await;
     assert!(refused.level == Level::Critical && refused.output.contains("certificate"), "{}", refused.output);
-    let taken = check_when(&offers, "service:trusting", |check| check.level == Level::Passing).await;
+    let taken = check_when(&services, "service:trusting", |check| check.level == Level::Passing).await;
     assert!(taken.output.contains("SERVING"), "{}", taken.output);
     let unknown = CheckKind::Grpc(GrpcCheck { addr: plain.port.addr.to_string(), service: "other".into(), tls: None });
-    register(&offers, "unknown", quick(unknown)).await;
-    let unknown = check_when(&offers, "service:unknown", |check| check.checked_ms.is_some()).await;
+    register(&services, "unknown", quick(unknown)).await;
+    let unknown = check_when(&services, "service:unknown", |check| check.checked_ms.is_some()).await;
     assert!(unknown.level == Level::Critical && unknown.output.contains("NotFound"), "{}", unknown.output);
     server.abort();
     plain.kill();
@@ -522,15 +522,15 @@ async fn a_grpc_check_works_over_tls_if_verification_is_off() {
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_command_is_killed_at_its_timeout_with_its_children_and_its_output_is_cut() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let dir = tempfile::tempdir().expect("a temporary directory");
     let shell =
         |script: String| CheckKind::Command(CommandLine { program: "sh".into(), args: vec!["-c".into(), script] });
     let file = dir.path().join("child");
     // The interval is longer than the test, so the command is started only once.
     let hang = quick(shell(format!("sleep 1000 & echo $! > {}; wait", file.display()))).every(2 * PATIENCE);
-    register(&offers, "hang", hang).await;
-    let check = check_when(&offers, "service:hang", |check| check.checked_ms.is_some()).await;
+    register(&services, "hang", hang).await;
+    let check = check_when(&services, "service:hang", |check| check.checked_ms.is_some()).await;
     assert!(check.level == Level::Critical && check.output.contains("250ms"), "{}", check.output);
     let child = std::fs::read_to_string(&file).expect("it was started");
     let is_gone = || {
@@ -540,19 +540,19 @@ async fn a_command_is_killed_at_its_timeout_with_its_children_and_its_output_is_
     };
     eventually("the child is killed", async || is_gone()).await;
 
-    register(&offers, "loud", quick(shell("yes | head -c 100000; exit 1".into()))).await;
-    let check = check_when(&offers, "service:loud", |check| check.checked_ms.is_some()).await;
+    register(&services, "loud", quick(shell("yes | head -c 100000; exit 1".into()))).await;
+    let check = check_when(&services, "service:loud", |check| check.checked_ms.is_some()).await;
     assert_eq!(check.level, Level::Warning);
     assert!((OUTPUT_BYTES_MAX - 1..=OUTPUT_BYTES_MAX).contains(&check.output.len()), "{}", check.output.len());
-    register(&offers, "none", quick(CheckKind::Command(CommandLine { program: "/no/such".into(), args: vec![] })))
+    register(&services, "none", quick(CheckKind::Command(CommandLine { program: "/no/such".into(), args: vec![] })))
         .await;
-    let check = check_when(&offers, "service:none", |check| check.checked_ms.is_some()).await;
+    let check = check_when(&services, "service:none", |check| check.checked_ms.is_some()).await;
     assert!(check.level == Level::Critical && check.output.contains("/no/such"), "{}", check.output);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_function_that_panics_is_critical_and_asked_again() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let is_mended = Arc::new(AtomicBool::new(false));
     let seen_by_function = Arc::clone(&is_mended);
     let function = Check::function(move || {
@@ -562,74 +562,75 @@ async fn a_function_that_panics_is_critical_and_asked_again() {
             CheckOutcome::passing("well")
         }
     });
-    register(&offers, "web", function.every(INTERVAL)).await;
-    let check = check_when(&offers, "service:web", |check| check.checked_ms.is_some()).await;
+    register(&services, "web", function.every(INTERVAL)).await;
+    let check = check_when(&services, "service:web", |check| check.checked_ms.is_some()).await;
     assert!(check.level == Level::Critical && check.output.contains("panic"), "{}", check.output);
     is_mended.store(true, Ordering::SeqCst);
-    check_when(&offers, "service:web", |check| check.level == Level::Passing).await;
+    check_when(&services, "service:web", |check| check.level == Level::Passing).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_that_stays_critical_is_deregistered() {
-    let (offers, [_, b, _]) = three().await;
+    let (services, [_, b, _]) = three().await;
     let mut seen = b.watch("web");
     let mut check = Check::ttl(INTERVAL).with_initial(Level::Passing);
     check.deregister_critical_after = Some(INTERVAL);
-    register(&offers, "web", check).await;
+    register(&services, "web", check).await;
     until(&mut seen, |web| web.healthy().len() == 1).await;
     until(&mut seen, |web| web.healthy().is_empty()).await;
     until(&mut seen, |web| web.all().is_empty()).await;
-    assert_eq!((offers.stats().deregistered_critical, offers.instances().len()), (1, 0));
-    let unknown = soon(offers.report("service:web", CheckOutcome::passing(""))).await.unwrap_err();
+    assert_eq!((services.stats().deregistered_critical, services.instances().len()), (1, 0));
+    let unknown = soon(services.report("service:web", CheckOutcome::passing(""))).await.unwrap_err();
     assert!(matches!(unknown, LocalServiceError::UnknownCheck { .. }));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_instance_that_is_starting_waits_for_each_of_its_checks_to_pass_once() {
-    let (offers, [_, b, _]) = three().await;
+    let (services, [_, b, _]) = three().await;
     let mut seen = b.watch("web");
     let starting = instance("web").with_status(InstanceStatus::Starting);
-    let offer = ServiceDefinition::new(starting, Origin::Client)
+    let definition = ServiceDefinition::new(starting, Origin::Client)
         .with_check(Check::ttl(PATIENCE))
         .with_check(Check::ttl(PATIENCE));
-    let local = soon(offers.register(offer, ExistingInstance::Refuse)).await.expect("it is registered");
+    let local = soon(services.register(definition, ExistingInstance::Refuse)).await.expect("it is registered");
     let ids: Vec<&str> = local.checks.iter().map(|check| &*check.check.id).collect();
     assert_eq!((&local.instance.status, ids), (&InstanceStatus::Starting, vec!["service:web:1", "service:web:2"]));
-    soon(offers.report("service:web:1", CheckOutcome::warning(""))).await.expect("it is there");
-    assert_eq!(offers.instance(&Key::from("web")).expect("there").instance.status, InstanceStatus::Starting);
-    soon(offers.report("service:web:2", CheckOutcome::passing(""))).await.expect("it is there");
+    soon(services.report("service:web:1", CheckOutcome::warning(""))).await.expect("it is there");
+    assert_eq!(services.instance(&Key::from("web")).expect("there").instance.status, InstanceStatus::Starting);
+    soon(services.report("service:web:2", CheckOutcome::passing(""))).await.expect("it is there");
     until(&mut seen, |web| web.all().first().is_some_and(|one| one.instance.status == InstanceStatus::Warning)).await;
-    soon(offers.report("service:web:2", CheckOutcome::critical(""))).await.expect("it is there");
+    soon(services.report("service:web:2", CheckOutcome::critical(""))).await.expect("it is there");
     until(&mut seen, |web| web.all().first().is_some_and(|one| one.instance.status == InstanceStatus::Critical)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn checks_over_a_limit_or_not_allowed_over_http_are_refused() {
-    let offers = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
     let command = Check::new(CheckKind::Command(CommandLine { program: "true".into(), args: Vec::new() }));
-    let offer = |checks: Vec<Check>| {
+    let definition = |checks: Vec<Check>| {
         checks.into_iter().fold(ServiceDefinition::new(instance("web"), Origin::Client), ServiceDefinition::with_check)
     };
-    let refused = soon(offers.register(offer(vec![command.clone()]), ExistingInstance::Refuse)).await.unwrap_err();
+    let refused =
+        soon(services.register(definition(vec![command.clone()]), ExistingInstance::Refuse)).await.unwrap_err();
     assert!(matches!(refused, LocalServiceError::KindNotAllowed { kind: "command" }));
     let many = vec![Check::ttl(PATIENCE); tidings_agent::services::CHECKS_MAX + 1];
-    let refused = soon(offers.register(offer(many), ExistingInstance::Refuse)).await.unwrap_err();
+    let refused = soon(services.register(definition(many), ExistingInstance::Refuse)).await.unwrap_err();
     assert!(refused.to_string().contains("65 checks of an instance, the limit is 64"), "{refused}");
-    assert!(offers.instances().is_empty() && offers.stats().limited == 1);
+    assert!(services.instances().is_empty() && services.stats().limited == 1);
     let full = vec![Check::ttl(PATIENCE); tidings_agent::services::CHECKS_MAX];
-    soon(offers.register(offer(full), ExistingInstance::Refuse)).await.expect("as many as may be");
+    soon(services.register(definition(full), ExistingInstance::Refuse)).await.expect("as many as may be");
     let web = Key::from("web");
     let one_more = Check::ttl(PATIENCE).with_id("more");
-    let refused = soon(offers.add_check(Some(&web), one_more.clone(), Origin::Client)).await.unwrap_err();
+    let refused = soon(services.add_check(Some(&web), one_more.clone(), Origin::Client)).await.unwrap_err();
     assert!(matches!(refused, LocalServiceError::TooMany { .. }));
-    assert!(soon(offers.add_check(None, command, Origin::Client)).await.is_err());
-    soon(offers.add_check(None, one_more, Origin::Client)).await.expect("the member has none yet");
-    assert_eq!(offers.instance(&web).expect("there").instance.status, InstanceStatus::Critical);
-    soon(offers.remove_check("more")).await.expect("it is there");
-    assert!(matches!(soon(offers.remove_check("more")).await, Err(LocalServiceError::UnknownCheck { .. })));
+    assert!(soon(services.add_check(None, command, Origin::Client)).await.is_err());
+    soon(services.add_check(None, one_more, Origin::Client)).await.expect("the member has none yet");
+    assert_eq!(services.instance(&web).expect("there").instance.status, InstanceStatus::Critical);
+    soon(services.remove_check("more")).await.expect("it is there");
+    assert!(matches!(soon(services.remove_check("more")).await, Err(LocalServiceError::UnknownCheck { .. })));
     let other = ServiceDefinition::new(instance("other"), Origin::Client)
         .with_check(Check::ttl(PATIENCE).with_id("service:web:1"));
-    let refused = soon(offers.register(other, ExistingInstance::Refuse)).await.unwrap_err();
+    let refused = soon(services.register(other, ExistingInstance::Refuse)).await.unwrap_err();
     assert!(matches!(refused, LocalServiceError::CheckIdInUse { .. }));
 }
 
@@ -641,31 +642,31 @@ async fn services_registered_over_http_survive_a_restart_and_those_of_the_progra
         let registry = soon(builder.start()).await.expect("it starts");
         soon(LocalServices::start(registry, Some(dir.path().to_owned()))).await.expect("it starts")
     };
-    let offers = start().await;
+    let services = start().await;
     let checked = ServiceDefinition::new(instance("web"), Origin::Client).with_check(Check::ttl(PATIENCE));
-    soon(offers.register(checked, ExistingInstance::Refuse)).await.expect("it is registered");
-    soon(offers.report("service:web", CheckOutcome::passing("well"))).await.expect("it is there");
-    register(&offers, "mine", Check::ttl(PATIENCE)).await;
+    soon(services.register(checked, ExistingInstance::Refuse)).await.expect("it is registered");
+    soon(services.report("service:web", CheckOutcome::passing("well"))).await.expect("it is there");
+    register(&services, "mine", Check::ttl(PATIENCE)).await;
     let further = Check::ttl(PATIENCE).with_id("further").with_initial(Level::Warning);
-    soon(offers.add_check(Some(&Key::from("mine")), further, Origin::Client)).await.expect("it is added");
-    check_when(&offers, "service:web", |_| offers.stats().saves >= 3).await;
-    let registry = offers.registry().clone();
+    soon(services.add_check(Some(&Key::from("mine")), further, Origin::Client)).await.expect("it is added");
+    check_when(&services, "service:web", |_| services.stats().saves >= 3).await;
+    let registry = services.registry().clone();
     let mut watch = registry.watch("web");
     // The member ends without a leave message, as in a crash.
-    drop((offers, registry));
+    drop((services, registry));
     while watch.changed().await.is_ok() {}
 
-    let offers = start().await;
-    let there = offers.instances();
+    let services = start().await;
+    let there = services.instances();
     assert_eq!(there.iter().map(|one| one.instance.id.as_str()).collect::<Vec<_>>(), ["web"]);
     assert_eq!((&there[0].instance.status, there[0].checks[0].level), (&InstanceStatus::Passing, Level::Passing));
-    assert_eq!(offers.registry().lookup("web").expect("it is healthy").healthy().len(), 1);
-    register(&offers, "mine", Check::ttl(PATIENCE)).await;
-    assert_eq!(offers.check("further").expect("it is back").level, Level::Warning);
-    soon(offers.deregister(&Key::from("web"))).await.expect("it is there");
-    let registry = offers.registry().clone();
+    assert_eq!(services.registry().lookup("web").expect("it is healthy").healthy().len(), 1);
+    register(&services, "mine", Check::ttl(PATIENCE)).await;
+    assert_eq!(services.check("further").expect("it is back").level, Level::Warning);
+    soon(services.deregister(&Key::from("web"))).await.expect("it is there");
+    let registry = services.registry().clone();
     let mut watch = registry.watch("web");
-    drop((offers, registry));
+    drop((services, registry));
     while watch.changed().await.is_ok() {}
     assert!(start().await.instances().is_empty());
 }
@@ -676,10 +677,10 @@ async fn a_registration_over_http_is_kept_only_with_a_data_directory() {
     let registry = member("a", &[]).await;
     for (id, data_dir) in [("lost", None), ("kept", Some(dir.path().to_owned()))] {
         let is_kept = data_dir.is_some();
-        let offers = soon(LocalServices::start(registry.clone(), data_dir)).await.expect("it starts");
-        let offer = ServiceDefinition::new(instance(id), Origin::Client);
-        let there = soon(offers.register(offer, ExistingInstance::Refuse)).await.expect("it is registered");
-        assert_eq!((there.is_saved, offers.stats().lost_at_restart), (is_kept, u64::from(!is_kept)));
+        let services = soon(LocalServices::start(registry.clone(), data_dir)).await.expect("it starts");
+        let definition = ServiceDefinition::new(instance(id), Origin::Client);
+        let there = soon(services.register(definition, ExistingInstance::Refuse)).await.expect("it is registered");
+        assert_eq!((there.is_saved, services.stats().lost_at_restart), (is_kept, u64::from(!is_kept)));
     }
 }
 
@@ -687,19 +688,19 @@ async fn a_registration_over_http_is_kept_only_with_a_data_directory() {
 async fn a_failed_save_is_reported_and_the_service_stays_registered() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let registry = member("a", &[]).await;
-    let offers = soon(LocalServices::start(registry, Some(dir.path().to_owned()))).await.expect("it starts");
+    let services = soon(LocalServices::start(registry, Some(dir.path().to_owned()))).await.expect("it starts");
     // A directory stands where the temporary file would be written: even root cannot write there.
     let blocker = dir.path().join("services.jsonl.new");
     std::fs::create_dir(&blocker).expect("it is made");
     let refused =
-        soon(offers.register(ServiceDefinition::new(instance("web"), Origin::Client), ExistingInstance::Refuse))
+        soon(services.register(ServiceDefinition::new(instance("web"), Origin::Client), ExistingInstance::Refuse))
             .await
             .unwrap_err();
     assert!(matches!(refused, LocalServiceError::NotSaved(_)), "{refused}");
-    assert_eq!((offers.instances().len(), offers.stats().saves_failed), (1, 1));
-    assert_eq!(offers.registry().lookup("web").expect("it is offered").healthy().len(), 1);
+    assert_eq!((services.instances().len(), services.stats().saves_failed), (1, 1));
+    assert_eq!(services.registry().lookup("web").expect("it is offered").healthy().len(), 1);
     std::fs::remove_dir(&blocker).expect("it is empty");
-    soon(offers.set_weight(&Key::from("web"), 7)).await.expect("now it can be written");
+    soon(services.set_weight(&Key::from("web"), 7)).await.expect("now it can be written");
     let kept = std::fs::read_to_string(dir.path().join("services.jsonl")).expect("it is there");
     assert!(kept.contains("\"weight\":7"), "{kept}");
 }

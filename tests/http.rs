@@ -35,7 +35,7 @@ struct Caller {
 /// A member with an HTTP server, and a client for that server.
 struct Agent {
     registry: Registry,
-    offers: LocalServices,
+    services: LocalServices,
     http: HttpServer,
     caller: Caller,
 }
@@ -77,14 +77,14 @@ fn plan() -> HttpServerConfig {
 }
 
 async fn open(registry: Registry, plan: HttpServerConfig) -> Agent {
-    let offers = LocalServices::start(registry.clone(), None).await.expect("there is no data directory to read");
-    serve(registry, offers, plan)
+    let services = LocalServices::start(registry.clone(), None).await.expect("there is no data directory to read");
+    serve(registry, services, plan)
 }
 
-fn serve(registry: Registry, offers: LocalServices, plan: HttpServerConfig) -> Agent {
-    let http = HttpServer::open(offers.clone(), plan).expect("it opens");
+fn serve(registry: Registry, services: LocalServices, plan: HttpServerConfig) -> Agent {
+    let http = HttpServer::open(services.clone(), plan).expect("it opens");
     let caller = Caller { client: Client::builder(TokioExecutor::new()).build_http(), url: http.url() };
-    Agent { registry, offers, http, caller }
+    Agent { registry, services, http, caller }
 }
 
 async fn agent_as(name: &str, join: &[&Agent], plan: HttpServerConfig) -> Agent {
@@ -248,8 +248,8 @@ async fn the_times_of_a_check_are_those_of_consul_also_after_a_restart() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let start = async |name| {
         let registry = member(name, &[]).await;
-        let offers = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.expect("it is read");
-        serve(registry, offers, plan())
+        let services = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.expect("it is read");
+        serve(registry, services, plan())
     };
     let a = start("a").await;
     let tcp = format!(":{}", a.url.rsplit(':').next().expect("it has a port"));
@@ -261,7 +261,7 @@ async fn the_times_of_a_check_are_those_of_consul_also_after_a_restart() {
     a.put("/v1/agent/service/register", json!({ "Name": "web", "Checks": checks })).await;
     let times = |agent: &Agent| {
         [1, 2, 3].map(|number| {
-            let local = agent.offers.check(&format!("service:web:{number}")).expect("it is registered");
+            let local = agent.services.check(&format!("service:web:{number}")).expect("it is registered");
             let deregister_after = local.check.deregister_critical_after.expect("it is set");
             [local.check.interval, local.check.timeout, deregister_after].map(|span| span.as_secs())
         })
@@ -376,7 +376,7 @@ async fn what_consul_accepts_is_returned_unchanged_and_the_record_has_the_neares
     assert!(!b.get("/v2/instances").await.text().contains("tidings-consul"));
 
     let id = "api/h:80".into();
-    a.offers.update(&id, |instance| instance.tags = ["new".into()].into()).await.unwrap();
+    a.services.update(&id, |instance| instance.tags = ["new".into()].into()).await.unwrap();
     b.until(path, |entries| entries[0]["Service"]["Tags"] == json!(["new"])).await;
     assert_eq!(a.get("/v1/agent/service/api/h:80").await.json()["Service"], "team/api");
     a.put("/v1/agent/service/maintenance/api/h:80?enable=true", Value::Null).await;
@@ -395,7 +395,7 @@ async fn an_address_names_a_host_and_an_ordinary_registration_needs_no_private_m
     }
     let plain = json!({"Name": "web", "Tags": ["a", "b"], "Port": 80, "Weights": {"Passing": 1, "Warning": 1}});
     a.put("/v1/agent/service/register", plain).await;
-    assert_eq!(a.offers.instances()[0].instance.meta, BTreeMap::new());
+    assert_eq!(a.services.instances()[0].instance.meta, BTreeMap::new());
     // These fill most of a record, and their order must not take that room again.
     let tags: Vec<_> = (0..200).rev().map(|number| format!("{number:0256}")).collect();
     a.put("/v1/agent/service/register", json!({"Name": "web", "Tags": tags, "EnableTagOverride": "no"})).await;
@@ -810,16 +810,16 @@ async fn a_token_allows_only_its_scope() {
 async fn nothing_is_served_to_other_machines_or_to_web_pages_by_mistake() {
     let a = agent("a", &[]).await;
     let mut open = HttpServerConfig::new("0.0.0.0:0".parse().unwrap(), cluster());
-    let refused = HttpServer::open(a.offers.clone(), open.clone()).unwrap_err();
+    let refused = HttpServer::open(a.services.clone(), open.clone()).unwrap_err();
     assert!(matches!(refused, HttpError::NotLoopback { .. }), "{refused}");
     open.tokens = Some(Tokens::parse(&format!("{READER} read")).unwrap());
     assert!(
-        HttpServer::open(a.offers.clone(), open.clone()).is_err(),
+        HttpServer::open(a.services.clone(), open.clone()).is_err(),
         "tokens over plain HTTP could be read by others"
     );
     open.is_insecure = true;
-    assert!(HttpServer::open(a.offers.clone(), open).is_ok());
-    let taken = HttpServer::open(a.offers.clone(), HttpServerConfig::new(a.http.addr(), cluster())).unwrap_err();
+    assert!(HttpServer::open(a.services.clone(), open).is_ok());
+    let taken = HttpServer::open(a.services.clone(), HttpServerConfig::new(a.http.addr(), cluster())).unwrap_err();
     assert!(taken.to_string().contains(&a.http.addr().to_string()), "{taken}");
     let rebound = a.send("GET", "/v2/members", &[("host", "evil.example")], "").await;
     assert_eq!((rebound.status, &rebound.json()["error"]["code"]), (403, &json!("wrong_host")));
@@ -952,14 +952,14 @@ fn entry(id: &str, port: u16) -> Value {
 async fn an_array_of_registrations_is_saved_once_and_answered_in_its_order() {
     let dir = tempfile::tempdir().unwrap();
     let registry = member("a", &[]).await;
-    let offers = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.unwrap();
-    let a = serve(registry, offers, plan());
-    let saves = a.offers.stats().saves;
+    let services = LocalServices::start(registry.clone(), Some(dir.path().to_owned())).await.unwrap();
+    let a = serve(registry, services, plan());
+    let saves = a.services.stats().saves;
     let entries: Value = (0..100).rev().map(|number| entry(&format!("w{number}"), 80)).collect();
     let answer = a.send("POST", "/v2/registrations", &[], entries.to_string()).await;
     assert_eq!(answer.status, 200, "{}", answer.text());
     assert_eq!(answer.json()["registrations"][0]["record"]["id"], "w99");
-    assert_eq!(a.offers.stats().saves, saves + 1);
+    assert_eq!(a.services.stats().saves, saves + 1);
     a.until("/v2/instances", |all| all["instances"].as_array().unwrap().len() == 100).await;
 }
 
@@ -985,8 +985,8 @@ async fn an_array_with_a_wrong_entry_registers_nothing_and_names_the_entry() {
         let answer = a.send("POST", "/v2/registrations", &[], entries.to_string()).await;
         let text = answer.text();
         assert!(answer.status == status && text.contains("entry 2: ") && text.contains(reason), "{text}");
-        let left: Vec<_> = a.offers.instances().iter().map(|local| local.instance.address.port).collect();
-        assert_eq!((left, a.offers.checks().len()), (vec![1], 0), "{text}");
+        let left: Vec<_> = a.services.instances().iter().map(|local| local.instance.address.port).collect();
+        assert_eq!((left, a.services.checks().len()), (vec![1], 0), "{text}");
     }
     let too_many = Value::from(vec![entry("x", 80); 1_025]);
     let answer = a.send("POST", "/v2/registrations", &[], too_many.to_string()).await;
@@ -1331,7 +1331,7 @@ async fn https_is_served_with_a_certificate_from_files_which_can_be_replaced() {
 
     let mut missing = plan();
     missing.https = Some(HttpsFiles { key: dir.path().join("none.pem"), ..files });
-    assert!(HttpServer::open(a.offers.clone(), missing).unwrap_err().to_string().contains("none.pem"));
+    assert!(HttpServer::open(a.services.clone(), missing).unwrap_err().to_string().contains("none.pem"));
 }
 
 impl Caller {

@@ -34,7 +34,7 @@ impl Policy<bool, (), ()> for ErrorsFail {
 
 async fn register(memory: &InMemory, port: u16) -> Offer {
     let instance = Instance::new("web", SocketAddr::from(([127, 0, 0, 1], port))).unwrap();
-    memory.offer(instance).await.unwrap()
+    memory.definition(instance).await.unwrap()
 }
 
 fn caller(memory: &InMemory) -> Caller {

@@ -120,10 +120,10 @@ async fn every_interface_finds_the_same_instances() {
         registry.register(web(VIP).with_group("vip")).await.expect("it is registered"),
     ];
     let any = SocketAddr::from(([127, 0, 0, 1], 0));
-    let offers = LocalServices::start(registry.clone(), None).await.expect("there is no data directory");
+    let services = LocalServices::start(registry.clone(), None).await.expect("there is no data directory");
     let mut config = HttpServerConfig::new(any, "scopes");
     config.apis.eureka = true;
-    let http = HttpServer::open(offers, config).expect("it opens");
+    let http = HttpServer::open(services, config).expect("it opens");
     let dns = DnsServer::open(&registry, DnsServerConfig::new(any)).expect("it opens");
     let (addr, picked) = (&http.addr().to_string(), |picker: Picker| -> Ports {
         picker.candidates().unwrap_or_default().iter().map(|candidate| candidate.address().port).collect()

@@ -43,7 +43,7 @@ fn ask(http: &str, arguments: &[&str]) {
     assert_eq!(code, Some(0), "{arguments:?}: {stderr}");
 }
 
-fn offer(http: &str, id: &str, more: &str) {
+fn definition(http: &str, id: &str, more: &str) {
     ask(http, &["register", &format!("name=web,id={id},addr=127.0.0.1:80{more}")]);
 }
 
@@ -105,14 +105,14 @@ fn a_file_is_made_at_every_change_and_the_command_runs_once_for_each() {
     let template = folder.start(&[]);
     template.says("ran sh");
     assert_eq!(folder.text("out"), ";\n");
-    offer(&folder.http, "w1", "");
+    definition(&folder.http, "w1", "");
     template.says("ran sh");
     assert_eq!(folder.text("out"), "w1 ;\n");
     // The template shows neither of these two changes, so the command does not run. The third change is processed after
     // them, so its run proves that.
-    offer(&folder.http, "w1", ",meta.x=1");
+    definition(&folder.http, "w1", ",meta.x=1");
     ask(&folder.http, &["register", "name=db,addr=127.0.0.1:5432"]);
-    offer(&folder.http, "w2", "");
+    definition(&folder.http, "w2", "");
     template.says("ran sh");
     assert_eq!(folder.text("out"), "w1 w2 ;\n");
     ask(&folder.http, &["maint", "on", "w1"]);
@@ -125,7 +125,7 @@ fn a_file_is_made_at_every_change_and_the_command_runs_once_for_each() {
 fn the_file_stays_while_the_agent_is_gone_and_is_updated_afterwards() {
     let folder = Folder::new(LIST);
     let first = agent(&folder.http);
-    offer(&folder.http, "w1", "");
+    definition(&folder.http, "w1", "");
     let template = folder.start(&[]);
     template.says("ran sh");
     drop(first);
@@ -134,7 +134,7 @@ fn the_file_stays_while_the_agent_is_gone_and_is_updated_afterwards() {
     template.says("the files stay as they are");
     assert_eq!(folder.text("out"), "w1 ;\n");
     let _second = agent(&folder.http);
-    offer(&folder.http, "w2", "");
+    definition(&folder.http, "w2", "");
     template.says("ran sh");
     while folder.text("out") != "w2 ;\n" {
         template.says("ran sh");
@@ -189,7 +189,7 @@ fn once_renders_the_file_once_and_dry_writes_nothing() {
     let (code, _, stderr) = folder.run(&["--once", "--within", "1ms"]);
     assert_eq!(code, Some(5), "{stderr}");
     let _agent = agent(&folder.http);
-    offer(&folder.http, "w1", "");
+    definition(&folder.http, "w1", "");
     let (code, stdout, _) = folder.run(&["--dry"]);
     assert_eq!((code, stdout.as_str()), (Some(0), "w1 ;\n"));
     assert!(!folder.path("out").exists());
@@ -222,7 +222,7 @@ fn assert_has(text: &str, parts: &[&str]) {
 #[test]
 fn the_shipped_templates_can_be_rendered() {
     let (_agent, http) = Process::agent("a", &[]);
-    offer(&http, "w1", ",weight=5");
+    definition(&http, "w1", ",weight=5");
     ask(&http, &["register", "name=an odd; name,addr=localhost:5432"]);
     let nginx = ["upstream web {\n    server 127.0.0.1:80 weight=5;\n}", "upstream an_odd__name_", " 127.0.0.1:5432 "];
     assert_has(&shipped(&http, "nginx.conf.j2"), &nginx);
@@ -278,13 +278,13 @@ fn a_file_that_fails_its_check_does_not_replace_the_old_one_until_a_change_mends
     let no_bad = check("sh -c '! grep bad $0' {}");
     let template = folder.start(&["--check", &no_bad]);
     template.says("ran sh");
-    offer(&folder.http, "bad", "");
+    definition(&folder.http, "bad", "");
     assert_has(&template.says("fails its check"), &["exit status: 1: bad ;", "stays as it is"]);
     assert_eq!(folder.run(&["--once", "--check", &no_bad]).0, Some(1));
     let (code, _, stderr) = folder.run(&["--once", "--check", &check("tail -f {}"), "--command-timeout", "50ms"]);
     assert!(code == Some(1) && stderr.contains("took more than 50ms"), "{stderr}");
     assert_eq!(folder.text("out"), ";\n");
-    offer(&folder.http, "good", "");
+    definition(&folder.http, "good", "");
     ask(&folder.http, &["deregister", "bad"]);
     template.says("ran sh");
     assert_eq!(folder.text("runs"), ";\ngood ;\n");

@@ -53,10 +53,10 @@ impl TheoryComparison {
 
 impl fmt::Display for TheoryComparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let verdict = if self.holds() { "ok  " } else { "MISS" };
+        let mark = if self.holds() { "ok  " } else { "MISS" };
         write!(
             f,
-            "{verdict} {:<62} expected {:>11.6}  measured {:>11.6}  off by at most {:.6} ({})",
+            "{mark} {:<62} expected {:>11.6}  measured {:>11.6}  off by at most {:.6} ({})",
             self.what, self.expected, self.measured, self.tolerance, self.tolerance_reason
         )
     }

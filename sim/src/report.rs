@@ -208,8 +208,8 @@ impl fmt::Display for Summary {
             writeln!(f, "MISSED {figure}: {value:.2} at {percent:.0} %, at most {at_most}; above in seeds {named:?}")?;
         }
         let failed = self.failures().count();
-        let verdict = if self.is_pass() { "pass" } else { "FAIL" };
-        write!(f, "{verdict} {name}: {} of {} seeds held", self.outcomes.len() - failed, self.outcomes.len())
+        let mark = if self.is_pass() { "pass" } else { "FAIL" };
+        write!(f, "{mark} {name}: {} of {} seeds held", self.outcomes.len() - failed, self.outcomes.len())
     }
 }
 

@@ -51,8 +51,14 @@ impl fmt::Debug for DnsHandler {
 impl DnsHandler {
     /// Creates a handler that answers from the view of the member `own`. `began` is the start time in seconds since the
     /// Unix epoch; the serial numbers of SOA records count from it.
-    pub fn new(plan: DnsServerConfig, reader: ViewReader, own: NodeId, began: u32, counts: DnsCountersHandle) -> Self {
-        Self::of(Arc::new(DnsZone::new(plan, reader, Box::new(move || own), began, counts)))
+    pub fn new(
+        config: DnsServerConfig,
+        reader: ViewReader,
+        own: NodeId,
+        began: u32,
+        counts: DnsCountersHandle,
+    ) -> Self {
+        Self::of(Arc::new(DnsZone::new(config, reader, Box::new(move || own), began, counts)))
     }
 
     pub(super) fn of(zone: Arc<DnsZone>) -> Self {
@@ -88,7 +94,7 @@ impl DnsHandler {
             }
         };
         figures.count_kind(question.kind());
-        let payload = zone.plan.udp_bytes_max;
+        let payload = zone.config.udp_bytes_max;
         if is_over {
             if !zone.limiter.as_ref().is_some_and(NetworkRateLimiter::answers_truncated) {
                 figures.limited.increment();

@@ -68,7 +68,7 @@ pub(super) struct QueryContext<'a> {
 impl QueryContext<'_> {
     /// Looks up a name that belongs to the domain.
     pub(super) fn find(&self, asked: QueriedName<'_>, random: &mut RandomNumbers) -> LookupResult {
-        let knows_nothing = self.zone.plan.fallback.is_active();
+        let knows_nothing = self.zone.config.fallback.is_active();
         let found = match asked {
             QueriedName::Apex => self.apex(),
             QueriedName::Server => self.server(),
@@ -119,7 +119,7 @@ impl QueryContext<'_> {
             LookupResult::Undetermined => return DnsResponse::new(ResponseCode::ServFail),
             LookupResult::OtherDomain => return DnsResponse::new(ResponseCode::Refused),
             LookupResult::NoSuchName => reply.code = ResponseCode::NXDomain,
-            LookupResult::Empty if self.zone.plan.empty == EmptyServiceResponse::NxDomain => {
+            LookupResult::Empty if self.zone.config.empty == EmptyServiceResponse::NxDomain => {
                 reply.code = ResponseCode::NXDomain;
             }
             LookupResult::Empty | LookupResult::NoData => {}
@@ -181,14 +181,14 @@ impl QueryContext<'_> {
     }
 
     fn node_ttl(&self) -> u32 {
-        u32::try_from(self.zone.plan.node_ttl.as_secs()).unwrap_or(u32::MAX).min(i32::MAX as u32)
+        u32::try_from(self.zone.config.node_ttl.as_secs()).unwrap_or(u32::MAX).min(i32::MAX as u32)
     }
 
     fn node(&self, lower: &str) -> LookupResult {
         let people = self.zone.members();
         let present: Vec<_> = people.named(lower).filter(|member| member.state.is_present()).collect();
         if !present.is_empty() {
-            if self.question.kind() == RecordType::TXT && self.zone.plan.has_txt_records {
+            if self.question.kind() == RecordType::TXT && self.zone.config.has_txt_records {
                 let texts = present.iter().map(|member| self.record(self.node_ttl(), member_text(member)));
                 return LookupResult::Records(texts.collect(), Vec::new());
             }
@@ -244,7 +244,7 @@ impl QueryContext<'_> {
     ) -> LookupResult {
         let kind = self.question.kind();
         let is_told = matches!(kind, RecordType::A | RecordType::AAAA | RecordType::SRV)
-            || (kind == RecordType::TXT && self.zone.plan.has_txt_records);
+            || (kind == RecordType::TXT && self.zone.config.has_txt_records);
         if kind == RecordType::ANY {
             return self.minimal_answer();
         }
@@ -254,7 +254,7 @@ impl QueryContext<'_> {
         let instances = AnswerInstances::select(self, services, tag, namespace);
         let is_frozen = self.zone.pulse.as_ref().is_some_and(|pulse| pulse.standstill().is_some());
         let is_stale = is_frozen || instances.are_stale();
-        let ttl = if is_stale || self.zone.plan.fallback.is_active() { 0 } else { self.zone.plan.ttls.of(lower) };
+        let ttl = if is_stale || self.zone.config.fallback.is_active() { 0 } else { self.zone.config.ttls.of(lower) };
         let found = match kind {
             RecordType::SRV => instances.srv_records(ttl, random),
             RecordType::TXT => instances.text_records(ttl, random),

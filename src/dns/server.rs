@@ -118,19 +118,19 @@ impl DnsServer {
     ///
     /// # Errors
     /// See [`DnsError`].
-    pub fn open(registry: &Registry, plan: DnsServerConfig) -> Result<Self, DnsError> {
-        let failed = |error| DnsError::Bind { addr: plan.bind, error };
+    pub fn open(registry: &Registry, config: DnsServerConfig) -> Result<Self, DnsError> {
+        let failed = |error| DnsError::Bind { addr: config.bind, error };
         let loops = std::thread::available_parallelism().map_or(1, std::num::NonZero::get).min(UDP_THREADS_MAX);
-        let DnsSockets { tcp, udp, addr } = DnsSockets::open(plan.bind, loops).map_err(failed)?;
+        let DnsSockets { tcp, udp, addr } = DnsSockets::open(config.bind, loops).map_err(failed)?;
         let counts = DnsCountersHandle::default();
         let closing = watch::Sender::new(false);
         let (closed_by_all, closed) = watch::channel(());
         // The server subscribes to events before it reads the view, so that it misses no later change.
         let events = registry.events();
-        let mut zone = DnsZone::new(plan, registry.reader(), registry.id_reader(), unix_seconds(), counts.clone());
+        let mut zone = DnsZone::new(config, registry.reader(), registry.id_reader(), unix_seconds(), counts.clone());
         zone.pulse = Some(registry.pulse().clone());
         let zone = Arc::new(zone);
-        let measured = zone.plan.orders_by_distance.then(|| registry.downgrade());
+        let measured = zone.config.orders_by_distance.then(|| registry.downgrade());
         let panics = registry.panics();
         let mut extra = Some((tcp, events, measured));
         for socket in udp {
@@ -603,10 +603,10 @@ mod tests {
     use super::*;
 
     fn zone() -> Arc<DnsZone> {
-        let plan = DnsServerConfig::new("127.0.0.1:0".parse().expect("an address"));
+        let config = DnsServerConfig::new("127.0.0.1:0".parse().expect("an address"));
         let reader = tidings_core::view::View::new().reader();
         Arc::new(DnsZone::new(
-            plan,
+            config,
             reader,
             Box::new(|| tidings_core::membership::NodeId(1)),
             1,

@@ -42,7 +42,7 @@ impl<'a> AnswerInstances<'a> {
             region: &query.region,
             tag,
             namespace,
-            only_passing: zone.plan.only_passing,
+            only_passing: zone.config.only_passing,
             near: zone.zone_ranks(),
         };
         Self { query, selection: zone.selections.select(request) }

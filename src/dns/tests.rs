@@ -22,7 +22,7 @@ const STRANGER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 
 struct Lab {
     view: View,
-    plan: DnsServerConfig,
+    config: DnsServerConfig,
     handler: Option<DnsHandler>,
     counts: DnsCountersHandle,
     from: QuerySource,
@@ -82,18 +82,18 @@ impl Lab {
         view.apply(&Event::MemberUp(member(2, "n2", MemberState::Reachable)));
         view.publish();
         view.set_ready();
-        let plan = DnsServerConfig::new("127.0.0.1:8600".parse().expect("an address"));
+        let config = DnsServerConfig::new("127.0.0.1:8600".parse().expect("an address"));
         let from = QuerySource { ip: LOCAL, is_tcp: false, now: 1 };
-        Self { view, plan, handler: None, counts: DnsCountersHandle::default(), from }
+        Self { view, config, handler: None, counts: DnsCountersHandle::default(), from }
     }
 
     fn offering(instances: impl IntoIterator<Item = (u64, Instance)>) -> Self {
         let mut lab = Self::new();
-        lab.offer(instances);
+        lab.register(instances);
         lab
     }
 
-    fn offer(&mut self, instances: impl IntoIterator<Item = (u64, Instance)>) {
+    fn register(&mut self, instances: impl IntoIterator<Item = (u64, Instance)>) {
         for (owner, instance) in instances {
             self.view.apply(&Event::ServiceUp { owner: NodeId(owner), instance: Arc::new(instance) });
         }
@@ -101,8 +101,8 @@ impl Lab {
     }
 
     fn handler(&mut self) -> &mut DnsHandler {
-        let (plan, reader, counts) = (self.plan.clone(), self.view.reader(), self.counts.clone());
-        self.handler.get_or_insert_with(|| DnsHandler::new(plan, reader, NodeId(1), 1_700_000_000, counts))
+        let (config, reader, counts) = (self.config.clone(), self.view.reader(), self.counts.clone());
+        self.handler.get_or_insert_with(|| DnsHandler::new(config, reader, NodeId(1), 1_700_000_000, counts))
     }
 
     fn bytes(&mut self, asking: &[u8]) -> Option<Vec<u8>> {
@@ -184,7 +184,7 @@ fn a_target_is_no_name_that_leads_elsewhere() {
     for (id, name) in [(3, "same"), (4, "SAME"), (5, "no host.name")] {
         lab.view.apply(&Event::MemberUp(member(id, name, MemberState::Reachable)));
     }
-    lab.offer([(3, at("web", "10.0.0.3:80")), (5, at("web", "10.0.0.5:80"))]);
+    lab.register([(3, at("web", "10.0.0.3:80")), (5, at("web", "10.0.0.5:80"))]);
     let targets = ["1 256 80 0a000003.addr.dc1.tidings.", "1 256 80 0a000005.addr.dc1.tidings."];
     assert_eq!(lab.told("web.service.tidings", SRV), targets);
 }
@@ -192,15 +192,15 @@ fn a_target_is_no_name_that_leads_elsewhere() {
 #[test]
 fn with_near_the_own_zone_comes_first_and_then_the_others_by_distance() {
     let mut lab = Lab::new();
-    lab.plan.orders_by_distance = true;
+    lab.config.orders_by_distance = true;
     for (id, zone) in [(3, "far"), (4, "next"), (5, "unknown")] {
         lab.view.apply(&Event::MemberUp(member_in(zone, id, &format!("n{id}"), MemberState::Reachable)));
     }
-    lab.offer((1..=5).map(|id| (id, at("web", &format!("10.0.0.{id}:80")))));
+    lab.register((1..=5).map(|id| (id, at("web", &format!("10.0.0.{id}:80")))));
     // An instance that names a zone counts as in that zone, not in the zone of its member.
-    lab.offer([(3, at("web", "10.0.0.6:80").with_zone("z1")), (5, at("names", "a.example:80"))]);
-    lab.offer([(1, at("names", "b.example:80"))]);
-    let zone = zone::DnsZone::new(lab.plan.clone(), lab.view.reader(), Box::new(|| NodeId(1)), 1, lab.counts.clone());
+    lab.register([(3, at("web", "10.0.0.6:80").with_zone("z1")), (5, at("names", "a.example:80"))]);
+    lab.register([(1, at("names", "b.example:80"))]);
+    let zone = zone::DnsZone::new(lab.config.clone(), lab.view.reader(), Box::new(|| NodeId(1)), 1, lab.counts.clone());
     zone.rank_zones(&[(3, 80), (4, 20)].map(|(id, ms)| (NodeId(id), std::time::Duration::from_millis(ms))).into());
     lab.handler = Some(DnsHandler::of(Arc::new(zone)));
     let mut first = BTreeSet::new();
@@ -272,7 +272,7 @@ fn names_are_the_same_in_any_case_and_come_back_as_they_were_written() {
     let bytes = lab.bytes(&asking.bytes).expect("it is answered");
     assert_eq!(bytes[12..asking.bytes.len()], asking.bytes[12..], "the question is repeated byte by byte");
     assert_eq!(lab.told("wEbShOp.SERVICE.TiDings", A), ["10.0.0.1", "10.0.0.2"]);
-    lab.offer([(1, at("LATE", "10.0.0.3:80"))]);
+    lab.register([(1, at("LATE", "10.0.0.3:80"))]);
     lab.handler().remember_names();
     assert_eq!(lab.told("late.service.tidings", A), ["10.0.0.3"]);
 }
@@ -323,7 +323,7 @@ fn what_is_not_there_is_not_kept() {
 #[test]
 fn an_empty_service_can_be_no_name_as_it_is_with_consul() {
     let mut lab = Lab::offering([(1, at("web", "10.0.0.1:80").with_status(InstanceStatus::Critical))]);
-    lab.plan.empty = EmptyServiceResponse::NxDomain;
+    lab.config.empty = EmptyServiceResponse::NxDomain;
     assert_eq!(lab.code("web.service.tidings"), NOTHING);
     assert_eq!(lab.code("service.tidings"), EMPTY, "what has names below it is there");
 }
@@ -334,7 +334,7 @@ fn only_what_can_do_its_work_and_can_be_reached_is_told() {
     let mut lab = Lab::new();
     lab.view.apply(&Event::MemberUp(member(3, "n3", MemberState::Unreachable)));
     lab.view.apply(&Event::MemberUp(member(4, "n4", MemberState::Suspect)));
-    lab.offer([
+    lab.register([
         (1, at("web", "10.0.0.1:80")),
         (1, at("web", "10.0.0.1:81").with_status(status("critical"))),
         (1, at("web", "10.0.0.1:82").with_status(status("maintenance:disk"))),
@@ -345,7 +345,7 @@ fn only_what_can_do_its_work_and_can_be_reached_is_told() {
     ]);
     assert_eq!(lab.told("web.service.tidings", A), ["10.0.0.1", "10.0.0.2"]);
     assert_eq!(lab.ask("web.service.tidings", SRV).answers.len(), 2);
-    lab.plan.only_passing = true;
+    lab.config.only_passing = true;
     lab.handler = None;
     assert_eq!(lab.told("web.service.tidings", A), ["10.0.0.1"]);
 }
@@ -388,7 +388,7 @@ fn before_the_member_joined_nobody_is_told_that_there_is_no_such_name() {
 #[test]
 fn while_cut_off_it_answers_with_the_last_it_knew_and_counts_that() {
     let mut lab = Lab::offering([(2, at("web", "10.0.0.2:80"))]);
-    lab.plan.ttls.add("*=30s").expect("a rule");
+    lab.config.ttls.add("*=30s").expect("a rule");
     let ttl = |answer: &Message| answer.answers.iter().map(|record| record.ttl).collect::<Vec<_>>();
     assert_eq!(ttl(&lab.ask("web.service.tidings", A)), [30]);
     lab.view.apply(&Event::CutOff(true));
@@ -402,8 +402,8 @@ fn while_cut_off_it_answers_with_the_last_it_knew_and_counts_that() {
 #[test]
 fn an_answer_may_be_kept_for_as_long_as_the_rules_say() {
     let mut lab = Lab::offering([(1, at("web", "10.0.0.1:80")), (1, at("db", "10.0.0.1:81"))]);
-    lab.plan.ttls.add("w*=7s").expect("a rule");
-    lab.plan.node_ttl = std::time::Duration::from_secs(9);
+    lab.config.ttls.add("w*=7s").expect("a rule");
+    lab.config.node_ttl = std::time::Duration::from_secs(9);
     let mut ttls = |name: &str, kind| {
         let answer = lab.ask(name, kind);
         let all = answer.answers.iter().chain(&answer.additionals);
@@ -424,9 +424,9 @@ fn answers_about_a_large_service_follow_every_change() {
         asked.map(|(name, kind)| lab.told(&format!("{name}.service.tidings"), kind).len())
     };
     assert_eq!([counts(&mut lab), counts(&mut lab)], [[10, 10, 0]; 2]);
-    lab.offer([(1, web(11).with_tag("new"))]);
+    lab.register([(1, web(11).with_tag("new"))]);
     assert_eq!(counts(&mut lab), [11, 11, 1]);
-    lab.offer([(1, web(11).with_status(InstanceStatus::Draining))]);
+    lab.register([(1, web(11).with_status(InstanceStatus::Draining))]);
     assert_eq!(counts(&mut lab), [10, 11, 0]);
     lab.view.apply(&Event::MemberChanged(member(2, "n2", MemberState::Unreachable)));
     lab.view.publish();
@@ -462,7 +462,7 @@ fn what_has_no_room_is_left_out_last_the_answers_and_that_is_said() {
     let (_, answers, additional, is_cut) = sizes(&mut lab, &asking.clone().with_edns(512));
     assert_eq!((answers, additional, is_cut), (24, 24, false), "over TCP there is room");
     lab.from.is_tcp = false;
-    lab.plan.udp_bytes_max = 4_096;
+    lab.config.udp_bytes_max = 4_096;
     lab.handler = None;
     let (len, answers, additional, is_cut) = sizes(&mut lab, &asking.with_edns(8_192));
     assert!((1_232..4_096).contains(&len) && answers == 24 && additional == 24 && !is_cut, "{len}");
@@ -473,8 +473,8 @@ fn what_has_no_room_is_left_out_last_the_answers_and_that_is_said() {
 fn no_answer_is_longer_than_its_client_takes() {
     let instances = (0..256).map(|n| (1, at("web", &format!("10.0.{}.{n}:80", n % 3)).with_meta("k", "v".repeat(50))));
     let mut lab = Lab::offering(instances);
-    lab.plan.has_txt_records = true;
-    lab.plan.udp_bytes_max = 4_096;
+    lab.config.has_txt_records = true;
+    lab.config.udp_bytes_max = 4_096;
     for payload in (0..5_000).step_by(7) {
         for kind in [A, SRV, RecordType::TXT] {
             let asking = Asking::new("web.service.tidings", kind).with_edns(payload);
@@ -525,7 +525,7 @@ fn whatever_is_not_ours_is_refused() {
 #[test]
 fn the_domain_itself_has_an_soa_and_a_name_server_that_has_an_address() {
     let mut lab = Lab::new();
-    lab.plan.bind = "0.0.0.0:53".parse().expect("an address");
+    lab.config.bind = "0.0.0.0:53".parse().expect("an address");
     let before = lab.told("tidings", RecordType::SOA);
     assert!(before[0].starts_with("ns.tidings. hostmaster.tidings. 17"), "{before:?}");
     let answer = lab.ask("tidings", RecordType::NS);
@@ -535,7 +535,7 @@ fn the_domain_itself_has_an_soa_and_a_name_server_that_has_an_address() {
     );
     assert_eq!(lab.told("ns.tidings", A), ["10.0.0.1"]);
     assert_eq!(lab.code("tidings"), EMPTY);
-    lab.offer([(1, at("web", "10.0.0.1:80"))]);
+    lab.register([(1, at("web", "10.0.0.1:80"))]);
     assert!(lab.told("tidings", RecordType::SOA) > before, "the serial number grows with every change");
 }
 
@@ -577,7 +577,7 @@ fn an_instance_at_a_name_is_that_name() {
     assert_eq!(data(&answer.answers), ["1 256 5432 db.example.com."]);
     assert!(answer.additionals.is_empty());
     assert_eq!(lab.told("any.service.tidings", A), ["10.0.0.2"], "its member's address");
-    lab.offer([(2, at("db", "10.0.0.2:5432"))]);
+    lab.register([(2, at("db", "10.0.0.2:5432"))]);
     assert_eq!(lab.told("db.service.tidings", A), ["10.0.0.2"], "an alias has no addresses beside it");
 }
 
@@ -597,7 +597,7 @@ fn metadata_is_told_only_where_it_shall_be() {
     let mut lab = Lab::offering([(1, web)]);
     let txt = RecordType::TXT;
     assert!(lab.told("web.service.tidings", txt).is_empty() && lab.told("n1.node.tidings", txt).is_empty());
-    lab.plan.has_txt_records = true;
+    lab.config.has_txt_records = true;
     lab.handler = None;
     let texts = |answer: &Message| {
         let RData::TXT(text) = &answer.answers[0].data else { panic!("{answer:?}") };
@@ -661,7 +661,7 @@ fn what_is_no_question_is_told_so_in_a_header_or_not_at_all() {
 #[test]
 fn one_network_off_this_machine_gets_so_many_answers_a_second_and_then_short_ones() {
     let mut lab = Lab::offering([(1, at("web", "10.0.0.1:80"))]);
-    lab.plan.rate = 10;
+    lab.config.rate = 10;
     lab.from = QuerySource { ip: STRANGER, is_tcp: false, now: 5_000_000_000 };
     let asking = Asking::new("web.service.tidings", SRV).with_edns(4_096);
     let mut kinds = BTreeMap::new();
@@ -690,7 +690,7 @@ fn one_network_off_this_machine_gets_so_many_answers_a_second_and_then_short_one
 #[test]
 fn a_hundred_thousand_random_packets_do_no_harm_and_none_is_answered_with_more() {
     let mut lab = Lab::offering((1..=20).map(|n| (1, at("web", &format!("10.0.9.{n}:80")))));
-    lab.plan.rate = 0;
+    lab.config.rate = 0;
     lab.from.ip = STRANGER;
     let seed = [7; 32];
     println!("seed {seed:?}");

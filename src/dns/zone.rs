@@ -197,7 +197,7 @@ impl AddressTables {
 
 /// Everything from which DNS responses are made.
 pub(super) struct DnsZone {
-    pub(super) plan: DnsServerConfig,
+    pub(super) config: DnsServerConfig,
     pub(super) texts: Vec<Arc<str>>,
     pub(super) domains: Vec<DnsDomain>,
     pub(super) reader: ViewReader,
@@ -227,7 +227,7 @@ impl fmt::Debug for DnsZone {
 
 impl DnsZone {
     pub(super) fn new(
-        plan: DnsServerConfig,
+        config: DnsServerConfig,
         reader: ViewReader,
         own: IdReader,
         began: u32,
@@ -235,8 +235,8 @@ impl DnsZone {
     ) -> Self {
         // The reader sees the instances of all scopes, because each queried name says which scope it is about.
         let reader = reader.scoped(LookupScope::all());
-        let mut texts = vec![Arc::clone(&plan.domain)];
-        for text in &plan.alternatives {
+        let mut texts = vec![Arc::clone(&config.domain)];
+        for text in &config.alternatives {
             if !texts.contains(text) {
                 texts.push(Arc::clone(text));
             }
@@ -244,10 +244,10 @@ impl DnsZone {
         // The longest domain comes first: if one domain is within another, a name belongs to the inner one.
         texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
         let zone = Self {
-            domains: texts.iter().map(|text| DnsDomain::new(text, &plan.datacenter)).collect(),
+            domains: texts.iter().map(|text| DnsDomain::new(text, &config.datacenter)).collect(),
             texts,
             counts,
-            limiter: NetworkRateLimiter::new(plan.rate),
+            limiter: NetworkRateLimiter::new(config.rate),
             began,
             pulse: None,
             selections: SelectionCache::default(),
@@ -258,7 +258,7 @@ impl DnsZone {
             people: ArcSwap::from_pointee(MembersByName::new(reader.members())),
             survey: ArcSwap::default(),
             addresses: ServiceSummaries::new(&reader),
-            plan,
+            config,
             reader,
         };
         zone.counts.0.heard.set(zone.heard.load().len() as u64);
@@ -298,13 +298,13 @@ impl DnsZone {
 
     /// The ranks of zones by distance; `None` if distance does not matter.
     pub(super) fn zone_ranks(&self) -> Option<Arc<ZoneRanks>> {
-        self.plan.orders_by_distance.then(|| self.near.load_full())
+        self.config.orders_by_distance.then(|| self.near.load_full())
     }
 
     /// All services with a name, which is given in lower case. There are several if names differ only in case. `None`
     /// if the name was never seen.
     pub(super) fn services(&self, lower: &str) -> Option<Vec<Arc<Service>>> {
-        if let Some(services) = self.plan.fallback.services_named(&self.reader, lower) {
+        if let Some(services) = self.config.fallback.services_named(&self.reader, lower) {
             return Some(services);
         }
         match self.heard.load().service(lower) {
@@ -325,7 +325,7 @@ impl DnsZone {
 
     /// The datacenter that a queried name is about, and its region; `None` if its instances are not known yet.
     pub(super) fn region_of<'t>(&'t self, text: &'t str) -> (&'t str, Option<LookupRegion>) {
-        let own = &*self.plan.datacenter;
+        let own = &*self.config.datacenter;
         let label = datacenter_label(text, &self.texts).unwrap_or(own);
         match region_named(&self.reader, own, label) {
             Ok(region) => (label, Some(region)),
@@ -366,7 +366,7 @@ impl DnsZone {
 
     /// The address of this name server: the one on which it listens or, if it listens on all, that of its member.
     pub(super) fn own_ip(&self) -> Option<IpAddr> {
-        let bind = self.plan.bind.ip().to_canonical();
+        let bind = self.config.bind.ip().to_canonical();
         if !bind.is_unspecified() {
             return Some(bind);
         }

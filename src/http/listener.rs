@@ -139,16 +139,17 @@ impl ConnectionHandler {
         };
         // Responses are small and clients wait for them, so they are sent without delay.
         let _ = stream.set_nodelay(true);
-        let (mut door, open) = (self.clone(), Arc::clone(open));
-        door.origin.connection = number;
-        door.origin.is_loopback = stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
+        let (mut handler, open) = (self.clone(), Arc::clone(open));
+        handler.origin.connection = number;
+        handler.origin.is_loopback = stream.peer_addr().is_ok_and(|peer| peer.ip().to_canonical().is_loopback());
         tokio::spawn(async move {
-            let panics = door.transport.panics.clone();
-            let stream = MinimumSpeedStream::new(stream, Arc::clone(&door.transport.counters), Arc::clone(&connection));
+            let panics = handler.transport.panics.clone();
+            let stream =
+                MinimumSpeedStream::new(stream, Arc::clone(&handler.transport.counters), Arc::clone(&connection));
             tokio::select! {
                 biased;
                 () = connection.evicted() => {}
-                _ = panics.contained("serves an HTTP connection", door.handshake(stream, Arc::clone(&connection))) => {}
+                _ = panics.contained("serves an HTTP connection", handler.handshake(stream, Arc::clone(&connection))) => {}
             }
             drop((connection, open));
         });
@@ -312,13 +313,13 @@ mod tests {
     const ANSWER_BYTES: usize = 1024 * 1024;
 
     /// A server whose only response is larger than all buffers between server and client.
-    fn door() -> (ConnectionHandler, watch::Sender<bool>) {
-        door_to(axum::routing::get(|| async { "x".repeat(ANSWER_BYTES) }))
+    fn handler() -> (ConnectionHandler, watch::Sender<bool>) {
+        handler_with(axum::routing::get(|| async { "x".repeat(ANSWER_BYTES) }))
     }
 
-    fn door_to(answer: axum::routing::MethodRouter) -> (ConnectionHandler, watch::Sender<bool>) {
+    fn handler_with(answer: axum::routing::MethodRouter) -> (ConnectionHandler, watch::Sender<bool>) {
         let closing = watch::Sender::new(false);
-        let door = ConnectionHandler {
+        let handler = ConnectionHandler {
             connections: ClientConnections::new(1),
             protocol: PortProtocol::Http(Router::new().route("/", answer)),
             certificate: None,
@@ -329,14 +330,14 @@ mod tests {
             },
             origin: ClientOrigin::default(),
         };
-        (door, closing)
+        (handler, closing)
     }
 
     /// Serves the client at the other end of `server`.
-    async fn serve(door: ConnectionHandler, server: tokio::io::DuplexStream) -> tokio::task::JoinHandle<()> {
-        let connection = Arc::new(door.connections.admit().await.expect("the first one"));
-        let stream = MinimumSpeedStream::new(server, Arc::clone(&door.transport.counters), Arc::clone(&connection));
-        tokio::spawn(door.serve(Box::new(stream), connection))
+    async fn serve(handler: ConnectionHandler, server: tokio::io::DuplexStream) -> tokio::task::JoinHandle<()> {
+        let connection = Arc::new(handler.connections.admit().await.expect("the first one"));
+        let stream = MinimumSpeedStream::new(server, Arc::clone(&handler.transport.counters), Arc::clone(&connection));
+        tokio::spawn(handler.serve(Box::new(stream), connection))
     }
 
     fn counted(traffic: &HttpCounters) -> (u64, u64) {
@@ -344,27 +345,27 @@ mod tests {
     }
 
     /// A client that has sent a request, and the task that serves it.
-    async fn asked(door: ConnectionHandler) -> (tokio::io::DuplexStream, tokio::task::JoinHandle<()>) {
+    async fn asked(handler: ConnectionHandler) -> (tokio::io::DuplexStream, tokio::task::JoinHandle<()>) {
         use tokio::io::AsyncWriteExt as _;
         let (mut client, server) = tokio::io::duplex(4_096);
-        let serving = serve(door, server).await;
+        let serving = serve(handler, server).await;
         client.write_all(b"GET / HTTP/1.1\r\nhost: h\r\n\r\n").await.unwrap();
         (client, serving)
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_client_that_sends_nothing_is_disconnected() {
-        let (door, _closing) = door();
+        let (handler, _closing) = handler();
         let (_client, server) = tokio::io::duplex(4_096);
-        timeout(HEAD_WAIT_MAX * 2, serve(door, server).await).await.expect("it is disconnected").unwrap();
+        timeout(HEAD_WAIT_MAX * 2, serve(handler, server).await).await.expect("it is disconnected").unwrap();
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_client_that_reads_nothing_is_disconnected() {
-        let (door, _closing) = door();
-        let traffic = Arc::clone(&door.transport.counters);
+        let (handler, _closing) = handler();
+        let traffic = Arc::clone(&handler.transport.counters);
         let began = tokio::time::Instant::now();
-        let (_client, serving) = asked(door).await;
+        let (_client, serving) = asked(handler).await;
         timeout(WRITE_WAIT_MAX * 4, serving).await.expect("it is let go").unwrap();
         assert!(began.elapsed() < WRITE_WAIT_MAX * 2, "{:?}", began.elapsed());
         assert_eq!(counted(&traffic), (1, 1));
@@ -373,10 +374,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_reads_too_little_is_disconnected() {
         use tokio::io::AsyncReadExt as _;
-        let (door, _closing) = door();
-        let traffic = Arc::clone(&door.transport.counters);
+        let (handler, _closing) = handler();
+        let traffic = Arc::clone(&handler.transport.counters);
         let began = tokio::time::Instant::now();
-        let (mut client, serving) = asked(door).await;
+        let (mut client, serving) = asked(handler).await;
         // Each read lets the server write a little, but too slowly ever to finish.
         while client.read_exact(&mut [0; 1_024]).await.is_ok() {
             tokio::time::advance(WRITE_WAIT_MAX / 6).await;
@@ -389,9 +390,9 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_is_slow_and_keeps_on_reading_gets_its_whole_answer() {
         use tokio::io::AsyncReadExt as _;
-        let (door, _closing) = door();
-        let traffic = Arc::clone(&door.transport.counters);
-        let (mut client, serving) = asked(door).await;
+        let (handler, _closing) = handler();
+        let traffic = Arc::clone(&handler.transport.counters);
+        let (mut client, serving) = asked(handler).await;
         let mut part = vec![0; WRITE_BYTES_MIN as usize * 2 / 3];
         let (mut read, began) = (0, tokio::time::Instant::now());
         while read + part.len() < ANSWER_BYTES {
@@ -413,8 +414,8 @@ mod tests {
             let never = timeout(crate::http::query::WAIT_MAX, std::future::pending::<()>());
             never.await.is_err().to_string()
         });
-        let (door, _closing) = door_to(answer);
-        let (mut client, _serving) = asked(door).await;
+        let (handler, _closing) = handler_with(answer);
+        let (mut client, _serving) = asked(handler).await;
         let mut line = [0; 15];
         client.read_exact(&mut line).await.expect("an answer in the end");
         assert_eq!(&line, b"HTTP/1.1 200 OK");
@@ -424,9 +425,9 @@ mod tests {
     async fn a_head_over_the_limit_is_refused_before_it_is_whole() {
         use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
         for (bytes, status) in [(HEAD_BYTES_MAX / 2, "200"), (HEAD_BYTES_MAX + 1, "431")] {
-            let (door, _closing) = door();
+            let (handler, _closing) = handler();
             let (mut client, server) = tokio::io::duplex(256 * 1024);
-            let serving = serve(door, server).await;
+            let serving = serve(handler, server).await;
             let head = format!("GET / HTTP/1.1\r\nhost: h\r\nx: {}", "x".repeat(bytes));
             client.write_all(head.as_bytes()).await.unwrap();
             if status == "200" {
@@ -442,14 +443,14 @@ mod tests {
 
     #[test]
     fn only_a_protected_or_explicitly_insecure_server_accepts_other_machines() {
-        let plan = |addr: &str| HttpServerConfig::new(addr.parse().expect("an address"), "c");
+        let config = |addr: &str| HttpServerConfig::new(addr.parse().expect("an address"), "c");
         for local in ["127.0.0.1:0", "[::1]:0", "[::ffff:127.0.0.1]:0"] {
-            assert!(plan(local).check().is_ok(), "{local}");
+            assert!(config(local).check().is_ok(), "{local}");
         }
         for open in ["0.0.0.0:0", "[::]:0", "192.0.2.1:80"] {
-            assert!(matches!(plan(open).check(), Err(HttpError::NotLoopback { .. })), "{open}");
+            assert!(matches!(config(open).check(), Err(HttpError::NotLoopback { .. })), "{open}");
         }
-        let insecure = HttpServerConfig { is_insecure: true, ..plan("0.0.0.0:0") };
+        let insecure = HttpServerConfig { is_insecure: true, ..config("0.0.0.0:0") };
         assert!(insecure.check().is_ok());
     }
 }

@@ -17,21 +17,25 @@ use tidings_core::wire::{WireError, encode_instance};
 /// The name of the first service that it would refuse, and the reason.
 pub fn check_definitions(all: &[ServiceDefinition], member: &str) -> Result<(), (Arc<str>, LocalServiceError)> {
     let mut state = LocalServicesState::default();
-    for offer in all {
-        let completed = complete(offer.clone(), member);
-        let registered = completed.and_then(|offer| state.register(offer, ExistingInstance::Refuse, Time::ZERO, 0));
-        registered.map_err(|error| (Arc::clone(&offer.instance.service), error))?;
+    for definition in all {
+        let completed = complete(definition.clone(), member);
+        let registered =
+            completed.and_then(|definition| state.register(definition, ExistingInstance::Refuse, Time::ZERO, 0));
+        registered.map_err(|error| (Arc::clone(&definition.instance.service), error))?;
     }
     Ok(())
 }
 
 /// Gives the instance its default id and the metadata of its external node, and checks it.
-pub(super) fn complete(mut offer: ServiceDefinition, member: &str) -> Result<ServiceDefinition, LocalServiceError> {
-    external_node::check_no_reserved_keys(&offer.instance)?;
-    if let Some(external) = &offer.external {
-        offer.instance = external.write_metadata(offer.instance);
+pub(super) fn complete(
+    mut definition: ServiceDefinition,
+    member: &str,
+) -> Result<ServiceDefinition, LocalServiceError> {
+    external_node::check_no_reserved_keys(&definition.instance)?;
+    if let Some(external) = &definition.external {
+        definition.instance = external.write_metadata(definition.instance);
     }
-    let instance = &mut offer.instance;
+    let instance = &mut definition.instance;
     if instance.id.is_member() {
         instance.id = Instance::default_id(&instance.service, member, instance.address.port);
     }
@@ -40,5 +44,5 @@ pub(super) fn complete(mut offer: ServiceDefinition, member: &str) -> Result<Ser
     if let Err(WireError::TooLarge { bytes, limit, .. }) = encode_instance(instance) {
         return Err(LocalServiceError::Refused(InputError::RecordTooLarge { bytes, limit }));
     }
-    Ok(offer)
+    Ok(definition)
 }

@@ -272,13 +272,13 @@ impl LocalServicesInner {
     /// Registers all of these instances or none, and saves once.
     pub(super) async fn register_all(
         &self,
-        offers: Vec<ServiceDefinition>,
+        definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
-        let offers = self.completed(offers)?;
-        let ids: Vec<Key> = offers.iter().map(|offer| offer.instance.id.clone()).collect();
-        let registered = match self.register_if_new(&offers).await {
-            Ok(false) => self.register_in_turn(offers, &ids, existing).await,
+        let definitions = self.completed(definitions)?;
+        let ids: Vec<Key> = definitions.iter().map(|definition| definition.instance.id.clone()).collect();
+        let registered = match self.register_if_new(&definitions).await {
+            Ok(false) => self.register_in_turn(definitions, &ids, existing).await,
             result => result.map(drop),
         };
         // After a refusal too, because the save of another request may have written what was undone since.
@@ -290,19 +290,20 @@ impl LocalServicesInner {
 
     /// Registers a single instance whose id is new, and returns whether it was one. Many of these can wait for the
     /// member together: undoing one takes nothing back that another may have taken, such as the id of a check.
-    async fn register_if_new(&self, offers: &[ServiceDefinition]) -> Result<bool, BatchError> {
-        let [offer] = offers else { return Ok(false) };
-        let id = &offer.instance.id;
+    async fn register_if_new(&self, definitions: &[ServiceDefinition]) -> Result<bool, BatchError> {
+        let [definition] = definitions else { return Ok(false) };
+        let id = &definition.instance.id;
         if self.state().registered(id).is_some() {
             return Ok(false);
         }
         let guards = self.registrations.read().await;
-        let offers = self.with_successions(offers.to_vec())?;
+        let definitions = self.with_successions(definitions.to_vec())?;
         let now = self.clock.now();
-        let replaced = match self.change(|state| state.register_all(offers, ExistingInstance::Refuse, now, unix_ms())) {
-            Err(BatchError { error: LocalServiceError::IdInUse { .. }, .. }) => return Ok(false),
-            replaced => replaced?,
-        };
+        let replaced =
+            match self.change(|state| state.register_all(definitions, ExistingInstance::Refuse, now, unix_ms())) {
+                Err(BatchError { error: LocalServiceError::IdInUse { .. }, .. }) => return Ok(false),
+                replaced => replaced?,
+            };
         let instance = self.state().effective_instance(id).expect("a withdrawal waits for the lock");
         if let Err(error) = self.publish_new(&guards, instance).await {
             self.change(|state| state.undo_all(replaced));
@@ -314,14 +315,14 @@ impl LocalServicesInner {
     /// Registers all of these instances or none, while no other change is made.
     async fn register_in_turn(
         &self,
-        offers: Vec<ServiceDefinition>,
+        definitions: Vec<ServiceDefinition>,
         ids: &[Key],
         existing: ExistingInstance,
     ) -> Result<(), BatchError> {
         let now = self.clock.now();
         let mut guards = self.registrations.write().await;
-        let offers = self.with_successions(offers)?;
-        let replaced = self.change(|state| state.register_all(offers, existing, now, unix_ms()))?;
+        let definitions = self.with_successions(definitions)?;
+        let replaced = self.change(|state| state.register_all(definitions, existing, now, unix_ms()))?;
         for (index, id) in ids.iter().enumerate() {
             if let Err(error) = self.publish(&mut guards, id).await {
                 self.change(|state| state.undo_all(replaced));
@@ -336,26 +337,27 @@ impl LocalServicesInner {
     /// Ranks each instance that can move among its earlier copies.
     fn with_successions(
         &self,
-        offers: Vec<ServiceDefinition>,
+        definitions: Vec<ServiceDefinition>,
     ) -> Result<Vec<(ServiceDefinition, Option<Succession>)>, BatchError> {
-        let rank = |(index, offer): (usize, ServiceDefinition)| {
-            let can_move = can_move(&offer.instance, offer.checks.iter());
-            let succession = can_move.then(|| self.succession(&offer.instance, unix_ms())).transpose();
-            Ok((offer, succession.map_err(|error| BatchError::at(index, error))?))
+        let rank = |(index, definition): (usize, ServiceDefinition)| {
+            let can_move = can_move(&definition.instance, definition.checks.iter());
+            let succession = can_move.then(|| self.succession(&definition.instance, unix_ms())).transpose();
+            Ok((definition, succession.map_err(|error| BatchError::at(index, error))?))
         };
-        offers.into_iter().enumerate().map(rank).collect()
+        definitions.into_iter().enumerate().map(rank).collect()
     }
 
     /// Completes and checks each definition. No two may have the same id.
-    fn completed(&self, offers: Vec<ServiceDefinition>) -> Result<Vec<ServiceDefinition>, BatchError> {
+    fn completed(&self, definitions: Vec<ServiceDefinition>) -> Result<Vec<ServiceDefinition>, BatchError> {
         let mut ids = BTreeSet::new();
         let mut all = Vec::new();
-        for (index, offer) in offers.into_iter().enumerate() {
-            let offer = complete(offer, self.registry.name()).map_err(|error| BatchError::at(index, error))?;
-            if !ids.insert(offer.instance.id.clone()) {
-                return Err(BatchError::at(index, LocalServiceError::IdRepeated { id: offer.instance.id }));
+        for (index, definition) in definitions.into_iter().enumerate() {
+            let definition =
+                complete(definition, self.registry.name()).map_err(|error| BatchError::at(index, error))?;
+            if !ids.insert(definition.instance.id.clone()) {
+                return Err(BatchError::at(index, LocalServiceError::IdRepeated { id: definition.instance.id }));
             }
-            all.push(offer);
+            all.push(definition);
         }
         Ok(all)
     }

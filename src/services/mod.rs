@@ -140,27 +140,28 @@ impl LocalServices {
     /// See [`LocalServiceError`]. Only after [`LocalServiceError::NotSaved`] is the instance registered nevertheless.
     pub async fn register(
         &self,
-        offer: ServiceDefinition,
+        definition: ServiceDefinition,
         existing: ExistingInstance,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
-        let registered = self.register_all(vec![offer], existing).await;
+        let registered = self.register_all(vec![definition], existing).await;
         registered.map(|mut one| one.remove(0)).map_err(|refused| refused.error)
     }
 
     /// Like [`register`](Self::register) for each of these instances, but registers all or none, and saves once.
     pub(crate) async fn register_all(
         &self,
-        offers: Vec<ServiceDefinition>,
+        definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
-        let services: Vec<_> = offers.iter().map(|offer| Arc::clone(&offer.instance.service)).collect();
-        if offers.iter().any(|offer| offer.origin == Origin::Client) && self.shared.saver.is_none() {
+        let services: Vec<_> = definitions.iter().map(|definition| Arc::clone(&definition.instance.service)).collect();
+        if definitions.iter().any(|definition| definition.origin == Origin::Client) && self.shared.saver.is_none() {
             self.shared.loss_warning.call_once(|| {
                 tracing::warn!(target: SERVICES_LOG, "services that are registered over HTTP or by command are lost at a \
                     restart: this agent has no data directory; give it one with --data-dir");
             });
         }
-        let result = self.run_to_completion(|shared| async move { Ok(shared.register_all(offers, existing).await) });
+        let result =
+            self.run_to_completion(|shared| async move { Ok(shared.register_all(definitions, existing).await) });
         let result = result.await.unwrap_or_else(|stopped| Err(stopped.into()));
         let is_offered = matches!(result, Ok(_) | Err(BatchError { error: LocalServiceError::NotSaved(_), .. }));
         services.iter().for_each(|service| self.registry().service_counters().note_registration(service, is_offered));

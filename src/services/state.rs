@@ -145,12 +145,12 @@ impl LocalServicesState {
     /// Registers an instance with its checks. Returns the state that it replaced, for [`undo`](Self::undo).
     pub(super) fn register(
         &mut self,
-        offer: ServiceDefinition,
+        definition: ServiceDefinition,
         existing: ExistingInstance,
         now: Time,
         unix_ms: u64,
     ) -> Result<ReplacedInstance, LocalServiceError> {
-        let id = offer.instance.id.clone();
+        let id = definition.instance.id.clone();
         let before = self.table.instances().get(&id).cloned();
         match &before {
             Some(_) if existing == ExistingInstance::Refuse => {
@@ -159,7 +159,7 @@ impl LocalServicesState {
             Some(_) => {}
             None => self.limit("instances", self.table.instances().len() + 1, LOCAL_INSTANCES_MAX)?,
         }
-        let defined = self.define(&id, offer.checks, offer.origin)?;
+        let defined = self.define(&id, definition.checks, definition.origin)?;
         let mut checks = match (&before, existing) {
             (Some(before), ExistingInstance::KeepChecks) => before.checks.clone(),
             (Some(before), ExistingInstance::KeepClientChecks) => {
@@ -169,18 +169,18 @@ impl LocalServicesState {
             _ => BTreeMap::new(),
         };
         // The last registration of such an instance says whether it has a lease.
-        if has_cluster_wide_id(&offer.instance) {
+        if has_cluster_wide_id(&definition.instance) {
             checks.retain(|_, state| !state.check.is_lease);
         }
         for check in defined {
             let replaced = before.as_ref().and_then(|before| before.checks.get(&check.id)).cloned();
-            let check = self.new_check_state(check, offer.origin, replaced, now, unix_ms);
+            let check = self.new_check_state(check, definition.origin, replaced, now, unix_ms);
             checks.insert(Arc::clone(&check.check.id), check);
         }
         let had = before.as_ref().map_or(0, |before| before.checks.len());
         self.limit("checks of an instance", checks.len(), CHECKS_MAX)?;
         self.limit("checks", self.table.owners().len() - had + checks.len(), LOCAL_CHECKS_MAX)?;
-        let mut stated = offer.instance;
+        let mut stated = definition.instance;
         stated.registered_at = before.as_ref().map_or(0, |before| before.stated.registered_at);
         let set_weight = self.set_weights.remove(&id);
         if let Some(set) = set_weight.filter(|set| set.instead_of == stated.weight) {
@@ -195,9 +195,9 @@ impl LocalServicesState {
         }
         let entry = RegisteredInstance {
             stated,
-            origin: offer.origin,
-            external: offer.external,
-            warning_weight: offer.warning_weight,
+            origin: definition.origin,
+            external: definition.external,
+            warning_weight: definition.warning_weight,
             checks,
             serial: self.next_serial(),
             is_draining: false,
@@ -224,15 +224,15 @@ impl LocalServicesState {
     /// Registers all of these instances or none. Returns what they replaced, for [`undo_all`](Self::undo_all).
     pub(super) fn register_all(
         &mut self,
-        offers: Vec<(ServiceDefinition, Option<Succession>)>,
+        definitions: Vec<(ServiceDefinition, Option<Succession>)>,
         existing: ExistingInstance,
         now: Time,
         unix_ms: u64,
     ) -> Result<Vec<(Key, ReplacedInstance)>, BatchError> {
         let mut replaced = Vec::new();
-        for (index, (offer, succession)) in offers.into_iter().enumerate() {
-            let id = offer.instance.id.clone();
-            match self.register(offer, existing, now, unix_ms) {
+        for (index, (definition, succession)) in definitions.into_iter().enumerate() {
+            let id = definition.instance.id.clone();
+            match self.register(definition, existing, now, unix_ms) {
                 Ok(before) => {
                     if let Some(succession) = succession {
                         self.succeed(&id, succession);
@@ -746,14 +746,14 @@ mod tests {
     const LOCALHOST: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
     const NOW: Time = Time::from_nanos(1);
 
-    fn offer(id: &str, checks: usize) -> ServiceDefinition {
+    fn definition(id: &str, checks: usize) -> ServiceDefinition {
         let instance = Instance::new("web", std::net::SocketAddr::from(([127, 0, 0, 1], 80))).expect("it is right");
-        let offer = ServiceDefinition::new(instance.with_id(id), Origin::Client);
-        (0..checks).fold(offer, |offer, _| offer.with_check(Check::ttl(Duration::from_secs(1))))
+        let definition = ServiceDefinition::new(instance.with_id(id), Origin::Client);
+        (0..checks).fold(definition, |definition, _| definition.with_check(Check::ttl(Duration::from_secs(1))))
     }
 
     fn put(state: &mut LocalServicesState, id: &str, checks: usize) -> Result<(), LocalServiceError> {
-        state.register(offer(id, checks), ExistingInstance::KeepChecks, NOW, 1).map(drop)
+        state.register(definition(id, checks), ExistingInstance::KeepChecks, NOW, 1).map(drop)
     }
 
     fn serial_of(state: &LocalServicesState, id: &str) -> u64 {
@@ -799,12 +799,12 @@ mod tests {
         assert_eq!((level(&state, "service:w"), level(&state, "more")), (Level::Passing, Level::Warning));
         assert_eq!(serial_of(&state, "service:w"), serial, "what is the same goes on");
 
-        let mut other = offer("w", 0).with_check(Check::ttl(Duration::from_secs(9)));
+        let mut other = definition("w", 0).with_check(Check::ttl(Duration::from_secs(9)));
         other.origin = Origin::Program;
         state.register(other, ExistingInstance::KeepClientChecks, NOW, 3).expect("it is replaced");
         assert_eq!(level(&state, "service:w"), Level::Passing, "of the same kind");
         assert!(serial_of(&state, "service:w") != serial && state.check("more", NOW).is_none());
-        state.register(offer("w", 0), ExistingInstance::Replace, NOW, 4).expect("it is replaced");
+        state.register(definition("w", 0), ExistingInstance::Replace, NOW, 4).expect("it is replaced");
         assert!(state.checks(NOW).is_empty());
     }
 
@@ -815,13 +815,13 @@ mod tests {
         let kept = vec![SavedInstance { id: id.clone(), checks: vec![further], ..SavedInstance::member() }];
         let mut state = LocalServicesState::default();
         state.restore(StateFileContent { entries: kept.clone(), lost: 0 }, NOW);
-        let mut offer = offer("w", 1);
-        offer.origin = Origin::Program;
-        let before = state.register(offer.clone(), ExistingInstance::Refuse, NOW, 1).expect("there is room");
+        let mut definition = definition("w", 1);
+        definition.origin = Origin::Program;
+        let before = state.register(definition.clone(), ExistingInstance::Refuse, NOW, 1).expect("there is room");
         assert_eq!(level(&state, "further"), Level::Passing);
         state.undo(&id, before);
         assert!(state.checks(NOW).is_empty() && state.to_saved(LOCALHOST) == kept);
-        state.register(offer, ExistingInstance::Refuse, NOW, 1).expect("there is room");
+        state.register(definition, ExistingInstance::Refuse, NOW, 1).expect("there is room");
         assert_eq!(level(&state, "further"), Level::Passing, "the next one has it");
     }
 
@@ -857,7 +857,7 @@ mod tests {
         put(&mut state, "w", 1).expect("there is room");
         state.apply_result("service:w", None, CheckOutcome::passing(""), NOW, 1);
         let later = NOW + Duration::from_millis(700);
-        state.register(offer("w", 1), ExistingInstance::Replace, later, 2).expect("it is replaced");
+        state.register(definition("w", 1), ExistingInstance::Replace, later, 2).expect("it is replaced");
         assert!(!state.take_due(NOW + Duration::from_millis(1_500), 3).has_changed);
         assert!(state.take_due(later + Duration::from_secs(1), 4).has_changed, "then it was silent for the whole time");
     }
@@ -865,9 +865,9 @@ mod tests {
     #[test]
     fn a_weight_set_by_hand_outlives_a_restart_until_the_configuration_says_another() {
         let of_program = |weight| {
-            let mut offer = offer("w", 0);
-            (offer.origin, offer.instance.weight) = (Origin::Program, weight);
-            offer
+            let mut definition = definition("w", 0);
+            (definition.origin, definition.instance.weight) = (Origin::Program, weight);
+            definition
         };
         let id = Key::from("w");
         let mut before = LocalServicesState::default();
@@ -899,7 +899,7 @@ mod tests {
     fn a_kind_of_check_that_is_not_run_here_warns_and_says_so() {
         let mut state = LocalServicesState::default();
         let check = Check::new(CheckKind::Unsupported { what: "docker".into() });
-        state.register(offer("w", 0).with_check(check), ExistingInstance::Refuse, NOW, 1).expect("there is room");
+        state.register(definition("w", 0).with_check(check), ExistingInstance::Refuse, NOW, 1).expect("there is room");
         let check = state.check("service:w", NOW).expect("it is there");
         assert!(check.level == Level::Warning && check.output.contains("docker"), "{check:?}");
         assert!(matches!(
@@ -911,9 +911,9 @@ mod tests {
     #[test]
     fn the_warning_weight_applies_only_while_the_status_is_warning() {
         let mut state = LocalServicesState::default();
-        let mut offer = offer("w", 1);
-        offer.warning_weight = Some(0);
-        state.register(offer, ExistingInstance::Refuse, NOW, 1).expect("there is room");
+        let mut definition = definition("w", 1);
+        definition.warning_weight = Some(0);
+        state.register(definition, ExistingInstance::Refuse, NOW, 1).expect("there is room");
         let mut weight = |outcome: CheckOutcome| {
             state.apply_result("service:w", None, outcome, NOW, 1);
             let wanted = state.effective_instance(&Key::from("w")).expect("it is offered");
@@ -928,7 +928,7 @@ mod tests {
     fn a_result_of_a_run_for_an_earlier_definition_is_ignored() {
         let mut state = LocalServicesState::default();
         state
-            .register(offer("w", 0).with_check(Check::tcp("h:1")), ExistingInstance::Refuse, NOW, 1)
+            .register(definition("w", 0).with_check(Check::tcp("h:1")), ExistingInstance::Refuse, NOW, 1)
             .expect("there is room");
         let serial = serial_of(&state, "service:w");
         assert!(!state.apply_result("service:w", Some(serial + 1), CheckOutcome::passing(""), NOW, 1).has_changed);

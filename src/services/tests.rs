@@ -9,7 +9,7 @@ use super::*;
 use crate::checks::Level;
 use crate::fixture::members::{PATIENCE, member, soon, until, web};
 
-fn offer(instance: Instance) -> ServiceDefinition {
+fn definition(instance: Instance) -> ServiceDefinition {
     ServiceDefinition::new(instance, Origin::Client)
 }
 
@@ -22,165 +22,166 @@ async fn pair() -> (LocalServices, Registry) {
 
 #[tokio::test]
 async fn what_is_offered_is_seen_by_others_until_it_is_deregistered() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
-    let local = soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    let local = soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
     assert_eq!((local.instance.id.as_str(), &local.instance.status), ("web@a:80", &InstanceStatus::Passing));
     assert!(local.instance.registered_at > 0);
     until(&mut seen, |web| web.healthy().len() == 1).await;
-    let again = soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap_err();
+    let again = soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap_err();
     assert!(matches!(again, LocalServiceError::IdInUse { .. }));
-    let replaced = soon(offers.register(offer(web(80).with_tag("v2")), ExistingInstance::Replace)).await.unwrap();
+    let replaced =
+        soon(services.register(definition(web(80).with_tag("v2")), ExistingInstance::Replace)).await.unwrap();
     assert_eq!(replaced.instance.registered_at, local.instance.registered_at);
     until(&mut seen, |web| web.all().iter().any(|one| one.instance.tags.contains("v2"))).await;
-    soon(offers.deregister(&Key::from("web@a:80"))).await.unwrap();
+    soon(services.deregister(&Key::from("web@a:80"))).await.unwrap();
     until(&mut seen, |web| web.all().is_empty()).await;
-    let gone = soon(offers.deregister(&Key::from("web@a:80"))).await.unwrap_err();
+    let gone = soon(services.deregister(&Key::from("web@a:80"))).await.unwrap_err();
     assert!(matches!(gone, LocalServiceError::UnknownInstance { .. }));
-    assert!(offers.instances().is_empty());
+    assert!(services.instances().is_empty());
 }
 
 #[tokio::test]
 async fn a_ttl_check_marks_its_instance_as_it_is_reported() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
-    let with_check = offer(web(80)).with_check(Check::ttl(PATIENCE));
-    let local = soon(offers.register(with_check, ExistingInstance::Refuse)).await.unwrap();
+    let with_check = definition(web(80)).with_check(Check::ttl(PATIENCE));
+    let local = soon(services.register(with_check, ExistingInstance::Refuse)).await.unwrap();
     assert_eq!((&local.instance.status, &*local.checks[0].check.id), (&InstanceStatus::Critical, "service:web@a:80"));
     until(&mut seen, |web| web.all().len() == 1 && web.healthy().is_empty()).await;
-    let mut changes = offers.changes();
-    soon(offers.report("service:web@a:80", CheckOutcome::passing("well"))).await.unwrap();
+    let mut changes = services.changes();
+    soon(services.report("service:web@a:80", CheckOutcome::passing("well"))).await.unwrap();
     assert!(changes.has_changed().unwrap());
     until(&mut seen, |web| web.healthy().len() == 1).await;
     changes.mark_unchanged();
-    soon(offers.report("service:web@a:80", CheckOutcome::passing("still well"))).await.unwrap();
+    soon(services.report("service:web@a:80", CheckOutcome::passing("still well"))).await.unwrap();
     assert!(!changes.has_changed().unwrap(), "only the output is another");
-    assert_eq!(&*offers.check("service:web@a:80").unwrap().output, "still well");
-    soon(offers.report("service:web@a:80", CheckOutcome::critical("ill"))).await.unwrap();
+    assert_eq!(&*services.check("service:web@a:80").unwrap().output, "still well");
+    soon(services.report("service:web@a:80", CheckOutcome::critical("ill"))).await.unwrap();
     until(&mut seen, |web| web.healthy().is_empty()).await;
-    let unknown = soon(offers.report("service:other", CheckOutcome::passing(""))).await.unwrap_err();
+    let unknown = soon(services.report("service:other", CheckOutcome::passing(""))).await.unwrap_err();
     assert!(matches!(unknown, LocalServiceError::UnknownCheck { .. }));
 }
 
 #[tokio::test]
 async fn a_ttl_check_without_a_report_in_time_is_critical() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
     let check = Check::ttl(Duration::from_millis(300)).with_initial(Level::Passing);
-    soon(offers.register(offer(web(80)).with_check(check), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(80)).with_check(check), ExistingInstance::Refuse)).await.unwrap();
     until(&mut seen, |web| web.healthy().len() == 1).await;
     until(&mut seen, |web| web.healthy().is_empty() && web.all().len() == 1).await;
-    let check = &offers.checks()[0];
+    let check = &services.checks()[0];
     assert!(check.output.contains("300ms") && check.checked_ms.is_none());
-    assert_eq!(offers.stats().ttl_expired, 1);
-    soon(offers.report(&check.check.id, CheckOutcome::passing(""))).await.unwrap();
+    assert_eq!(services.stats().ttl_expired, 1);
+    soon(services.report(&check.check.id, CheckOutcome::passing(""))).await.unwrap();
     until(&mut seen, |web| web.healthy().len() == 1).await;
 }
 
 #[tokio::test]
 async fn maintenance_counts_more_than_checks_and_ends_by_itself() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
     let id = Key::from("web@a:80");
-    soon(offers.set_maintenance(&id, Some(Maintenance::new("disk swap")))).await.unwrap();
+    soon(services.set_maintenance(&id, Some(Maintenance::new("disk swap")))).await.unwrap();
     until(&mut seen, |web| {
         web.all().first().is_some_and(|one| one.instance.status == InstanceStatus::Maintenance(Arc::from("disk swap")))
     })
     .await;
-    soon(offers.set_maintenance(&id, None)).await.unwrap();
+    soon(services.set_maintenance(&id, None)).await.unwrap();
     until(&mut seen, |web| web.healthy().len() == 1).await;
     let for_a_while = Maintenance::new("").ends_after(Duration::from_millis(200));
-    soon(offers.set_member_maintenance(Some(for_a_while))).await.unwrap();
+    soon(services.set_member_maintenance(Some(for_a_while))).await.unwrap();
     until(&mut seen, |web| web.healthy().is_empty()).await;
     until(&mut seen, |web| web.healthy().len() == 1).await;
-    assert_eq!(offers.member_maintenance(), None);
-    let endless = soon(offers.set_maintenance(&id, Some(Maintenance::new("x".repeat(300))))).await.unwrap_err();
+    assert_eq!(services.member_maintenance(), None);
+    let endless = soon(services.set_maintenance(&id, Some(Maintenance::new("x".repeat(300))))).await.unwrap_err();
     assert!(matches!(endless, LocalServiceError::Invalid(_)));
 }
 
 #[tokio::test]
 async fn one_instance_drains_and_the_others_stay() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
     for port in [80, 81] {
-        soon(offers.register(offer(web(port)), ExistingInstance::Refuse)).await.unwrap();
+        soon(services.register(definition(web(port)), ExistingInstance::Refuse)).await.unwrap();
     }
     until(&mut seen, |web| web.healthy().len() == 2).await;
-    let drained = soon(offers.drain(&Key::from("web@a:80"), PATIENCE)).await.unwrap();
+    let drained = soon(services.drain(&Key::from("web@a:80"), PATIENCE)).await.unwrap();
     assert_eq!((drained.members, drained.confirmed), (2, 2));
     until(&mut seen, |web| web.all().len() == 1 && web.healthy().len() == 1).await;
 }
 
 #[tokio::test]
 async fn a_drain_keeps_an_instance_that_is_registered_again_meanwhile() {
-    let (offers, _b) = pair().await;
+    let (services, _b) = pair().await;
     let id = Key::from("web@a:80");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
-    let mut changes = offers.changes();
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    let mut changes = services.changes();
     let draining = tokio::spawn({
-        let (offers, id) = (offers.clone(), id.clone());
-        async move { offers.drain(&id, PATIENCE).await }
+        let (services, id) = (services.clone(), id.clone());
+        async move { services.drain(&id, PATIENCE).await }
     });
-    while offers.instance(&id).unwrap().instance.status != InstanceStatus::Draining {
+    while services.instance(&id).unwrap().instance.status != InstanceStatus::Draining {
         soon(changes.changed()).await.unwrap();
     }
-    soon(offers.register(offer(web(80).with_tag("v2")), ExistingInstance::Replace)).await.unwrap();
+    soon(services.register(definition(web(80).with_tag("v2")), ExistingInstance::Replace)).await.unwrap();
     soon(draining).await.unwrap().unwrap();
-    let there = offers.instance(&id).expect("whoever registered it anew wants it");
+    let there = services.instance(&id).expect("whoever registered it anew wants it");
     assert!(there.instance.status == InstanceStatus::Passing && there.instance.tags.contains("v2"), "{there:?}");
 }
 
 #[tokio::test]
 async fn a_drain_that_could_not_be_published_changes_nothing() {
-    let (offers, _b) = pair().await;
+    let (services, _b) = pair().await;
     let id = Key::from("web@a:80");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
-    soon(offers.registry().leave()).await.unwrap();
-    let refused = soon(offers.drain(&id, PATIENCE)).await.unwrap_err();
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.registry().leave()).await.unwrap();
+    let refused = soon(services.drain(&id, PATIENCE)).await.unwrap_err();
     assert!(refused.is_shutdown(), "{refused}");
-    assert_eq!(offers.instance(&id).unwrap().instance.status, InstanceStatus::Passing);
-    let unknown = soon(offers.drain(&Key::from("api@a:80"), PATIENCE)).await.unwrap_err();
+    assert_eq!(services.instance(&id).unwrap().instance.status, InstanceStatus::Passing);
+    let unknown = soon(services.drain(&Key::from("api@a:80"), PATIENCE)).await.unwrap_err();
     assert!(matches!(unknown, LocalServiceError::UnknownInstance { .. }), "{unknown}");
 }
 
 #[tokio::test]
 async fn an_origin_can_withdraw_only_its_own_instances() {
-    let (offers, _b) = pair().await;
+    let (services, _b) = pair().await;
     let id = Key::from("web@a:80");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
-    let other = soon(offers.deregister_from(&id, Origin::Program)).await.unwrap_err();
-    assert!(matches!(other, LocalServiceError::UnknownInstance { .. }) && offers.instance(&id).is_some());
-    soon(offers.deregister_from(&id, Origin::Client)).await.unwrap();
-    assert!(offers.instances().is_empty());
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    let other = soon(services.deregister_from(&id, Origin::Program)).await.unwrap_err();
+    assert!(matches!(other, LocalServiceError::UnknownInstance { .. }) && services.instance(&id).is_some());
+    soon(services.deregister_from(&id, Origin::Client)).await.unwrap();
+    assert!(services.instances().is_empty());
 }
 
 #[tokio::test]
 async fn checks_outlive_the_runtime_on_which_they_were_asked_for() {
-    let (offers, _b) = pair().await;
-    let asking = offers.clone();
+    let (services, _b) = pair().await;
+    let asking = services.clone();
     // The instance is registered on a runtime that then ends, as the runtime of the HTTP server does.
     let thread = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let check = Check::function(|| async { CheckOutcome::passing("well") }).every(Duration::from_secs(1));
-        let offer = ServiceDefinition::new(web(80), Origin::Program).with_check(check);
-        runtime.block_on(asking.register(offer, ExistingInstance::Refuse)).unwrap();
+        let definition = ServiceDefinition::new(web(80), Origin::Program).with_check(check);
+        runtime.block_on(asking.register(definition, ExistingInstance::Refuse)).unwrap();
     });
-    let mut changes = offers.changes();
+    let mut changes = services.changes();
     soon(changes.changed()).await.unwrap();
     soon(tokio::task::spawn_blocking(move || thread.join())).await.unwrap().unwrap();
-    let level = || offers.check("service:web@a:80").unwrap().level;
+    let level = || services.check("service:web@a:80").unwrap().level;
     while level() != Level::Passing {
         soon(changes.changed()).await.expect("its runs go on");
     }
 }
 
 /// Registers an instance whose record is so large that no maintenance reason fits into it.
-async fn full(offers: &LocalServices) -> Key {
+async fn full(services: &LocalServices) -> Key {
     let mut bytes = tidings_core::records::limits::RECORD_BYTES_MAX;
     loop {
         let instance = web(80).with_meta("padding", "x".repeat(bytes));
-        match soon(offers.register(offer(instance), ExistingInstance::Refuse)).await {
+        match soon(services.register(definition(instance), ExistingInstance::Refuse)).await {
             Ok(local) => return local.instance.id.clone(),
             Err(LocalServiceError::Refused(InputError::RecordTooLarge { .. })) => bytes -= 32,
             Err(error) => panic!("{error}"),
@@ -190,96 +191,96 @@ async fn full(offers: &LocalServices) -> Key {
 
 #[tokio::test]
 async fn a_maintenance_reason_that_makes_the_record_too_large_is_refused() {
-    let (offers, _b) = pair().await;
-    let id = full(&offers).await;
-    soon(offers.register(offer(web(81)), ExistingInstance::Refuse)).await.unwrap();
+    let (services, _b) = pair().await;
+    let id = full(&services).await;
+    soon(services.register(definition(web(81)), ExistingInstance::Refuse)).await.unwrap();
     let long = || Some(Maintenance::new("x".repeat(tidings_core::records::limits::REASON_BYTES_MAX)));
     for refused in [
-        soon(offers.set_maintenance(&id, long())).await.unwrap_err(),
-        soon(offers.set_member_maintenance(long())).await.unwrap_err(),
+        soon(services.set_maintenance(&id, long())).await.unwrap_err(),
+        soon(services.set_member_maintenance(long())).await.unwrap_err(),
     ] {
         assert!(matches!(refused, LocalServiceError::Refused(InputError::RecordTooLarge { .. })), "{refused}");
-        let there = offers.instances();
+        let there = services.instances();
         assert!(there.iter().all(|one| one.instance.status == InstanceStatus::Passing && one.maintenance.is_none()));
-        assert_eq!((offers.member_maintenance(), offers.stats().publish_retries), (None, 0));
+        assert_eq!((services.member_maintenance(), services.stats().publish_retries), (None, 0));
     }
-    let web = offers.registry().lookup("web").expect("it is offered");
+    let web = services.registry().lookup("web").expect("it is offered");
     assert_eq!(web.healthy().len(), 2, "those that took it are in again");
 }
 
 #[tokio::test]
 async fn maintenance_of_a_withdrawn_instance_leaves_nothing_behind() {
-    let (offers, _b) = pair().await;
+    let (services, _b) = pair().await;
     let id = Key::from("web@a:80");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
-    let turn = offers.shared.registrations.write().await;
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    let turn = services.shared.registrations.write().await;
     // Both operations already wait for the lock when it is released, and get it in this order.
     let mut both = std::pin::pin!(async {
-        tokio::join!(offers.deregister(&id), offers.set_maintenance(&id, Some(Maintenance::new("late"))))
+        tokio::join!(services.deregister(&id), services.set_maintenance(&id, Some(Maintenance::new("late"))))
     });
     assert!(tokio::time::timeout(Duration::from_millis(1), both.as_mut()).await.is_err());
     drop(turn);
     let (withdrawn, maintained) = soon(both).await;
     withdrawn.unwrap();
     assert!(matches!(maintained, Err(LocalServiceError::UnknownInstance { .. })));
-    assert!(offers.shared.state().to_saved(std::net::Ipv4Addr::LOCALHOST.into()).is_empty());
+    assert!(services.shared.state().to_saved(std::net::Ipv4Addr::LOCALHOST.into()).is_empty());
 }
 
 #[tokio::test]
 async fn a_hanging_disk_delays_no_check() {
     let dir = tempfile::tempdir().expect("a temporary directory");
     let a = member("a", &[]).await;
-    let offers = soon(LocalServices::start(a, Some(dir.path().to_owned()))).await.unwrap();
+    let services = soon(LocalServices::start(a, Some(dir.path().to_owned()))).await.unwrap();
     let ttl = |span| Check::ttl(Duration::from_millis(span)).with_initial(Level::Passing);
     // The 600 ms are long enough to register the instance before, even on a busy machine.
     let mut gone = ttl(600);
     gone.deregister_critical_after = Some(Duration::from_millis(600));
-    soon(offers.register(offer(web(80)).with_check(gone), ExistingInstance::Refuse)).await.unwrap();
-    soon(offers.register(offer(web(81)).with_check(ttl(600)), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(80)).with_check(gone), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(81)).with_check(ttl(600)), ExistingInstance::Refuse)).await.unwrap();
     // The test holds the lock of the saver, as a write that never ends would.
-    let disk = offers.shared.saver.as_ref().expect("it has a directory").saved.lock().await;
-    let mut changes = offers.changes();
-    let level = || offers.check("service:web@a:81").map(|check| check.level);
-    while level() != Some(Level::Critical) || offers.instances().len() > 1 {
+    let disk = services.shared.saver.as_ref().expect("it has a directory").saved.lock().await;
+    let mut changes = services.changes();
+    let level = || services.check("service:web@a:81").map(|check| check.level);
+    while level() != Some(Level::Critical) || services.instances().len() > 1 {
         soon(changes.changed()).await.unwrap();
     }
-    assert_eq!((offers.stats().deregistered_critical, offers.stats().ttl_expired), (1, 2));
+    assert_eq!((services.stats().deregistered_critical, services.stats().ttl_expired), (1, 2));
     drop(disk);
 }
 
 #[tokio::test]
 async fn reserved_metadata_of_external_nodes_is_refused() {
-    let (offers, _b) = pair().await;
-    let posing = offer(web(80).with_meta(EXTERNAL_NODE, "rds"));
-    let refused = soon(offers.register(posing, ExistingInstance::Refuse)).await.unwrap_err();
+    let (services, _b) = pair().await;
+    let posing = definition(web(80).with_meta(EXTERNAL_NODE, "rds"));
+    let refused = soon(services.register(posing, ExistingInstance::Refuse)).await.unwrap_err();
     assert!(refused.to_string().contains(EXTERNAL_NODE), "{refused}");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
     let id = Key::from("web@a:80");
     let change = |one: &mut Instance| *one = one.clone().with_meta(EXTERNAL_ID, "x");
-    let refused = soon(offers.update(&id, change)).await.unwrap_err();
+    let refused = soon(services.update(&id, change)).await.unwrap_err();
     assert!(matches!(refused, LocalServiceError::Reserved { key: EXTERNAL_ID }));
-    assert!(offers.instance(&id).unwrap().instance.meta.is_empty());
+    assert!(services.instance(&id).unwrap().instance.meta.is_empty());
 }
 
 #[tokio::test]
 async fn an_external_instance_says_where_it_runs() {
-    let (offers, b) = pair().await;
+    let (services, b) = pair().await;
     let mut seen = b.watch("web");
     let external = ExternalNode { node: "rds".into(), address: "10.0.0.9".into(), id: "web-1".into() };
     let local =
-        soon(offers.register(offer(web(80)).on_node(external.clone()), ExistingInstance::Refuse)).await.unwrap();
+        soon(services.register(definition(web(80)).on_node(external.clone()), ExistingInstance::Refuse)).await.unwrap();
     assert_eq!(local.instance.id, external.key());
     until(&mut seen, |web| web.all().first().and_then(|one| ExternalNode::of(&one.instance)).is_some()).await;
 }
 
 #[tokio::test]
 async fn dropping_the_last_handle_withdraws_everything() {
-    let (offers, b) = pair().await;
-    let registry = offers.registry().clone();
+    let (services, b) = pair().await;
+    let registry = services.registry().clone();
     let mut seen = b.watch("web");
-    soon(offers.register(offer(web(80)), ExistingInstance::Refuse)).await.unwrap();
+    soon(services.register(definition(web(80)), ExistingInstance::Refuse)).await.unwrap();
     until(&mut seen, |web| web.healthy().len() == 1).await;
-    drop(offers);
+    drop(services);
     until(&mut seen, |web| web.all().is_empty()).await;
     drop(registry);
 }

@@ -64,7 +64,7 @@ impl RunResult {
         self.settings.get(name).map_or("not set", String::as_str)
     }
 
-    fn verdict(&self, name: &str) -> String {
+    fn pass_or_fail(&self, name: &str) -> String {
         let changed = each(&self.changed, |(name, value)| escape(&format!(", {name}={value}")));
         let run = format!("<p><b>{}</b> (seed {}{changed}):", escape(name), self.seed);
         if self.failures.is_empty() {
@@ -98,8 +98,8 @@ impl RunComparison<'_> {
         if self.0.is_empty() {
             return String::new();
         }
-        let verdicts = each(&self.0, |(name, run)| run.verdict(name));
-        let parts = [self.descriptions(), self.cards(), verdicts, self.differences(), self.charts(), self.details()];
+        let results = each(&self.0, |(name, run)| run.pass_or_fail(name));
+        let parts = [self.descriptions(), self.cards(), results, self.differences(), self.charts(), self.details()];
         parts.join("\n")
     }
 

@@ -10,7 +10,7 @@ use super::{RunOptions, RunOutcome, run};
 use crate::scenario::Scenario;
 use crate::sweep;
 
-/// The outcomes of a scenario with one or more seeds. `Display` writes the failures and a verdict.
+/// The outcomes of a scenario with one or more seeds. `Display` writes the failures and whether the scenario passed.
 pub struct RunSummary<'a> {
     /// The name of the scenario, or of its file.
     pub name: &'a str,

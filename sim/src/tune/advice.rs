@@ -20,7 +20,7 @@ const REGION_RTT_MAX: Span = Span::from_millis(20);
 pub struct TuneAdvice {
     /// The version of the file's format.
     format: u32,
-    pub(crate) verdict: Verdict,
+    pub(crate) verdict: SearchResult,
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
     pub(crate) wishes: TuneRequirements,
@@ -37,7 +37,7 @@ pub struct TuneAdvice {
 /// How a search ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Verdict {
+pub(crate) enum SearchResult {
     /// The answer meets all wishes.
     Fits,
     /// No settings meet all wishes. The answer meets two of them.
@@ -78,7 +78,7 @@ impl TuneAdvice {
     pub(super) fn new(
         question: &TuneQuestion,
         answer: ProbeTiming,
-        verdict: Verdict,
+        verdict: SearchResult,
         candidates: Vec<AdviceRow>,
         nearest: Vec<NearestSettings>,
     ) -> Self {
@@ -123,7 +123,7 @@ impl TuneAdvice {
 
     /// Whether the answer meets all wishes.
     pub fn fits(&self) -> bool {
-        self.verdict == Verdict::Fits
+        self.verdict == SearchResult::Fits
     }
 
     /// The user's world with the settings of the answer, as the text of a scenario file.

@@ -10,7 +10,7 @@ use rayon::prelude::*;
 use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::{Conditions, Estimate};
 
-use super::advice::{AdviceRow, NearestSettings, TuneAdvice, Verdict};
+use super::advice::{AdviceRow, NearestSettings, SearchResult, TuneAdvice};
 use super::figures::TimingFigures;
 use super::measure::{TrialEffort, TrialPlan};
 use super::progress::SearchProgress;
@@ -138,16 +138,18 @@ impl<'a> TimingSearch<'a> {
 
     fn advice(&mut self) -> TuneAdvice {
         let (verdict, timing) = match self.answer() {
-            Ok(Some(timing)) if self.tried[&timing].figures.meets(&self.question.wishes) => (Verdict::Fits, timing),
-            Ok(Some(timing)) => (Verdict::Conflict, timing),
-            Ok(None) => (Verdict::NothingFits, self.candidates[0]),
-            Err(SearchCutShort) => (Verdict::CutShort, self.candidates[0]),
+            Ok(Some(timing)) if self.tried[&timing].figures.meets(&self.question.wishes) => {
+                (SearchResult::Fits, timing)
+            }
+            Ok(Some(timing)) => (SearchResult::Conflict, timing),
+            Ok(None) => (SearchResult::NothingFits, self.candidates[0]),
+            Err(SearchCutShort) => (SearchResult::CutShort, self.candidates[0]),
         };
-        let nearest = if verdict == Verdict::Conflict { self.ways_out(timing) } else { Vec::new() };
+        let nearest = if verdict == SearchResult::Conflict { self.ways_out(timing) } else { Vec::new() };
         // The answer stands even if there is no time left to show its neighbours.
         let _ = self.survey(&timing.neighbours(&self.candidates));
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
-        if verdict == Verdict::Conflict && self.tried.values().any(|tried| tried.may_meet(&self.question.wishes)) {
+        if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&self.question.wishes)) {
             return self.advice();
         }
         let row = |(other, tried): (&ProbeTiming, &TriedTiming)| AdviceRow {

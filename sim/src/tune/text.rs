@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::advice::{AdviceRow, NearestSettings, TuneAdvice, Verdict};
+use super::advice::{AdviceRow, NearestSettings, SearchResult, TuneAdvice};
 use super::wishes::{TuneRequirements, Wish};
 use crate::units::Span;
 
@@ -23,11 +23,13 @@ impl TuneAdvice {
         let answer = self.answer_row();
         let timing = answer.timing;
         match self.verdict {
-            Verdict::Fits if answer.is_in_use => format!("Keep {timing}: all wishes are met."),
-            Verdict::Fits => format!("Use {timing}: all wishes are met."),
-            Verdict::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
-            Verdict::NothingFits => format!("No safe settings were found that meet even two wishes. In use: {timing}."),
-            Verdict::CutShort => format!("The search ended before an answer was confirmed. In use: {timing}."),
+            SearchResult::Fits if answer.is_in_use => format!("Keep {timing}: all wishes are met."),
+            SearchResult::Fits => format!("Use {timing}: all wishes are met."),
+            SearchResult::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
+            SearchResult::NothingFits => {
+                format!("No safe settings were found that meet even two wishes. In use: {timing}.")
+            }
+            SearchResult::CutShort => format!("The search ended before an answer was confirmed. In use: {timing}."),
         }
     }
 
@@ -63,10 +65,10 @@ impl TuneAdvice {
     /// Why the answer is not better, and what the user can do.
     pub(crate) fn reasons(&self) -> Vec<String> {
         let mut lines: Vec<String> = self.nearest.iter().filter_map(|nearest| self.conflict(nearest)).collect();
-        if self.verdict == Verdict::NothingFits {
+        if self.verdict == SearchResult::NothingFits {
             lines.extend(Wish::ALL.into_iter().filter_map(|wish| self.unmet(wish)));
         }
-        if self.verdict == Verdict::CutShort {
+        if self.verdict == SearchResult::CutShort {
             lines.push("--time-max and --candidates allow a longer search.".to_owned());
         }
         for row in &self.candidates {

@@ -299,7 +299,7 @@ impl ReportLog {
             return;
         }
         self.reachability_log.log_change(now, observer, (about, subject), true);
-        let verdict = if self.running.get(&subject) != Some(&about) {
+        let accuracy = if self.running.get(&subject) != Some(&about) {
             ReportAccuracy::True
         } else if !is_open {
             ReportAccuracy::Partitioned
@@ -308,8 +308,8 @@ impl ReportLog {
         } else {
             ReportAccuracy::False
         };
-        self.ejections += u64::from(is_first && matches!(verdict, ReportAccuracy::Anomalous | ReportAccuracy::False));
-        match verdict {
+        self.ejections += u64::from(is_first && matches!(accuracy, ReportAccuracy::Anomalous | ReportAccuracy::False));
+        match accuracy {
             ReportAccuracy::True => self.downs.right += 1,
             ReportAccuracy::Partitioned => self.downs.across += 1,
             ReportAccuracy::Anomalous => self.downs.anomalous += 1,
@@ -319,7 +319,7 @@ impl ReportLog {
             }
         }
         if self.notices.len() < NOTICES_MAX {
-            self.notices.push(UnreachableReport { at: now, observer, subject, verdict });
+            self.notices.push(UnreachableReport { at: now, observer, subject, verdict: accuracy });
         }
         self.log_gone(now, observer, about);
     }

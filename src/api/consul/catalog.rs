@@ -173,15 +173,15 @@ pub(super) async fn register(
 ) -> Result<Response, ErrorResponse> {
     let query = query?;
     let body = JsonBody::of(&said)?;
-    let offer = register::catalog(&http, body, query.parameters.value("ns"))?;
+    let definition = register::catalog(&http, body, query.parameters.value("ns"))?;
     warnings.examine_node(body);
     // A check that is registered again keeps its level. But clients of the catalog report a new level by registering
     // the check again, so the level is applied separately.
     let told = |check: &Check| {
         (check.kind == CheckKind::Told && !check.id.is_empty()).then(|| (check.id.clone(), check.initial))
     };
-    let words: Vec<_> = offer.checks.iter().filter_map(told).collect();
-    http.services.register(offer, ExistingInstance::KeepChecks).await?;
+    let words: Vec<_> = definition.checks.iter().filter_map(told).collect();
+    http.services.register(definition, ExistingInstance::KeepChecks).await?;
     for (check, level) in words {
         http.services.report(&check, CheckOutcome::new(level, "")).await?;
     }

@@ -33,13 +33,13 @@ pub(super) struct ConsulShapes {
     pub(super) reader: ViewReader,
     pub(super) spellings: Arc<Spellings>,
     pub(super) summaries: ConsulSummaries,
-    pub(super) offers: LocalServices,
+    pub(super) services: LocalServices,
     pub(super) datacenter: Arc<str>,
 }
 
 impl ConsulShapes {
     pub(super) fn own_id(&self) -> NodeId {
-        self.offers.registry().id()
+        self.services.registry().id()
     }
 
     /// A member in the shape of a Consul node.
@@ -128,11 +128,11 @@ impl ConsulShapes {
         if member.peer.id != self.own_id() {
             return checks;
         }
-        if let Some(maintenance) = self.offers.member_maintenance() {
+        if let Some(maintenance) = self.services.member_maintenance() {
             let check = ConsulCheck::of_node(node, MEMBER_MAINTENANCE, "Node Maintenance Mode", "critical");
             checks.push(ConsulCheck { notes: Cow::Owned(maintenance.reason.to_string()), ..check });
         }
-        for local in self.offers.member_checks() {
+        for local in self.services.member_checks() {
             let check = ConsulCheck::of_node(node, "", "", local.level.as_str());
             checks.push(check.with_local(&local));
         }
@@ -172,7 +172,7 @@ impl ConsulShapes {
             (None, None) => self.member(&offered.member),
         };
         let local =
-            if offered.member.peer.id == self.own_id() { self.offers.instance(&offered.instance.id) } else { None };
+            if offered.member.peer.id == self.own_id() { self.services.instance(&offered.instance.id) } else { None };
         let service = service_of(&offered.instance, external.as_ref(), original);
         let mut checks = match &external {
             _ if offered.instance.origin.is_some() => Vec::new(),

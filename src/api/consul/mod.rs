@@ -71,7 +71,7 @@ impl ConsulApi {
             reader,
             spellings,
             summaries,
-            offers: services.clone(),
+            services: services.clone(),
             datacenter: Arc::clone(&http.datacenter),
         };
         let shapes = Arc::new(shapes);

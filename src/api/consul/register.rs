@@ -28,9 +28,9 @@ pub fn consul_service(body: JsonBody<'_>, node: &str) -> Result<ServiceDefinitio
 /// Converts a registration at the agent. `namespace` comes from the query string, and applies if the body has no
 /// namespace.
 pub(super) fn service(body: JsonBody<'_>, namespace: Option<&str>) -> Result<ServiceDefinition, ErrorResponse> {
-    let mut offer = definition(body, OWN_HOST, namespace, Origin::Client)?;
-    offer.checks = check_definition::of_service(body)?;
-    Ok(offer)
+    let mut definition = definition(body, OWN_HOST, namespace, Origin::Client)?;
+    definition.checks = check_definition::of_service(body)?;
+    Ok(definition)
 }
 
 /// Converts everything except the checks.
@@ -40,10 +40,10 @@ fn definition(
     namespace: Option<&str>,
     origin: Origin,
 ) -> Result<ServiceDefinition, ErrorResponse> {
-    let mut offer = ServiceDefinition::new(instance(body, "name", node, ConsulOriginal::default())?, origin);
-    offer.instance.namespace = self::namespace(&[body], namespace)?;
-    (offer.instance.weight, offer.warning_weight) = weights(body)?;
-    Ok(offer)
+    let mut definition = ServiceDefinition::new(instance(body, "name", node, ConsulOriginal::default())?, origin);
+    definition.instance.namespace = self::namespace(&[body], namespace)?;
+    (definition.instance.weight, definition.warning_weight) = weights(body)?;
+    Ok(definition)
 }
 
 /// The namespace in the first of these bodies that has one, or else `asked`. `None` for Consul's default namespace.
@@ -78,16 +78,17 @@ pub(super) fn catalog(
     };
     let of_node = if is_ours { ConsulOriginal::default() } else { node_original(body) };
     let instance = instance(said, "service", address.unwrap_or(OWN_HOST), of_node)?;
-    let mut offer = ServiceDefinition::new(instance, Origin::Client);
-    offer.instance.namespace = self::namespace(&[said, body], namespace)?;
-    (offer.instance.weight, offer.warning_weight) = weights(said)?;
+    let mut definition = ServiceDefinition::new(instance, Origin::Client);
+    definition.instance.namespace = self::namespace(&[said, body], namespace)?;
+    (definition.instance.weight, definition.warning_weight) = weights(said)?;
     if let Some(address) = address {
-        let id = offer.instance.id.as_str().to_owned();
-        offer.external = Some(ExternalNode { node: Arc::from(node), address: Arc::from(address), id: Arc::from(id) });
+        let id = definition.instance.id.as_str().to_owned();
+        definition.external =
+            Some(ExternalNode { node: Arc::from(node), address: Arc::from(address), id: Arc::from(id) });
     }
     let prefix = if is_ours { String::new() } else { format!("{node}/") };
-    offer.checks = check_definition::of_catalog(body, &prefix)?;
-    Ok(offer)
+    definition.checks = check_definition::of_catalog(body, &prefix)?;
+    Ok(definition)
 }
 
 /// What a registration in the catalog says about its external node. A malformed part only gets a warning.

@@ -220,11 +220,11 @@ mod tests {
     #[tokio::test]
     async fn one_stream_more_than_the_limit_is_refused_and_counted_until_one_ends() {
         let registry = member("a", &[]).await;
-        let offers = LocalServices::start(registry, None).await.expect("nothing is kept");
+        let services = LocalServices::start(registry, None).await.expect("nothing is kept");
         let closing = tokio::sync::watch::Sender::new(false);
-        let plan = HttpServerConfig::new("127.0.0.1:0".parse().expect("an address"), "events-test");
-        let addr = plan.bind;
-        let http = Arc::new(HttpState::new(offers, plan, addr, closing.subscribe()));
+        let config = HttpServerConfig::new("127.0.0.1:0".parse().expect("an address"), "events-test");
+        let addr = config.bind;
+        let http = Arc::new(HttpState::new(services, config, addr, closing.subscribe()));
         let query = QueryString::parse(None).expect("no parameters");
         let one = async || events(State(Arc::clone(&http)), query.clone()).await;
         let mut open = Vec::new();

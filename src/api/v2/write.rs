@@ -157,12 +157,12 @@ fn registration(said: Value, id: Option<&str>) -> Result<ServiceDefinition, Erro
     let warning_weight = request.warning_weight;
     check_range("warning_weight", warning_weight.map(u64::from), 0, WEIGHT_MAX.into())?;
     let instance = instance(request).map_err(|error| ErrorResponse::bad_request(error.to_string()))?;
-    let mut offer = ServiceDefinition::new(instance, Origin::Client);
-    offer.warning_weight = warning_weight;
+    let mut definition = ServiceDefinition::new(instance, Origin::Client);
+    definition.warning_weight = warning_weight;
     for check in checks {
-        offer.checks.push(check.into_check()?);
+        definition.checks.push(check.into_check()?);
     }
-    Ok(offer)
+    Ok(definition)
 }
 
 fn instance(request: RegistrationRequestJson) -> Result<Instance, InstanceError> {
@@ -185,8 +185,8 @@ fn instance(request: RegistrationRequestJson) -> Result<Instance, InstanceError>
     Ok(instance)
 }
 
-async fn register(http: &HttpState, offer: ServiceDefinition) -> Result<Response, ErrorResponse> {
-    let local = http.services.register(offer, ExistingInstance::Replace).await?;
+async fn register(http: &HttpState, definition: ServiceDefinition) -> Result<Response, ErrorResponse> {
+    let local = http.services.register(definition, ExistingInstance::Replace).await?;
     local_instance(http, &local.instance.id)
 }
 
@@ -206,8 +206,8 @@ async fn register_all(http: &HttpState, entries: Vec<Value>) -> Result<Response,
         return Err(ErrorResponse::bad_request(text));
     }
     let parse = |(index, entry)| registration(entry, None).map_err(|error| of_entry(index, error));
-    let offers = entries.into_iter().enumerate().map(parse).collect::<Result<_, _>>()?;
-    let locals = http.services.register_all(offers, ExistingInstance::Replace).await;
+    let definitions = entries.into_iter().enumerate().map(parse).collect::<Result<_, _>>()?;
+    let locals = http.services.register_all(definitions, ExistingInstance::Replace).await;
     let locals = locals.map_err(|refused| match refused.index {
         Some(index) => of_entry(index, refused.error.into()),
         None => refused.error.into(),
@@ -476,7 +476,7 @@ mod tests {
 
     #[test]
     fn a_body_is_read_as_the_contract_says() {
-        let said = |value: Value| registration(value, Some("web-1")).map(|offer| offer.instance);
+        let said = |value: Value| registration(value, Some("web-1")).map(|definition| definition.instance);
         let full = json!({
             "service": "web", "address": {"host": "10.0.0.1", "port": 80.0}, "weight": 3.0, "tags": ["a"],
             "checks": [{"kind": "ttl", "ttl_ms": 1_000.0}],

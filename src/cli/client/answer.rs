@@ -23,8 +23,8 @@ impl<T> Answer<T> {
     pub(super) fn retain<R>(&mut self, key: &str, list: fn(&mut T) -> &mut Vec<R>, is_wanted: impl Fn(&R) -> bool) {
         let rows = list(&mut self.body);
         if let Some(Value::Array(sent)) = self.json.get_mut(key) {
-            let mut verdicts = rows.iter().map(&is_wanted);
-            sent.retain(|_| verdicts.next() == Some(true));
+            let mut wanted = rows.iter().map(&is_wanted);
+            sent.retain(|_| wanted.next() == Some(true));
         }
         rows.retain(is_wanted);
     }

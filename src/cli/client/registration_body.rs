@@ -19,15 +19,15 @@ fn only_in_configuration(what: &str) -> CliFailure {
 ///
 /// # Errors
 /// A check runs a command, which an agent does not accept over HTTP.
-pub(super) fn registration(offer: &ServiceDefinition) -> Result<RegistrationRequestJson, CliFailure> {
-    let instance = offer.instance.clone();
+pub(super) fn registration(definition: &ServiceDefinition) -> Result<RegistrationRequestJson, CliFailure> {
+    let instance = definition.instance.clone();
     Ok(RegistrationRequestJson {
         id: instance.id.as_str().to_owned(),
         address: RequestedAddressJson { host: Some(instance.address.host), port: instance.address.port },
         weight: Some(instance.weight),
-        warning_weight: offer.warning_weight,
+        warning_weight: definition.warning_weight,
         own_status: if_unusual(instance.status, InstanceStatus::Passing).map(|status| status.to_string()),
-        checks: offer.checks.iter().map(check).collect::<Result<_, _>>()?,
+        checks: definition.checks.iter().map(check).collect::<Result<_, _>>()?,
         fields: InstanceFields {
             service: instance.service,
             version: instance.version,
@@ -112,7 +112,7 @@ mod tests {
     use crate::cli::settings::{check, spec};
 
     fn asked(spec: &str) -> Result<Value, CliFailure> {
-        registration(&spec::parse_offer(spec).expect("a spec")).map(|request| json!(request))
+        registration(&spec::parse_service(spec).expect("a spec")).map(|request| json!(request))
     }
 
     #[test]

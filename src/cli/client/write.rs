@@ -80,7 +80,7 @@ impl RegisterArgs {
                 let text = "a service needs a name and an address, as in: tidings register web 127.0.0.1:8080";
                 return Err(CliFailure::new(Exit::Usage, text));
             }
-            None => spec::parse_offer(&self.service),
+            None => spec::parse_service(&self.service),
         };
         parsed.map_err(|error| CliFailure::caused(Exit::Usage, &error))
     }
@@ -223,9 +223,9 @@ pub(in crate::cli) struct ForgetArgs {
 
 pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    let mut offer = args.definition()?;
-    offer.checks.extend(args.check);
-    let wish = json!(registration(&offer)?);
+    let mut definition = args.definition()?;
+    definition.checks.extend(args.check);
+    let wish = json!(registration(&definition)?);
     let answer: Answer<OneRegistrationJson> =
         api.send(Method::POST, "/v2/registrations", Some(&wish), Duration::ZERO).await?;
     let record = &answer.registration.record;
@@ -338,20 +338,20 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
     let Some(id) = &args.instance else {
         return screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await;
     };
-    let offer = InstanceRequest::new(method, id, "/maintenance", body).send(&api, &args.owner).await?;
+    let changed = InstanceRequest::new(method, id, "/maintenance", body).send(&api, &args.owner).await?;
     let line = |record: &Instance| match args.switch {
         MaintenanceSwitch::On => format!("{id} is out of service"),
         MaintenanceSwitch::Off => format!("{id} is {}", record.status.as_str()),
     };
-    show_change(&offer, line, &screen).await
+    show_change(&changed, line, &screen).await
 }
 
 pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let wish = json!(WeightJson { weight: args.weight });
-    let offer =
+    let changed =
         InstanceRequest::new(Method::PUT, &args.instance, "/weight", Some(&wish)).send(&api, &args.owner).await?;
-    show_change(&offer, |_| format!("{} has weight {}", args.instance, args.weight), &screen).await
+    show_change(&changed, |_| format!("{} has weight {}", args.instance, args.weight), &screen).await
 }
 
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {

@@ -392,7 +392,7 @@ mod tests {
         let settings = setting::settings(&Cli::command());
         let file = ConfigFile::parse(Path::new("t.toml"), text, &settings).unwrap_or_else(|e| panic!("{e:?}\n{text}"));
         let specs = file.values.get("service").map(|(specs, _)| specs.as_slice()).unwrap_or_default();
-        specs.iter().map(|spec| spec::parse_offer(spec).expect("it was checked")).collect()
+        specs.iter().map(|spec| spec::parse_service(spec).expect("it was checked")).collect()
     }
 
     #[test]

@@ -25,7 +25,7 @@ pub(crate) const LEAVE_WAIT_MAX: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct Agent {
     pub(crate) registry: Registry,
-    pub(crate) offers: LocalServices,
+    pub(crate) services: LocalServices,
     pub(crate) fallback: Fallback,
     /// The estimate of how soon a crash is detected and how much an idle member sends.
     pub(crate) promise: Estimate,
@@ -45,7 +45,7 @@ impl Agent {
             registry.operator_desk().require_tokens(TokenRule::Always);
         }
         match LocalServices::start(registry.clone(), args.data_dir.clone()).await {
-            Ok(offers) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, offers, promise }),
+            Ok(services) => Ok(Self { fallback: Fallback::start(&registry, fixed), registry, services, promise }),
             Err(error) => {
                 leave_without_drain(&registry).await;
                 Err(CliFailure::caused(Exit::Failed, &error))
@@ -60,16 +60,16 @@ impl Agent {
         let open = || {
             let sources =
                 sources.map_err(|error| CliFailure::new(Exit::Failed, format!("cannot start the sources: {error}")))?;
-            let dns = plans.dns.map(|mut plan| {
-                plan.fallback = self.fallback.clone();
-                dns::open(&self.registry, plan)
+            let dns = plans.dns.map(|mut config| {
+                config.fallback = self.fallback.clone();
+                dns::open(&self.registry, config)
             });
             let dns = dns.transpose()?;
-            let http = plans.http.map(|mut plan| {
-                plan.dns = dns.as_ref().map(DnsServer::counts);
-                plan.fallback = self.fallback.clone();
-                plan.sources = sources.counters();
-                http::open(self.offers.clone(), plan)
+            let http = plans.http.map(|mut config| {
+                config.dns = dns.as_ref().map(DnsServer::counts);
+                config.fallback = self.fallback.clone();
+                config.sources = sources.counters();
+                http::open(self.services.clone(), config)
             });
             Ok(AgentServers { http: http.transpose()?, dns, sources })
         };
@@ -84,9 +84,9 @@ impl Agent {
 
     /// Registers the instances of the `--service` options. If one is refused, the member leaves the cluster.
     pub(crate) async fn register_services(&self, args: &NodeArgs) -> Result<(), CliFailure> {
-        for offer in &args.service {
-            let name = Arc::clone(&offer.instance.service);
-            match self.offers.register(offer.clone(), ExistingInstance::KeepClientChecks).await {
+        for definition in &args.service {
+            let name = Arc::clone(&definition.instance.service);
+            match self.services.register(definition.clone(), ExistingInstance::KeepClientChecks).await {
                 // After `NotSaved` the instance is registered, but could not be saved. The log already contains this
                 // error.
                 Ok(_) | Err(LocalServiceError::NotSaved(_)) => {}

@@ -106,7 +106,7 @@ enum ControlError {
     #[error(transparent)]
     Key(#[from] KeyError),
     #[error(transparent)]
-    Offer(#[from] LocalServiceError),
+    Service(#[from] LocalServiceError),
     #[error(transparent)]
     Tag(#[from] TagError),
     #[error("{0}")]
@@ -205,7 +205,7 @@ fn read_line(input: &mut impl BufRead) -> std::io::Result<Option<Result<String, 
 #[derive(Debug)]
 pub(crate) struct Control<'a> {
     registry: &'a Registry,
-    offers: &'a LocalServices,
+    services: &'a LocalServices,
     dns: Option<&'a DnsCountersHandle>,
     me: &'a OwnMember,
     drain_timeout: Duration,
@@ -214,12 +214,12 @@ pub(crate) struct Control<'a> {
 impl<'a> Control<'a> {
     pub(crate) fn new(
         registry: &'a Registry,
-        offers: &'a LocalServices,
+        services: &'a LocalServices,
         dns: Option<&'a DnsCountersHandle>,
         me: &'a OwnMember,
         drain_timeout: Duration,
     ) -> Self {
-        Self { registry, offers, dns, me, drain_timeout }
+        Self { registry, services, dns, me, drain_timeout }
     }
 
     /// Executes a command and returns the line to answer with. An empty line has no answer.
@@ -244,26 +244,26 @@ impl<'a> Control<'a> {
 
     async fn try_execute(&self, line: &str) -> Result<(String, AfterCommand), ControlError> {
         let answer = match ControlCommand::parse(line)? {
-            ControlCommand::Register(offer, existing) => {
-                let instance = &self.offers.register(*offer, existing).await?.instance;
+            ControlCommand::Register(definition, existing) => {
+                let instance = &self.services.register(*definition, existing).await?.instance;
                 jsonl::answer("registered", &instance.service, instance.id.as_str())
             }
             ControlCommand::Update { id, update } => self.update(&id, &update).await?,
             ControlCommand::Withdraw { id } => {
                 let key = self.registered_key(&id)?;
-                let withdrawn = self.offers.deregister(&key).await?;
+                let withdrawn = self.services.deregister(&key).await?;
                 jsonl::answer("withdrawn", &withdrawn.instance.service, &id)
             }
             ControlCommand::Report { check, outcome } => {
-                self.offers.report(&check, outcome).await?;
+                self.services.report(&check, outcome).await?;
                 jsonl::reported(&check)
             }
-            ControlCommand::Checks => jsonl::checks(&self.offers.checks()),
+            ControlCommand::Checks => jsonl::checks(&self.services.checks()),
             ControlCommand::Maintenance { id, maintenance } => {
                 let is_on = maintenance.is_some();
                 match &id {
-                    Some(id) => self.offers.set_maintenance(&self.registered_key(id)?, maintenance).await?,
-                    None => self.offers.set_member_maintenance(maintenance).await?,
+                    Some(id) => self.services.set_maintenance(&self.registered_key(id)?, maintenance).await?,
+                    None => self.services.set_member_maintenance(maintenance).await?,
                 }
                 jsonl::maintenance(id.as_deref(), is_on)
             }
@@ -285,7 +285,7 @@ impl<'a> Control<'a> {
                 let stats = self.registry.stats().await.map_err(|e| ControlError::Registry(chain(&e)))?;
                 let dns = self.dns.map(DnsCountersHandle::read);
                 let dns = dns.iter().flat_map(DnsStats::each);
-                jsonl::stats(stats.each().chain(self.offers.stats().each()).chain(dns))
+                jsonl::stats(stats.each().chain(self.services.stats().each()).chain(dns))
             }
             ControlCommand::Explain { member } => self.explain(&member).await?,
             ControlCommand::Forget { member } => {
@@ -301,13 +301,13 @@ impl<'a> Control<'a> {
     async fn update(&self, id: &str, update: &Update) -> Result<String, ControlError> {
         let key = self.registered_key(id)?;
         let before =
-            self.offers.instance(&key).ok_or_else(|| LocalServiceError::UnknownInstance { id: id.to_owned() })?;
+            self.services.instance(&key).ok_or_else(|| LocalServiceError::UnknownInstance { id: id.to_owned() })?;
         // The update must start from the registered status and weight. The current status follows from the checks; if
         // it were registered, the instance could never pass again.
         let said = Instance::clone(&before.instance).with_status(before.own_status.clone()).with_weight(before.weight);
         let after = update.apply(&said)?;
         let service = Arc::clone(&after.service);
-        self.offers.update(&key, |instance| *instance = after).await?;
+        self.services.update(&key, |instance| *instance = after).await?;
         Ok(jsonl::answer("updated", &service, id))
     }
 
@@ -332,10 +332,10 @@ impl<'a> Control<'a> {
     fn registered_key(&self, id: &str) -> Result<Key, ControlError> {
         const NAMED_MAX: usize = 8;
         let key = Key::from(id);
-        if self.offers.instance(&key).is_some() {
+        if self.services.instance(&key).is_some() {
             return Ok(key);
         }
-        let all = self.offers.first_ids(NAMED_MAX + 1);
+        let all = self.services.first_ids(NAMED_MAX + 1);
         let mut known: Vec<_> = all.iter().take(NAMED_MAX).map(Key::as_str).collect();
         match all.len() {
             0 => known.push("none"),
@@ -356,12 +356,12 @@ impl ControlCommand {
             "register" if rest.is_empty() => {
                 Err(ControlError::Arguments { command: "register", takes: "a SPEC, as for --service" })
             }
-            "register" => Ok(Self::Register(Box::new(spec::parse_offer(rest)?), ExistingInstance::Refuse)),
+            "register" => Ok(Self::Register(Box::new(spec::parse_service(rest)?), ExistingInstance::Refuse)),
             "replace" if rest.is_empty() => {
                 Err(ControlError::Arguments { command: "replace", takes: "a SPEC, as for --service" })
             }
             "replace" => {
-                let mut definition = spec::parse_offer(rest)?;
+                let mut definition = spec::parse_service(rest)?;
                 definition.origin = Origin::Client;
                 Ok(Self::Register(Box::new(definition), ExistingInstance::Replace))
             }

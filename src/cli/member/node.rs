@@ -82,7 +82,7 @@ async fn run_until_left(
             return Ok(());
         }
     }
-    agent.offers.discard_saved_levels();
+    agent.services.discard_saved_levels();
     agent.registry.announce_restored();
     let servers = agent.open(plans).await?;
     let me = OwnMember {
@@ -116,7 +116,7 @@ async fn run_until_left(
         ControlFlow::Continue(ending) => ending,
         ControlFlow::Break(result) => {
             servers.close().await;
-            agent.offers.close_files().await;
+            agent.services.close_files().await;
             return result;
         }
     };
@@ -133,7 +133,7 @@ async fn run_until_left(
         // The servers close first: once the member has left, its own view lacks the instances that the others keep.
         servers.close().await;
         let left = leave_within(limit, restart::leave(&agent.registry, within)).await;
-        agent.offers.close_files().await;
+        agent.services.close_files().await;
         return left;
     }
     let limit = args.drain_timeout + LEAVE_WAIT_MAX;
@@ -142,7 +142,7 @@ async fn run_until_left(
     let me = OwnMember { peer: agent.registry.peer(), ..me };
     let ended = leave_within(limit, end(args, mode, &agent.registry, &me, output)).await;
     servers.close().await;
-    agent.offers.close_files().await;
+    agent.services.close_files().await;
     ended
 }
 
@@ -189,7 +189,7 @@ async fn show(
     reloading: &mut Reloading<'_>,
     output: &Output,
 ) -> Result<(), PrintEnd> {
-    let Agent { registry, offers, promise, .. } = agent;
+    let Agent { registry, services, promise, .. } = agent;
     let mut events = registry.events();
     let mut printer = Printer::new(mode, registry, me, output);
     printer.print_differences().await?;
@@ -204,7 +204,7 @@ async fn show(
                 None => return Ok(stopped(registry)?),
             },
             lines = next_lines(&mut lines) => {
-                let control = Control::new(registry, offers, dns, me, args.drain_timeout);
+                let control = Control::new(registry, services, dns, me, args.drain_timeout);
                 for (answer, next) in join_all(lines.into_iter().map(|line| control.execute(line))).await {
                     if let Some(answer) = answer {
                         output.line(answer).await?;
@@ -216,7 +216,7 @@ async fn show(
             }
             client = reloading.triggers.next() => {
                 reloading.notify.reloading();
-                let running = ReloadTarget { args: &mut *args, offers, http: reloading.http };
+                let running = ReloadTarget { args: &mut *args, services, http: reloading.http };
                 let reloaded = reloading.settings.reload(running).await;
                 reloading.notify.reloaded();
                 if let Some(client) = client {
@@ -225,7 +225,7 @@ async fn show(
                 printer.reloaded(reloaded).await?;
             }
             () = reloading.settings.wait_for_retry() => {
-                let running = ReloadTarget { args: &mut *args, offers, http: reloading.http };
+                let running = ReloadTarget { args: &mut *args, services, http: reloading.http };
                 let reloaded = reloading.settings.try_again(running).await;
                 printer.reloaded(Ok(reloaded)).await?;
             }

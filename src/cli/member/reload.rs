@@ -61,7 +61,7 @@ pub(crate) struct NodeSettings {
 /// The parts of a running node that a reload changes.
 pub(crate) struct ReloadTarget<'a> {
     pub(crate) args: &'a mut NodeArgs,
-    pub(crate) offers: &'a LocalServices,
+    pub(crate) services: &'a LocalServices,
     pub(crate) http: Option<&'a HttpServer>,
 }
 
@@ -87,7 +87,7 @@ impl NodeSettings {
     /// # Errors
     /// The settings or the token file are invalid, or cannot be read in time. Nothing changed.
     pub(crate) async fn reload(&mut self, running: ReloadTarget<'_>) -> Result<Reloaded, CliFailure> {
-        let ReloadTarget { args, offers, http: door } = running;
+        let ReloadTarget { args, services, http: server } = running;
         let before = self.values.clone();
         // The token file is read from the path that is in use, because a new path needs a restart.
         let http = args.http.clone();
@@ -101,25 +101,25 @@ impl NodeSettings {
                 if CHANGEABLE.contains(&name.as_str()) { &mut reloaded.changed } else { &mut reloaded.needs_restart };
             list.push(name);
         }
-        if let (Some(door), Some(tokens)) = (door, tokens)
+        if let (Some(server), Some(tokens)) = (server, tokens)
             && self.tokens.as_ref() != Some(&tokens)
         {
-            door.set_tokens(tokens.clone());
+            server.set_tokens(tokens.clone());
             self.tokens = Some(tokens);
             reloaded.changed.push(TOKENS.to_owned());
         }
-        self.change_certificate(door, &mut reloaded).await;
+        self.change_certificate(server, &mut reloaded).await;
         set_log_level(cli.log_level.as_ref());
         args.drain_timeout = new.drain_timeout;
         let in_effect: Vec<_> = shown.into_iter().filter(|one| CHANGEABLE.contains(&one.key.as_str())).collect();
-        offers.registry().operator_desk().show_settings(in_effect.iter().cloned().map(Into::into));
-        if let Some(door) = door {
-            door.set_drain_timeout(new.drain_timeout);
-            door.set_settings(in_effect);
+        services.registry().operator_desk().show_settings(in_effect.iter().cloned().map(Into::into));
+        if let Some(server) = server {
+            server.set_drain_timeout(new.drain_timeout);
+            server.set_settings(in_effect);
         }
         args.service = new.service;
-        self.change_offers(args, offers, &mut reloaded).await;
-        self.change_tags(offers, &mut reloaded).await;
+        self.change_services(args, services, &mut reloaded).await;
+        self.change_tags(services, &mut reloaded).await;
         self.plan_retry(0, &mut reloaded);
         // The other settings keep their old values here, so that every reload names them until the node is restarted.
         for (name, value) in values {
@@ -145,8 +145,8 @@ impl NodeSettings {
         if self.has_bad_certificate {
             self.change_certificate(running.http, &mut reloaded).await;
         }
-        self.change_offers(running.args, running.offers, &mut reloaded).await;
-        self.change_tags(running.offers, &mut reloaded).await;
+        self.change_services(running.args, running.services, &mut reloaded).await;
+        self.change_tags(running.services, &mut reloaded).await;
         self.plan_retry(tries, &mut reloaded);
         reloaded
     }
@@ -180,8 +180,8 @@ impl NodeSettings {
 
     /// Reads the certificate and its key again. While both files are being replaced, they may not match. Then the old
     /// certificate stays in use, and a retry follows.
-    async fn change_certificate(&mut self, door: Option<&HttpServer>, reloaded: &mut Reloaded) {
-        let Some(reload) = door.map(HttpServer::certificate_reloader) else { return };
+    async fn change_certificate(&mut self, server: Option<&HttpServer>, reloaded: &mut Reloaded) {
+        let Some(reload) = server.map(HttpServer::certificate_reloader) else { return };
         let read = self.read_in_time(|| reload().map_err(|error| CliFailure::caused(Exit::Failed, &error))).await;
         self.has_bad_certificate = read.is_err();
         match read {
@@ -193,14 +193,14 @@ impl NodeSettings {
 
     /// Applies the differences between the last and the present configuration. So a tag that was changed at run time
     /// stays, unless its entry in the configuration has changed too.
-    async fn change_tags(&mut self, offers: &LocalServices, reloaded: &mut Reloaded) {
+    async fn change_tags(&mut self, services: &LocalServices, reloaded: &mut Reloaded) {
         let (applied, wanted) = (&self.applied_tags, &self.wanted_tags);
         if applied == wanted {
             return;
         }
         let set = MemberTags::new(wanted.iter().filter(|(key, value)| applied.get(key) != Some(value)));
         let remove = applied.iter().filter(|(key, _)| wanted.get(key).is_none()).map(|(key, _)| key.to_owned());
-        match offers.registry().change_tags(set.expect("a part of valid tags is valid"), remove.collect()).await {
+        match services.registry().change_tags(set.expect("a part of valid tags is valid"), remove.collect()).await {
             Ok(_) => self.applied_tags = self.wanted_tags.clone(),
             Err(error) => reloaded.failed.push(format!("tags: {error}")),
         }
@@ -208,11 +208,11 @@ impl NodeSettings {
 
     /// Registers, changes and deregisters instances until they match `args`. An instance that fails keeps its old entry
     /// in `registered`, so that the next attempt tries it again.
-    async fn change_offers(&mut self, args: &NodeArgs, offers: &LocalServices, reloaded: &mut Reloaded) {
+    async fn change_services(&mut self, args: &NodeArgs, services: &LocalServices, reloaded: &mut Reloaded) {
         let wanted = configured_instances(args);
         let gone: Vec<Key> = self.registered.keys().filter(|id| !wanted.contains_key(*id)).cloned().collect();
         for id in gone {
-            match offers.deregister_from(&id, Origin::Program).await {
+            match services.deregister_from(&id, Origin::Program).await {
                 Ok(_) | Err(LocalServiceError::NotSaved(_)) => reloaded.deregistered.push(id.to_string()),
                 // The instance is gone already, or was registered again over HTTP or by a control command. Then the
                 // configuration does not control it any more.
@@ -224,14 +224,14 @@ impl NodeSettings {
             }
             self.registered.remove(&id);
         }
-        for (id, offer) in wanted {
-            if self.registered.get(&id) == Some(&offer) {
+        for (id, definition) in wanted {
+            if self.registered.get(&id) == Some(&definition) {
                 continue;
             }
-            match offers.register(offer.clone(), ExistingInstance::KeepClientChecks).await {
+            match services.register(definition.clone(), ExistingInstance::KeepClientChecks).await {
                 Ok(_) | Err(LocalServiceError::NotSaved(_)) => {
                     reloaded.registered.push(id.to_string());
-                    self.registered.insert(id, offer);
+                    self.registered.insert(id, definition);
                 }
                 Err(error) => reloaded.failed.push(format!("{id}: {error}")),
             }
@@ -258,7 +258,7 @@ fn differing(before: &Values, after: &Values) -> BTreeSet<String> {
 }
 
 fn configured_instances(args: &NodeArgs) -> BTreeMap<Key, ServiceDefinition> {
-    args.service.iter().map(|offer| (instance_id(&offer.instance, &args.name), offer.clone())).collect()
+    args.service.iter().map(|definition| (instance_id(&definition.instance, &args.name), definition.clone())).collect()
 }
 
 #[cfg(test)]

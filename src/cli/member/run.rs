@@ -92,7 +92,7 @@ pub(crate) struct RunCommandArgs {
 
 fn parse_own_service(text: &str) -> Result<ServiceDefinition, String> {
     let next = if text.contains('=') { "" } else { "; a command to run must follow --" };
-    spec::parse_offer(text).map_err(|error| format!("{error}{next}"))
+    spec::parse_service(text).map_err(|error| format!("{error}{next}"))
 }
 
 impl RunCommandArgs {
@@ -166,7 +166,7 @@ pub(crate) async fn run(
     };
     drop(claim);
     // The command starts anew, so what its checks found before says nothing about it.
-    agent.offers.discard_saved_levels();
+    agent.services.discard_saved_levels();
     if !args.no_check {
         args.node.service.iter_mut().for_each(|service| add_tcp_check(service, agent.registry.peer().addr.ip()));
     }
@@ -188,7 +188,7 @@ pub(crate) async fn run(
     tell(log_format, &joined(&args.node, &agent.registry));
     let status = tokio::select! {
         status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals, log_format) => status?,
-        never = report_health(&agent.offers, log_format) => match never {},
+        never = report_health(&agent.services, log_format) => match never {},
     };
     // 130 is the code after Ctrl-C, which a command in the terminal gets as well.
     if ![0, 130].contains(&exit_code(status)) && !agent.registry.gate().is_closed() {
@@ -197,7 +197,7 @@ pub(crate) async fn run(
     // If the member was drained, it has left already, and this does nothing.
     leave_without_drain(&agent.registry).await;
     servers.close().await;
-    agent.offers.close_files().await;
+    agent.services.close_files().await;
     outcome(&agent.registry, status)
 }
 
@@ -228,18 +228,18 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
         format!("{} at {}", instance.service, instance.address.published_at(registry.peer().addr.ip()))
     });
     let services: Vec<String> = services.collect();
-    let offers = if services.is_empty() { "no service".to_owned() } else { services.join(", ") };
-    format!("{} {others} the cluster {} and offers {offers}", args.name, args.cluster)
+    let names = if services.is_empty() { "no service".to_owned() } else { services.join(", ") };
+    format!("{} {others} the cluster {} and offers {names}", args.name, args.cluster)
 }
 
 /// Adds a TCP check to a service without checks. Otherwise other members would call the service before the command has
 /// started to listen.
-fn add_tcp_check(offer: &mut ServiceDefinition, member: IpAddr) {
-    if offer.checks.is_empty() && offer.instance.address.port != 0 {
-        let address = &offer.instance.address;
+fn add_tcp_check(definition: &mut ServiceDefinition, member: IpAddr) {
+    if definition.checks.is_empty() && definition.instance.address.port != 0 {
+        let address = &definition.instance.address;
         let mut check = Check::tcp(address.published_at(member).to_string()).every(LISTENS_EVERY);
         check.port_at_member = address.host.is_wildcard().then_some(address.port);
-        offer.checks.push(check);
+        definition.checks.push(check);
     }
 }
 

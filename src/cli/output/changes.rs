@@ -40,7 +40,7 @@ pub(crate) enum ClusterChange {
     ServiceUp(MemberInstance),
     ServiceChanged(MemberInstance),
     ServiceDown {
-        offer: MemberInstance,
+        listed: MemberInstance,
         reason: GoneReason,
     },
     Error {
@@ -248,8 +248,8 @@ impl ReportedState {
         if before.is_some_and(|before| before.is_same(&instance) || before == instance) {
             return None;
         }
-        let offer = self.offer(owner, instance.unpack());
-        Some(if is_known { ClusterChange::ServiceChanged(offer) } else { ClusterChange::ServiceUp(offer) })
+        let listed = self.listed(owner, instance.unpack());
+        Some(if is_known { ClusterChange::ServiceChanged(listed) } else { ClusterChange::ServiceUp(listed) })
     }
 
     fn instance_gone(&mut self, owner: NodeId, id: &Key, reason: GoneReason) -> Option<ClusterChange> {
@@ -258,12 +258,12 @@ impl ReportedState {
         if reported.is_empty() {
             self.instances.remove(&owner);
         }
-        let offer = self.offer(owner, instance.unpack());
+        let listed = self.listed(owner, instance.unpack());
         self.forget_name(owner);
-        Some(ClusterChange::ServiceDown { offer, reason })
+        Some(ClusterChange::ServiceDown { listed, reason })
     }
 
-    fn offer(&self, owner: NodeId, instance: Arc<Instance>) -> MemberInstance {
+    fn listed(&self, owner: NodeId, instance: Arc<Instance>) -> MemberInstance {
         let node = instance.origin.as_ref().map(|origin| &origin.node);
         let member = node.or_else(|| self.names.get(&owner)).cloned().unwrap_or_else(|| Arc::from(owner.to_string()));
         MemberInstance { member, member_id: owner, instance }
@@ -300,7 +300,7 @@ mod tests {
         Event::MemberUp(member(id, MemberState::Reachable))
     }
 
-    fn offer(id: u64, weight: u32) -> Event {
+    fn instance_up(id: u64, weight: u32) -> Event {
         Event::ServiceUp { owner: NodeId(id), instance: web(weight) }
     }
 
@@ -316,7 +316,7 @@ mod tests {
     #[test]
     fn events_repeat_no_change_that_the_view_showed() {
         let (mut told, mut view) = (ReportedState::default(), View::new());
-        let events = [up(1), offer(1, 1)];
+        let events = [up(1), instance_up(1, 1)];
         let changes = look(&mut told, &mut view, &events);
         assert!(
             matches!(&changes[..], [ClusterChange::Ready, ClusterChange::MemberUp(_), ClusterChange::ServiceUp(_)]),
@@ -330,7 +330,7 @@ mod tests {
     #[test]
     fn a_comparison_with_the_view_replaces_lost_events() {
         let (mut told, mut view) = (ReportedState::default(), View::new());
-        look(&mut told, &mut view, &[up(1), up(2), up(3), offer(1, 1), offer(2, 1)]);
+        look(&mut told, &mut view, &[up(1), up(2), up(3), instance_up(1, 1), instance_up(2, 1)]);
         let lost = [
             Event::MemberLeft(member(2, MemberState::Left)),
             Event::MemberDown(member(3, MemberState::Down)),
@@ -339,7 +339,7 @@ mod tests {
         ];
         let changes = look(&mut told, &mut view, &lost);
         let [
-            ClusterChange::ServiceDown { offer, .. },
+            ClusterChange::ServiceDown { listed, .. },
             ClusterChange::MemberLeft(two),
             ClusterChange::MemberDown { member: three, .. },
             ClusterChange::MemberUp(four),
@@ -348,7 +348,7 @@ mod tests {
         else {
             panic!("{changes:?}")
         };
-        assert_eq!((&*offer.member, &*two.name, &*three.name, &*four.name), ("n2", "n2", "n3", "n4"));
+        assert_eq!((&*listed.member, &*two.name, &*three.name, &*four.name), ("n2", "n2", "n3", "n4"));
         assert_eq!(changed.instance.weight, 2);
         assert!(look(&mut told, &mut view, &[]).is_empty());
     }
@@ -356,12 +356,12 @@ mod tests {
     #[test]
     fn an_instance_keeps_its_members_name_until_it_is_reported_as_gone() {
         let mut told = ReportedState::default();
-        for event in [up(1), offer(1, 1), Event::MemberLeft(member(1, MemberState::Left))] {
+        for event in [up(1), instance_up(1, 1), Event::MemberLeft(member(1, MemberState::Left))] {
             assert!(told.handle_report(event.into()).is_some());
         }
         let gone = Event::ServiceDown { owner: NodeId(1), instance: web(1), reason: GoneReason::OwnerLeft };
-        let Some(ClusterChange::ServiceDown { offer, .. }) = told.handle_report(gone.into()) else { panic!() };
-        assert_eq!(&*offer.member, "n1");
+        let Some(ClusterChange::ServiceDown { listed, .. }) = told.handle_report(gone.into()) else { panic!() };
+        assert_eq!(&*listed.member, "n1");
         assert!(told.names.is_empty(), "nothing is kept of who is gone");
     }
 

@@ -110,14 +110,14 @@ impl<'a> EventLine<'a> {
         }
     }
 
-    fn offer(event: &'static str, offer: &'a MemberInstance) -> Self {
+    fn of_instance(event: &'static str, listed: &'a MemberInstance) -> Self {
         Self {
-            member: Some(&offer.member),
-            member_id: Some(offer.member_id.to_string()),
-            service: Some(&offer.instance.service),
-            instance: Some(offer.instance.id.as_str()),
-            record: Some(&offer.instance),
-            origin: offer.instance.origin.as_deref(),
+            member: Some(&listed.member),
+            member_id: Some(listed.member_id.to_string()),
+            service: Some(&listed.instance.service),
+            instance: Some(listed.instance.id.as_str()),
+            record: Some(&listed.instance),
+            origin: listed.instance.origin.as_deref(),
             ..Self::new(event)
         }
     }
@@ -183,10 +183,10 @@ pub(crate) fn change(me: &OwnMember, change: &ClusterChange) -> String {
         }
         ClusterChange::Isolated(true) => EventLine::new("isolated"),
         ClusterChange::Isolated(false) => EventLine::new("rejoined"),
-        ClusterChange::ServiceUp(offer) => EventLine::offer("service_up", offer),
-        ClusterChange::ServiceChanged(offer) => EventLine::offer("service_changed", offer),
-        ClusterChange::ServiceDown { offer, reason } => {
-            EventLine { reason: Some(reason.as_str()), ..EventLine::offer("service_down", offer) }
+        ClusterChange::ServiceUp(listed) => EventLine::of_instance("service_up", listed),
+        ClusterChange::ServiceChanged(listed) => EventLine::of_instance("service_changed", listed),
+        ClusterChange::ServiceDown { listed, reason } => {
+            EventLine { reason: Some(reason.as_str()), ..EventLine::of_instance("service_down", listed) }
         }
         ClusterChange::Error { reason } => EventLine { reason: Some(reason), ..EventLine::new("error") },
     }
@@ -472,8 +472,8 @@ mod tests {
     #[test]
     fn a_service_line_carries_the_whole_record() {
         let instance = Instance::new("web", me().peer.addr).unwrap().with_id("web-1").with_tag("v\"1\n");
-        let offer = MemberInstance { member: Arc::from("a"), member_id: NodeId(1), instance: Arc::new(instance) };
-        let line = change(&me(), &ClusterChange::ServiceDown { offer, reason: GoneReason::OwnerLeft });
+        let listed = MemberInstance { member: Arc::from("a"), member_id: NodeId(1), instance: Arc::new(instance) };
+        let line = change(&me(), &ClusterChange::ServiceDown { listed, reason: GoneReason::OwnerLeft });
         assert!(!line.contains('\n'), "one object is one line");
         assert_eq!(
             without_ts(&line),

@@ -87,10 +87,10 @@ pub(crate) fn line(now: &str, change: &ClusterChange) -> String {
         ClusterChange::MassDropOver { service } => ("mass_drop_over", service.to_string()),
         ClusterChange::Isolated(true) => ("isolated", "no member answers this one; it suspects no member".to_owned()),
         ClusterChange::Isolated(false) => ("rejoined", "members answer again".to_owned()),
-        ClusterChange::ServiceUp(offer) => ("service_up", instance_text(offer)),
-        ClusterChange::ServiceChanged(offer) => ("service_changed", instance_text(offer)),
-        ClusterChange::ServiceDown { offer, reason } => {
-            ("service_down", format!("{} ({})", instance_name(offer), reason.as_str()))
+        ClusterChange::ServiceUp(listed) => ("service_up", instance_text(listed)),
+        ClusterChange::ServiceChanged(listed) => ("service_changed", instance_text(listed)),
+        ClusterChange::ServiceDown { listed, reason } => {
+            ("service_down", format!("{} ({})", instance_name(listed), reason.as_str()))
         }
         ClusterChange::Error { reason } => ("error", reason.clone()),
     };
@@ -98,17 +98,17 @@ pub(crate) fn line(now: &str, change: &ClusterChange) -> String {
 }
 
 /// The id of an instance, and its service and member unless the id is the default one, which contains them.
-fn instance_name(offer: &MemberInstance) -> String {
-    let Instance { service, id, address, origin, .. } = &*offer.instance;
-    match format!("{service}@{}:{}", offer.member, address.port) {
+fn instance_name(listed: &MemberInstance) -> String {
+    let Instance { service, id, address, origin, .. } = &*listed.instance;
+    match format!("{service}@{}:{}", listed.member, address.port) {
         default if *id.as_str() == default && origin.is_none() => default,
-        _ => format!("{service} {id} on {}", with_origin(&offer.member, origin.as_deref())),
+        _ => format!("{service} {id} on {}", with_origin(&listed.member, origin.as_deref())),
     }
 }
 
-fn instance_text(offer: &MemberInstance) -> String {
-    let instance = &offer.instance;
-    let mut text = format!("{} at {} {}", instance_name(offer), instance.address, instance.status);
+fn instance_text(listed: &MemberInstance) -> String {
+    let instance = &listed.instance;
+    let mut text = format!("{} at {} {}", instance_name(listed), instance.address, instance.status);
     for (word, said) in [("namespace", &instance.namespace), ("group", &instance.group), ("version", &instance.version)]
     {
         if let Some(said) = said {

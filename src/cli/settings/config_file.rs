@@ -186,7 +186,7 @@ impl ConfigFileReader<'_> {
                 DeValue::Table(table) => self.spec(table)?,
                 other => return Err(wrong(at, other.type_str())),
             };
-            spec::parse_offer(&spec).map_err(|error| FileError::Value {
+            spec::parse_service(&spec).map_err(|error| FileError::Value {
                 place: self.place(at),
                 key: "service".to_owned(),
                 message: error.to_string(),
@@ -356,7 +356,7 @@ mod tests {
         let file = file.expect("it is right");
         let (specs, line) = &file.values["service"];
         assert_eq!(*line, 1);
-        let instance = spec::parse_offer(&specs[0]).expect("it was checked").instance;
+        let instance = spec::parse_service(&specs[0]).expect("it was checked").instance;
         assert_eq!((instance.weight, instance.tags.len()), (3, 2));
         assert_eq!(instance.meta.values().next().map(ToString::to_string), Some("x,y\\z".to_owned()));
         let error = parsed("[[service]]\nname = \"web\"\n\n[[service]]\nnaem = \"x\"\n").unwrap_err();
@@ -372,7 +372,7 @@ mod tests {
         );
         let file = file.expect("it is right");
         let (specs, _) = &file.values["service"];
-        let checks = |n: usize| spec::parse_offer(&specs[n]).expect("it was checked").checks;
+        let checks = |n: usize| spec::parse_service(&specs[n]).expect("it was checked").checks;
         assert_eq!(checks(0).len(), 1);
         let [http, command] = &checks(1)[..] else { panic!("two checks") };
         assert_eq!((http.interval, http.kind.as_str()), (Duration::from_secs(2), "http"));

@@ -106,33 +106,33 @@ fn rule(text: &str) -> Result<String, TtlsError> {
 
 impl DnsArgs {
     /// Returns the configuration of the DNS server. `None` if the node does not serve DNS.
-    pub(crate) fn plan(&self, datacenter: &str) -> Result<Option<DnsServerConfig>, CliFailure> {
+    pub(crate) fn config(&self, datacenter: &str) -> Result<Option<DnsServerConfig>, CliFailure> {
         let Some(bind) = self.dns else { return Ok(None) };
         let wrong = |error: &dyn std::error::Error| CliFailure::new(Exit::Usage, error.to_string());
-        let mut plan = DnsServerConfig::new(bind);
-        plan.domain = Arc::clone(&self.dns_domain);
-        plan.alternatives.clone_from(&self.dns_alt_domain);
-        plan.datacenter = DnsServerConfig::domain(datacenter).map_err(|error| wrong(&error))?;
+        let mut config = DnsServerConfig::new(bind);
+        config.domain = Arc::clone(&self.dns_domain);
+        config.alternatives.clone_from(&self.dns_alt_domain);
+        config.datacenter = DnsServerConfig::domain(datacenter).map_err(|error| wrong(&error))?;
         for rule in &self.dns_ttl {
-            plan.ttls.add(rule).map_err(|error| wrong(&error))?;
+            config.ttls.add(rule).map_err(|error| wrong(&error))?;
         }
-        plan.node_ttl = self.dns_node_ttl;
-        plan.empty = match self.dns_empty {
+        config.node_ttl = self.dns_node_ttl;
+        config.empty = match self.dns_empty {
             EmptyDnsResponse::Nodata => EmptyServiceResponse::NoData,
             EmptyDnsResponse::Nxdomain => EmptyServiceResponse::NxDomain,
         };
-        plan.only_passing = self.dns_only_passing;
-        plan.has_txt_records = self.dns_txt;
-        plan.orders_by_distance = self.dns_near;
-        plan.udp_bytes_max = self.dns_udp_max_bytes;
-        plan.rate = self.dns_rate;
-        Ok(Some(plan))
+        config.only_passing = self.dns_only_passing;
+        config.has_txt_records = self.dns_txt;
+        config.orders_by_distance = self.dns_near;
+        config.udp_bytes_max = self.dns_udp_max_bytes;
+        config.rate = self.dns_rate;
+        Ok(Some(config))
     }
 }
 
 /// Starts the DNS server.
-pub(crate) fn open(registry: &Registry, plan: DnsServerConfig) -> Result<DnsServer, CliFailure> {
-    let dns = DnsServer::open(registry, plan).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
+pub(crate) fn open(registry: &Registry, config: DnsServerConfig) -> Result<DnsServer, CliFailure> {
+    let dns = DnsServer::open(registry, config).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
     tracing::info!("serving DNS at {}", dns.addr());
     Ok(dns)
 }

@@ -124,7 +124,7 @@ impl HttpArgs {
     }
 
     /// Returns the configuration of the HTTP server. `None` if the node does not serve HTTP.
-    pub(crate) fn plan(
+    pub(crate) fn config(
         &self,
         cluster: &str,
         is_insecure: bool,
@@ -132,25 +132,25 @@ impl HttpArgs {
         settings: Vec<ConfigEntry>,
     ) -> Result<Option<HttpServerConfig>, CliFailure> {
         let Some(bind) = self.http else { return Ok(None) };
-        let mut plan = HttpServerConfig::new(bind, cluster);
-        plan.datacenter = Arc::from(self.datacenter.as_str());
-        plan.is_insecure = is_insecure;
-        plan.drain_timeout = drain_timeout;
-        plan.settings = settings;
-        (plan.apis.etcd, plan.apis.eureka, plan.apis.xds) = (self.etcd, self.eureka, self.xds);
-        (plan.apis.zookeeper, plan.apis.nacos) = (self.zookeeper, self.nacos);
-        plan.apis.xds_client_authority.clone_from(&self.xds_client_ca);
-        plan.apis.deregister_after = self.deregister_after;
-        plan.apis.prefixes = self.prefixes()?;
-        plan.tokens = self.tokens()?;
+        let mut config = HttpServerConfig::new(bind, cluster);
+        config.datacenter = Arc::from(self.datacenter.as_str());
+        config.is_insecure = is_insecure;
+        config.drain_timeout = drain_timeout;
+        config.settings = settings;
+        (config.apis.etcd, config.apis.eureka, config.apis.xds) = (self.etcd, self.eureka, self.xds);
+        (config.apis.zookeeper, config.apis.nacos) = (self.zookeeper, self.nacos);
+        config.apis.xds_client_authority.clone_from(&self.xds_client_ca);
+        config.apis.deregister_after = self.deregister_after;
+        config.apis.prefixes = self.prefixes()?;
+        config.tokens = self.tokens()?;
         if let (Some(certificate), Some(key)) = (&self.http_cert, &self.http_key) {
-            plan.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
+            config.https = Some(HttpsFiles { certificate: certificate.clone(), key: key.clone() });
         }
-        plan.check().map_err(|error| refused(&error))?;
-        if let Some(HttpsFiles { certificate, key }) = &plan.https {
+        config.check().map_err(|error| refused(&error))?;
+        if let Some(HttpsFiles { certificate, key }) = &config.https {
             tls::https(certificate, key, self.xds_client_ca.as_deref()).map_err(|error| refused(&error.into()))?;
         }
-        Ok(Some(plan))
+        Ok(Some(config))
     }
 
     pub(crate) fn prefixes(&self) -> Result<PrefixTable, CliFailure> {
@@ -167,8 +167,8 @@ impl HttpArgs {
 }
 
 /// Starts the HTTP server.
-pub(crate) fn open(offers: LocalServices, plan: HttpServerConfig) -> Result<HttpServer, CliFailure> {
-    let http = HttpServer::open(offers, plan).map_err(|error| refused(&error))?;
+pub(crate) fn open(services: LocalServices, config: HttpServerConfig) -> Result<HttpServer, CliFailure> {
+    let http = HttpServer::open(services, config).map_err(|error| refused(&error))?;
     tracing::info!("serving HTTP at {}", http.url());
     for (api, addr) in [("ZooKeeper", http.zookeeper_addr()), ("Nacos", http.nacos_addr())] {
         addr.inspect(|addr| tracing::info!("serving {api} at {addr}"));

@@ -49,7 +49,7 @@ impl IsolationArgs {
 }
 
 pub(crate) fn parse_fixed(text: &str) -> Result<Instance, String> {
-    let definition = spec::parse_offer(text).map_err(|error| error.to_string())?;
+    let definition = spec::parse_service(text).map_err(|error| error.to_string())?;
     if !definition.checks.is_empty() || definition.warning_weight.is_some() {
         return Err("a fallback instance is not checked; remove check and warning_weight".to_owned());
     }

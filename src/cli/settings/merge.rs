@@ -208,7 +208,9 @@ fn takes_more(argument: &Arg, sources: &[GivenValues]) -> bool {
 pub(crate) fn entry_key(id: &str, entry: &str, member: &str) -> String {
     let key = entry.split('=').next().unwrap_or_default().trim();
     let special = match id {
-        "service" => spec::parse_offer(entry).ok().map(|offer| instance_id(&offer.instance, member).to_string()),
+        "service" => {
+            spec::parse_service(entry).ok().map(|definition| instance_id(&definition.instance, member).to_string())
+        }
         "fallback" => isolation::parse_fixed(entry).ok().map(|instance| instance.id.to_string()),
         "tuning" => compat::arguments::setting_name(entry).map(str::to_owned),
         "map_prefix" => entry.split_whitespace().next().map(str::to_owned),

@@ -132,7 +132,7 @@ pub(crate) struct NodeArgs {
     pub(crate) join_timeout: Option<Duration>,
 
     /// A service instance to register, such as name=web,addr=127.0.0.1:8080,tag=v1; repeatable; --help lists all keys
-    #[arg(long, env = "TIDINGS_SERVICE", value_name = "SPEC", value_delimiter = '\n', value_parser = spec::parse_offer)]
+    #[arg(long, env = "TIDINGS_SERVICE", value_name = "SPEC", value_delimiter = '\n', value_parser = spec::parse_service)]
     #[arg(help_heading = "Services")]
     #[arg(long_help = format!("{}\n\n{}\n\nRepeatable. In the environment variable, write one SPEC per line.", spec::HELP, check::HELP))]
     pub(crate) service: Vec<ServiceDefinition>,

@@ -85,7 +85,7 @@ pub(crate) enum SpecError {
 }
 
 /// Parses the description of an instance with its checks, and validates it.
-pub(crate) fn parse_offer(spec: &str) -> Result<ServiceDefinition, SpecError> {
+pub(crate) fn parse_service(spec: &str) -> Result<ServiceDefinition, SpecError> {
     if !spec.contains('=') {
         return match spec.trim().rsplit_once(char::is_whitespace) {
             Some((service, address)) => parse_service_address(service.trim_end(), address),
@@ -107,15 +107,15 @@ pub(crate) fn parse_offer(spec: &str) -> Result<ServiceDefinition, SpecError> {
         }
     }
     instance.check()?;
-    let mut offer = ServiceDefinition::new(instance, Origin::Program);
+    let mut definition = ServiceDefinition::new(instance, Origin::Program);
     for (field, value) in &pairs {
         match field {
-            SpecKey::Check => offer.checks.push(check::parse(value)?),
-            SpecKey::WarningWeight => offer.warning_weight = Some(weight(field, value)?),
+            SpecKey::Check => definition.checks.push(check::parse(value)?),
+            SpecKey::WarningWeight => definition.warning_weight = Some(weight(field, value)?),
             _ => {}
         }
     }
-    Ok(offer)
+    Ok(definition)
 }
 
 /// Parses the short form `SERVICE HOST:PORT` of an instance.
@@ -257,7 +257,7 @@ fn set(instance: &mut Instance, field: &SpecKey, value: &str) -> Result<(), Spec
     match field {
         SpecKey::Name => instance.service = text(),
         SpecKey::Addr => instance.address = endpoint(field, value)?,
-        // The callers handle these keys: `parse_offer` sets their values, and an update cannot change them.
+        // The callers handle these keys: `parse_service` sets their values, and an update cannot change them.
         SpecKey::Id | SpecKey::Check | SpecKey::WarningWeight => {}
         SpecKey::Tag => {
             instance.tags.insert(text());
@@ -405,7 +405,7 @@ mod tests {
     use super::*;
 
     fn parse_instance(spec: &str) -> Result<Instance, SpecError> {
-        parse_offer(spec).map(|offer| offer.instance)
+        parse_service(spec).map(|definition| definition.instance)
     }
 
     fn refusal(spec: &str) -> String {

@@ -140,11 +140,11 @@ impl ConsulExport<'_> {
     /// The node of this exporter's Consul agent, if this exporter is the one that writes the service.
     fn node_if_writer(&self, service: &str) -> Option<Arc<str>> {
         let mirror = self.source.mirror();
-        let offers = |one: &&ExportedService| {
+        let has_instance = |one: &&ExportedService| {
             let has_service = one.tags.iter().any(|tag| tag == "*" || tag == service);
             has_service && one.status.is_serving() && one.cluster == *self.source.own.name
         };
-        let exporters = mirror.exported(EXPORTERS).map(|(_, one)| one).filter(offers);
+        let exporters = mirror.exported(EXPORTERS).map(|(_, one)| one).filter(has_instance);
         let first = exporters.min_by_key(|one| (one.status != InstanceStatus::Passing, one.status_since))?;
         (first.serial == self.run).then(|| Arc::clone(&first.node))
     }

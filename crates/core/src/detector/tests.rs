@@ -79,8 +79,8 @@ impl DetectorBench {
                     acts.push(act);
                     if let DetectorAction::PublishFailure { peer, finding, witnesses } = act {
                         let (subject, generation, by) = (peer.id, peer.generation, NodeId(0));
-                        let verdict = StatusUpdate { subject, generation, turn: 1, finding, by, witnesses };
-                        self.roster.apply_update(&verdict, self.now);
+                        let update = StatusUpdate { subject, generation, turn: 1, finding, by, witnesses };
+                        self.roster.apply_update(&update, self.now);
                         self.detector.forget(peer.id);
                     }
                     let DetectorAction::SendProbe { to, probe } = act else { continue };
@@ -449,8 +449,8 @@ fn answers_of_an_unreachable_member_do_not_change_its_timeout() {
     let before = bench.detector.prober.timeout(id);
     let finding = Finding::Silent;
     let generation = peer(id.0).generation;
-    let verdict = StatusUpdate { subject: id, generation, turn: 1, finding, by: NodeId(1), witnesses: 3 };
-    bench.roster.apply_update(&verdict, bench.now);
+    let update = StatusUpdate { subject: id, generation, turn: 1, finding, by: NodeId(1), witnesses: 3 };
+    bench.roster.apply_update(&update, bench.now);
     bench.now = after(1_000);
     let ask = |bench: &mut DetectorBench| {
         let probe = bench.detector.prober.send_ping(bench.now, peer(id.0), ProbePurpose::Attempt(None));
@@ -461,7 +461,7 @@ fn answers_of_an_unreachable_member_do_not_change_its_timeout() {
     bench.receive(id.0, Probe::Pong { number, suspicion: None });
     assert_eq!(bench.detector.prober.timeout(id), before, "it may have stalled");
     let number = ask(&mut bench);
-    bench.roster.apply_update(&StatusUpdate { turn: 2, finding: Finding::Clear, ..verdict }, bench.now);
+    bench.roster.apply_update(&StatusUpdate { turn: 2, finding: Finding::Clear, ..update }, bench.now);
     bench.receive(id.0, Probe::Pong { number, suspicion: None });
     assert_eq!(bench.detector.prober.timeout(id), before, "its answer comes after the report that it is back");
     bench.now = bench.now + Duration::from_millis(1);

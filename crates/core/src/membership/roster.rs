@@ -211,12 +211,12 @@ impl Roster {
     }
 
     /// Applies a status update about a member's present generation, if it is newer. Returns whether it was.
-    pub(crate) fn apply_update(&mut self, verdict: &StatusUpdate, now: Time) -> bool {
-        let id = verdict.subject;
+    pub(crate) fn apply_update(&mut self, update: &StatusUpdate, now: Time) -> bool {
+        let id = update.subject;
         let Some(place) = self.entries.place(id) else { return false };
         let (_, entry) = self.entries.at(place);
         let mut standing = entry.status;
-        if entry.peer.generation != verdict.generation || !standing.apply(verdict, now) {
+        if entry.peer.generation != update.generation || !standing.apply(update, now) {
             return false;
         }
         self.remove_from_indices(place);

@@ -173,32 +173,32 @@ impl MemberStatus {
 
     /// Whether an update about the same generation replaces this status. If the rules of SWIM treat both as equal, the
     /// graver finding wins.
-    pub fn is_replaced_by(&self, verdict: &StatusUpdate) -> bool {
-        let known = self.as_update(verdict.subject, verdict.generation).swim_statement();
-        let said = verdict.swim_statement();
-        said.replaces(known) || (known == said && verdict.finding > self.finding)
+    pub fn is_replaced_by(&self, update: &StatusUpdate) -> bool {
+        let known = self.as_update(update.subject, update.generation).swim_statement();
+        let said = update.swim_statement();
+        said.replaces(known) || (known == said && update.finding > self.finding)
     }
 
     /// Applies an update if it replaces this status. Returns whether it did.
-    pub fn apply(&mut self, verdict: &StatusUpdate, now: Time) -> bool {
-        if !self.is_replaced_by(verdict) {
+    pub fn apply(&mut self, update: &StatusUpdate, now: Time) -> bool {
+        if !self.is_replaced_by(update) {
             return false;
         }
         // If the incarnation is larger by two or more, the subject changed its status in between, and the updates about
         // that were missed.
-        let is_later = verdict.turn >= self.incarnation + 2;
-        if verdict.finding.is_failure() != self.finding.is_failure() || is_later {
+        let is_later = update.turn >= self.incarnation + 2;
+        if update.finding.is_failure() != self.finding.is_failure() || is_later {
             let has_missed_return = is_later && self.finding.is_failure();
-            self.is_relapse = verdict.finding.is_failure() && (has_missed_return || self.has_returned_lately(now));
+            self.is_relapse = update.finding.is_failure() && (has_missed_return || self.has_returned_lately(now));
             self.since = now;
         }
-        self.has_ended = match verdict.finding {
+        self.has_ended = match update.finding {
             Finding::Refused | Finding::Forgotten => true,
             Finding::Down => self.has_ended,
             Finding::Clear | Finding::Silent | Finding::Lossy => false,
         };
-        (self.incarnation, self.finding) = (verdict.turn, verdict.finding);
-        (self.by, self.confirmations) = (verdict.by, verdict.witnesses);
+        (self.incarnation, self.finding) = (update.turn, update.finding);
+        (self.by, self.confirmations) = (update.by, update.witnesses);
         true
     }
 
@@ -218,7 +218,7 @@ impl MemberStatus {
 mod tests {
     use super::*;
 
-    fn verdict(turn: u32, finding: Finding) -> StatusUpdate {
+    fn update(turn: u32, finding: Finding) -> StatusUpdate {
         let generation = Generation::first(1);
         StatusUpdate { subject: NodeId(1), generation, turn, finding, by: NodeId(2), witnesses: 3 }
     }
@@ -229,11 +229,11 @@ mod tests {
 
     #[test]
     fn the_higher_incarnation_stands_in_any_order_of_arrival() {
-        let verdicts = [verdict(1, Finding::Silent), verdict(2, Finding::Clear), verdict(3, Finding::Lossy)];
+        let updates = [update(1, Finding::Silent), update(2, Finding::Clear), update(3, Finding::Lossy)];
         for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0], [2, 0, 1]] {
             let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
             for index in order {
-                standing.apply(&verdicts[index], Time::ZERO);
+                standing.apply(&updates[index], Time::ZERO);
             }
             assert_eq!((standing.incarnation, standing.finding), (3, Finding::Lossy));
         }
@@ -242,9 +242,9 @@ mod tests {
     #[test]
     fn down_replaces_the_suspicion_that_it_confirms_and_only_once() {
         let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
-        assert!(standing.apply(&verdict(1, Finding::Silent), at(1)));
-        assert!(standing.apply(&verdict(1, Finding::Down), at(2)));
-        assert!(!standing.apply(&verdict(1, Finding::Silent), at(3)));
+        assert!(standing.apply(&update(1, Finding::Silent), at(1)));
+        assert!(standing.apply(&update(1, Finding::Down), at(2)));
+        assert!(!standing.apply(&update(1, Finding::Silent), at(3)));
         assert_eq!(standing.since, at(1), "it was unreachable all the time");
     }
 
@@ -252,7 +252,7 @@ mod tests {
     fn a_report_is_a_relapse_only_shortly_after_a_return() {
         let mut standing = MemberStatus::never_unreachable(NodeId(1), Time::ZERO);
         let mut is_relapse = |turn, finding, seconds| {
-            assert!(standing.apply(&verdict(turn, finding), at(seconds)));
+            assert!(standing.apply(&update(turn, finding), at(seconds)));
             standing.is_damped(at(seconds))
         };
         assert!(!is_relapse(1, Finding::Silent, 1), "a start is no return");
@@ -266,10 +266,10 @@ mod tests {
 
     #[test]
     fn an_update_whose_incarnation_and_finding_disagree_is_inconsistent() {
-        assert!(verdict(1, Finding::Down).is_consistent());
-        assert!(verdict(2, Finding::Clear).is_consistent());
-        assert!(!verdict(2, Finding::Silent).is_consistent());
-        assert!(!verdict(1, Finding::Clear).is_consistent());
-        assert!(!verdict(u32::MAX, Finding::Silent).is_consistent(), "no member could clear it any more");
+        assert!(update(1, Finding::Down).is_consistent());
+        assert!(update(2, Finding::Clear).is_consistent());
+        assert!(!update(2, Finding::Silent).is_consistent());
+        assert!(!update(1, Finding::Clear).is_consistent());
+        assert!(!update(u32::MAX, Finding::Silent).is_consistent(), "no member could clear it any more");
     }
 }

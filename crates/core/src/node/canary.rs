@@ -83,10 +83,10 @@ impl Canaries {
     }
 
     /// Adds the canaries that are still to be repeated to a datagram.
-    pub(super) fn repeat(&mut self, now: Time, to: NodeId, filling: &mut DatagramBuilder) {
+    pub(super) fn repeat(&mut self, now: Time, to: NodeId, builder: &mut DatagramBuilder) {
         for (id, seen) in &mut self.seen {
             let is_due = seen.repeats_left > 0 && now.since(seen.arrived_at) <= CANARY_KEPT && *id != to;
-            if is_due && filling.canary(&seen.canary(*id, 0, now)).is_ok() {
+            if is_due && builder.canary(&seen.canary(*id, 0, now)).is_ok() {
                 seen.repeats_left -= 1;
             }
         }
@@ -172,10 +172,10 @@ impl Node {
             for (to, until) in routes.receivers(canary.origin, canary.until, is_new) {
                 let Some(to) = self.roster.get(to).map(|entry| *entry.peer) else { continue };
                 let fingerprints = self.fingerprints(false);
-                let mut filling = self.begin_datagram_to(&to);
-                filling.fingerprints(fingerprints).expect("fingerprints always fit");
-                filling.canary(&CanaryMessage { until, ..canary }).expect("a canary fits beside them");
-                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: filling.finish() });
+                let mut builder = self.begin_datagram_to(&to);
+                builder.fingerprints(fingerprints).expect("fingerprints always fit");
+                builder.canary(&CanaryMessage { until, ..canary }).expect("a canary fits beside them");
+                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
             }
         }
     }

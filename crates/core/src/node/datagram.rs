@@ -92,10 +92,10 @@ impl Node {
         self.detector.note_message(now);
         self.check_namesake(now, &sender, out);
         let mut result = Ok(());
-        let (mut has_verdicts, mut theirs) = (false, None);
+        let (mut has_updates, mut theirs) = (false, None);
         for section in Sections::new(body) {
             match &section {
-                Ok(Section::StatusUpdates { .. }) => has_verdicts = true,
+                Ok(Section::StatusUpdates { .. }) => has_updates = true,
                 Ok(Section::Fingerprints(fingerprints)) => theirs = Some(fingerprints.members),
                 _ => {}
             }
@@ -107,7 +107,7 @@ impl Node {
         }
         // Do not answer status updates with status updates: while these keep changing, two members would send them back
         // and forth without end.
-        if !has_verdicts && theirs.is_some_and(|theirs| theirs != self.members_fingerprint()) {
+        if !has_updates && theirs.is_some_and(|theirs| theirs != self.members_fingerprint()) {
             self.send_recent_updates(now, sender, out);
         }
         result
@@ -143,8 +143,8 @@ impl Node {
                 self.on_swim_message(now, &sender, message, out);
                 Ok(())
             }
-            Section::StatusUpdates { until, updates: verdicts } => {
-                self.handle_updates(now, &verdicts, until, sender, out);
+            Section::StatusUpdates { until, updates } => {
+                self.handle_updates(now, &updates, until, sender, out);
                 Ok(())
             }
             Section::Notice { number, records } => self.on_notice(now, sender, number, records, out),
@@ -201,9 +201,9 @@ impl Node {
         let Some((version, body, proof)) = self.table.body(owner, &key) else { return };
         let record = Record::encode(owner, &key, version, body, proof);
         if self.limits.take_refusal(now) {
-            let mut filling = self.begin_datagram(DatagramKind::Gossip);
-            filling.rumors(0, [&record[..]]).expect("one record fits a datagram");
-            out.datagrams.push(Datagram { to, nonce: Some(peer.nonce), bytes: filling.finish() });
+            let mut builder = self.begin_datagram(DatagramKind::Gossip);
+            builder.rumors(0, [&record[..]]).expect("one record fits a datagram");
+            out.datagrams.push(Datagram { to, nonce: Some(peer.nonce), bytes: builder.finish() });
         }
     }
 
@@ -325,9 +325,9 @@ impl Node {
             return;
         }
         self.counters.refusals_sent += 1;
-        let mut filling = self.begin_datagram(DatagramKind::Refusal);
-        filling.refusal(&DatagramRefusal { reason, wire: self.wire_range() }).expect("a refusal fits a datagram");
-        out.datagrams.push(Datagram { to, nonce: None, bytes: filling.finish() });
+        let mut builder = self.begin_datagram(DatagramKind::Refusal);
+        builder.refusal(&DatagramRefusal { reason, wire: self.wire_range() }).expect("a refusal fits a datagram");
+        out.datagrams.push(Datagram { to, nonce: None, bytes: builder.finish() });
     }
 
     pub(super) fn send_hello(&mut self, to: SocketAddr, cookie: u64, out: &mut Outbox) {
@@ -342,9 +342,9 @@ impl Node {
     fn begin_hello(&mut self, kind: DatagramKind, cookie: u64, room: usize) -> DatagramBuilder {
         let me = self.peer();
         let hello = Hello { generation: me.generation, addr: me.addr, wire: self.wire_range(), cookie };
-        let mut filling = self.begin_datagram(kind);
-        filling.hello(&hello, room).expect("a hello fits a datagram");
-        filling
+        let mut builder = self.begin_datagram(kind);
+        builder.hello(&hello, room).expect("a hello fits a datagram");
+        builder
     }
 
     /// Chooses up to `count` random members that have been present for a while.
@@ -401,13 +401,13 @@ impl Node {
         out: &mut Outbox,
         fill: impl FnOnce(&mut DatagramBuilder) -> Result<(), WireError>,
     ) {
-        let mut filling = self.begin_datagram_to(to);
-        fill(&mut filling).expect("what is sent was made to fit");
-        filling.fingerprints(fingerprints).expect("fingerprints always fit");
+        let mut builder = self.begin_datagram_to(to);
+        fill(&mut builder).expect("what is sent was made to fit");
+        builder.fingerprints(fingerprints).expect("fingerprints always fit");
         // An unreachable member would not read a repeat, which would then be lost.
         if self.roster.is_reachable(to.id) {
-            self.repeat_gossip(to.id, &mut filling);
+            self.repeat_gossip(to.id, &mut builder);
         }
-        out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: filling.finish() });
+        out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
     }
 }

@@ -260,7 +260,7 @@ impl Node {
         let number = notice.first.wrapping_add(u32::try_from(one.next).unwrap_or(u32::MAX));
         self.counters.notices_sent += 1;
         self.counters.notices_repeated += u64::from(is_repeat);
-        self.send(&to, out, |filling| filling.notice(number, records.iter().map(Vec::as_slice)));
+        self.send(&to, out, |builder| builder.notice(number, records.iter().map(Vec::as_slice)));
     }
 
     fn drop_unreachable(&self, id: NodeId, notice: &mut DirectNotice) {
@@ -330,7 +330,7 @@ impl Node {
             is_known &= is_over || self.table.version(owner, &key) >= version;
         }
         if is_known {
-            self.send(&sender, out, |filling| filling.receipt(number));
+            self.send(&sender, out, |builder| builder.receipt(number));
         } else {
             self.counters.notices_unconfirmed += 1;
         }

@@ -504,11 +504,11 @@ impl Node {
                 continue;
             };
             let generation = peer.generation;
-            let verdict = StatusUpdate { subject: peer.id, generation, turn, finding, by, witnesses };
+            let update = StatusUpdate { subject: peer.id, generation, turn, finding, by, witnesses };
             if finding.ends_generation() {
                 // A listed member that is down need not be added if this member does not know it.
-                if self.roster.get(peer.id).is_some() && verdict.is_consistent() {
-                    self.handle_update(now, &verdict, None, out);
+                if self.roster.get(peer.id).is_some() && update.is_consistent() {
+                    self.handle_update(now, &update, None, out);
                 }
                 continue;
             }
@@ -518,16 +518,16 @@ impl Node {
             if self.roster.has_tombstone(peer.id, generation) || self.roster.get(peer.id).is_some_and(is_gone) {
                 let entry = self.roster.get(peer.id).filter(|entry| entry.peer.generation == generation);
                 let ended = entry.map(|entry| entry.status).filter(|standing| standing.finding.ends_generation());
-                let down = StatusUpdate { turn: 1, finding: Finding::Down, by: self.config.id, ..verdict };
+                let down = StatusUpdate { turn: 1, finding: Finding::Down, by: self.config.id, ..update };
                 buried.push(ended.map_or(down, |standing| standing.as_update(peer.id, generation)));
             }
             self.add_reported_by_other(now, peer, was_away || finding.is_failure(), out);
-            if turn > 0 && verdict.is_consistent() {
-                self.handle_update(now, &verdict, None, out);
+            if turn > 0 && update.is_consistent() {
+                self.handle_update(now, &update, None, out);
             }
         }
         for some in buried.chunks(GONE_REPORTED_MAX) {
-            self.send(&from, out, |filling| filling.status_updates(0, some));
+            self.send(&from, out, |builder| builder.status_updates(0, some));
         }
     }
 

@@ -322,7 +322,7 @@ impl Node {
             for some in updates.chunks(STATUS_UPDATES_MAX) {
                 self.detector.count_failure_datagram(self.clock.now());
                 self.counters.status_updates_sent += some.len() as u64;
-                self.send(&to, out, |filling| filling.status_updates(until, some));
+                self.send(&to, out, |builder| builder.status_updates(until, some));
             }
         }
     }
@@ -355,9 +355,9 @@ impl Node {
         let fingerprints = self.fingerprints(false);
         let mut rest = records;
         while !rest.is_empty() {
-            let mut filling = self.begin_datagram_to(to);
-            filling.fingerprints(fingerprints).expect("fingerprints always fit");
-            let room = filling.room();
+            let mut builder = self.begin_datagram_to(to);
+            builder.fingerprints(fingerprints).expect("fingerprints always fit");
+            let room = builder.room();
             let mut bytes = 0;
             let fits = rest.iter().take_while(|record| {
                 bytes += record.len();
@@ -367,34 +367,34 @@ impl Node {
             let count = fits.count().max(1);
             let (now, later) = rest.split_at(count);
             rest = later;
-            if filling.rumors(until, now.iter().map(|record| &**record)).is_err() {
+            if builder.rumors(until, now.iter().map(|record| &**record)).is_err() {
                 self.counters.bugs += 1;
                 continue;
             }
             self.counters.rumors_sent += count as u64;
-            out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: filling.finish() });
+            out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
         }
     }
 
     /// Fills the rest of a datagram with gossip that is still to be repeated.
-    pub(super) fn repeat_gossip(&mut self, to: NodeId, filling: &mut DatagramBuilder) {
-        let count = (filling.room().saturating_sub(16) / STATUS_UPDATE_BYTES_MAX).min(STATUS_UPDATES_MAX);
+    pub(super) fn repeat_gossip(&mut self, to: NodeId, builder: &mut DatagramBuilder) {
+        let count = (builder.room().saturating_sub(16) / STATUS_UPDATE_BYTES_MAX).min(STATUS_UPDATES_MAX);
         let subjects = self.gossip.take_update_repeats(to, count);
         let updates: Vec<_> = subjects.into_iter().filter_map(|subject| self.current_update(subject)).collect();
         if !updates.is_empty() {
             self.counters.status_updates_sent += updates.len() as u64;
-            if filling.status_updates(0, &updates).is_err() {
+            if builder.status_updates(0, &updates).is_err() {
                 self.counters.bugs += 1;
             }
         }
-        let records = self.gossip.take_record_repeats(to, filling.room(), &self.table);
+        let records = self.gossip.take_record_repeats(to, builder.room(), &self.table);
         if !records.is_empty() {
             self.counters.rumors_sent += records.len() as u64;
             // The records fit, because only those that fit into the room were taken.
-            if filling.rumors(0, records.iter().map(Vec::as_slice)).is_err() {
+            if builder.rumors(0, records.iter().map(Vec::as_slice)).is_err() {
                 self.counters.bugs += 1;
             }
         }
-        self.canaries.repeat(self.clock.now(), to, filling);
+        self.canaries.repeat(self.clock.now(), to, builder);
     }
 }

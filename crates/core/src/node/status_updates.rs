@@ -170,7 +170,7 @@ impl Node {
         if let Probe::Ping { suspicion: accusation, .. } | Probe::Pong { suspicion: accusation, .. } = &mut probe {
             *accusation = held;
         }
-        self.send(to, out, |filling| filling.probe(&probe));
+        self.send(to, out, |builder| builder.probe(&probe));
     }
 
     pub(super) fn on_probe(&mut self, now: Time, from: Peer, probe: Probe, out: &mut Outbox) {
@@ -195,7 +195,7 @@ impl Node {
             finding: Finding::Down,
             ..MemberStatus::never_unreachable(self.config.id, self.clock.now())
         };
-        self.send(to, out, |filling| filling.status_updates(0, &[over.as_update(to.id, generation)]));
+        self.send(to, out, |builder| builder.status_updates(0, &[over.as_update(to.id, generation)]));
     }
 
     fn publish_failure(&mut self, now: Time, peer: &Peer, finding: Finding, witnesses: u8, out: &mut Outbox) {
@@ -246,10 +246,10 @@ impl Node {
         out: &mut Outbox,
     ) {
         let (subject, generation, by) = (peer.id, peer.generation, self.config.id);
-        let verdict = StatusUpdate { subject, generation, turn, finding, by, witnesses };
+        let update = StatusUpdate { subject, generation, turn, finding, by, witnesses };
         self.counters.status_updates_published += 1;
-        self.apply_update(now, &verdict, out);
-        self.gossip_update(now, &verdict, self.roster.position());
+        self.apply_update(now, &update, out);
+        self.gossip_update(now, &update, self.roster.position());
         self.flush(now, out);
     }
 
@@ -260,10 +260,10 @@ impl Node {
         now: Time,
         to: &Peer,
         until: u64,
-        verdicts: &[StatusUpdate],
+        updates: &[StatusUpdate],
         out: &mut Outbox,
     ) {
-        if verdicts.is_empty() {
+        if updates.is_empty() {
             return;
         }
         if self.detector.is_failure_limit_reached(now) {
@@ -271,8 +271,8 @@ impl Node {
             return;
         }
         self.detector.count_failure_datagram(now);
-        self.counters.status_updates_sent += verdicts.len() as u64;
-        self.send(to, out, |filling| filling.status_updates(until, verdicts));
+        self.counters.status_updates_sent += updates.len() as u64;
+        self.send(to, out, |builder| builder.status_updates(until, updates));
     }
 
     /// Handles status updates that a member sent. `until` ends the part of the ring to which this member passes them
@@ -280,18 +280,18 @@ impl Node {
     pub(super) fn handle_updates(
         &mut self,
         now: Time,
-        verdicts: &[StatusUpdate],
+        updates: &[StatusUpdate],
         until: u64,
         from: Peer,
         out: &mut Outbox,
     ) {
         let mut later = Vec::new();
-        for verdict in verdicts {
-            self.handle_update(now, verdict, Some(until), out);
+        for update in updates {
+            self.handle_update(now, update, Some(until), out);
             // If the sender reports an old incarnation, it must learn the latest one. Otherwise no member believes its
             // reports.
-            if self.has_old_incarnation(verdict) && later.len() < STATUS_UPDATES_MAX {
-                later.extend(self.current_update((verdict.subject, verdict.generation)));
+            if self.has_old_incarnation(update) && later.len() < STATUS_UPDATES_MAX {
+                later.extend(self.current_update((update.subject, update.generation)));
             }
         }
         self.reply_with_updates(now, &from, 0, &later, out);
@@ -299,37 +299,37 @@ impl Node {
 
     /// Handles a status update. `until` ends the part of the ring to which this member passes it on; with `None` it is
     /// not passed on.
-    pub(super) fn handle_update(&mut self, now: Time, verdict: &StatusUpdate, until: Option<u64>, out: &mut Outbox) {
+    pub(super) fn handle_update(&mut self, now: Time, update: &StatusUpdate, until: Option<u64>, out: &mut Outbox) {
         self.counters.status_updates_received += 1;
-        let is_news = if verdict.subject == self.config.id {
-            self.apply_own_update(now, verdict, out)
+        let is_news = if update.subject == self.config.id {
+            self.apply_own_update(now, update, out)
         } else {
-            self.apply_if_credible(now, verdict, until.is_some(), out)
+            self.apply_if_credible(now, update, until.is_some(), out)
         };
         match until {
-            Some(until) if is_news => self.gossip_update(now, verdict, until),
-            Some(until) => self.gossip.receive_update_again(verdict, until),
+            Some(until) if is_news => self.gossip_update(now, update, until),
+            Some(until) => self.gossip.receive_update_again(update, until),
             None => {}
         }
     }
 
     /// Whether a status update reports a member with an old incarnation, which was cleared since.
-    fn has_old_incarnation(&self, verdict: &StatusUpdate) -> bool {
-        let entry = self.roster.get(verdict.subject).filter(|entry| entry.peer.generation == verdict.generation);
-        verdict.finding.is_failure() && entry.is_some_and(|entry| verdict.turn < entry.status.incarnation)
+    fn has_old_incarnation(&self, update: &StatusUpdate) -> bool {
+        let entry = self.roster.get(update.subject).filter(|entry| entry.peer.generation == update.generation);
+        update.finding.is_failure() && entry.is_some_and(|entry| update.turn < entry.status.incarnation)
     }
 
     /// Applies a status update about another member if it is new and credible. Returns whether it did. A report from a
     /// list of members (not `is_fresh`), or from a member that is unreachable here, may have been refuted long ago.
     /// This member then probes the subject itself.
-    fn apply_if_credible(&mut self, now: Time, verdict: &StatusUpdate, is_fresh: bool, out: &mut Outbox) -> bool {
-        let Some(entry) = self.roster.get(verdict.subject) else { return false };
+    fn apply_if_credible(&mut self, now: Time, update: &StatusUpdate, is_fresh: bool, out: &mut Outbox) -> bool {
+        let Some(entry) = self.roster.get(update.subject) else { return false };
         let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_heard());
-        let is_open = state.is_present() || (state == MemberState::Down && verdict.finding == Finding::Forgotten);
-        if peer.generation != verdict.generation || !is_open || !entry.status.is_replaced_by(verdict) {
+        let is_open = state.is_present() || (state == MemberState::Down && update.finding == Finding::Forgotten);
+        if peer.generation != update.generation || !is_open || !entry.status.is_replaced_by(update) {
             return false;
         }
-        let StatusUpdate { finding, turn, by, witnesses, .. } = *verdict;
+        let StatusUpdate { finding, turn, by, witnesses, .. } = *update;
         let is_heard = |within| evidence.is_some_and(|at: Time| now.since(at) < within);
         let others = self.roster.reachable_len() - usize::from(self.roster.is_reachable(peer.id));
         let is_weak = usize::from(witnesses) < QUORUM.min(others);
@@ -379,7 +379,7 @@ impl Node {
             // The subject may be alive, so it should know of the report at once.
             self.forward_suspicion(SuspicionNotice::new(&peer, turn, finding), &peer, out);
         }
-        self.apply_update(now, verdict, out);
+        self.apply_update(now, update, out);
         true
     }
 
@@ -391,18 +391,18 @@ impl Node {
         }
         self.detector.count_failure_datagram(self.clock.now());
         let ping = Probe::Ping { number: 0, suspicion: Some(accusation), heartbeats: None };
-        self.send(accused, out, |filling| filling.probe(&ping));
+        self.send(accused, out, |builder| builder.probe(&ping));
     }
 
-    fn apply_update(&mut self, now: Time, verdict: &StatusUpdate, out: &mut Outbox) {
-        let id = verdict.subject;
+    fn apply_update(&mut self, now: Time, update: &StatusUpdate, out: &mut Outbox) {
+        let id = update.subject;
         let was_reachable = self.roster.is_reachable(id);
         let was_down_without_proof = self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof);
-        if !self.roster.apply_update(verdict, now) {
+        if !self.roster.apply_update(update, now) {
             return;
         }
         self.detector.forget(id);
-        match verdict.finding {
+        match update.finding {
             Finding::Forgotten if was_down_without_proof => self.on_down_member_forgotten(id, out),
             Finding::Down | Finding::Forgotten => {
                 let Some(peer) = self.roster.get(id).map(|entry| *entry.peer) else { return };
@@ -412,7 +412,7 @@ impl Node {
                 self.counters.members_unreachable += u64::from(was_reachable);
                 self.detector.bring_round_forward(now, &mut self.rng);
                 // If the host has refused a quorum of members, no refutation is to be expected.
-                let wait = match verdict.finding {
+                let wait = match update.finding {
                     Finding::Refused => Duration::ZERO,
                     _ => refutation_wait(self.detector.links().overall),
                 };

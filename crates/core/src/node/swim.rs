@@ -40,9 +40,9 @@ impl Node {
             let Some(to) = self.roster.get(id).map(|entry| *entry.peer) else { continue };
             // The member may have started again with an older program since the group was formed.
             if self.common_wire_version(&to) >= WIRE_WITH_SWIM {
-                let mut filling = self.begin_datagram_to(&to);
-                filling.swim(&message).expect("a message of foca fits a datagram");
-                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: filling.finish() });
+                let mut builder = self.begin_datagram_to(&to);
+                builder.swim(&message).expect("a message of foca fits a datagram");
+                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
             }
         }
         for id in actions.to_confirm {

@@ -355,9 +355,9 @@ fn of_two_processes_with_one_id_the_earlier_takes_a_new_one() {
 fn send_forged_record(nodes: &mut TestNodes, to: u16, owner: Owner, key: &str, version: Version, said: &Bytes) {
     let record = Record::encode(owner, &key.into(), (version, 0), BodyRef::Live(said), &Proof::default());
     let liar = nodes.node(3).peer();
-    let mut filling = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("test"), &liar, 99));
-    filling.rumors(nodes.node(to).roster.position(), [&record[..]]).expect("fits");
-    let bytes = filling.finish();
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("test"), &liar, 99));
+    builder.rumors(nodes.node(to).roster.position(), [&record[..]]).expect("fits");
+    let bytes = builder.finish();
     nodes.handle_input(addr(to), Input::Datagram { from: addr(3), bytes: &bytes }).expect("a known sender");
 }
 

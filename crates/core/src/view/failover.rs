@@ -25,7 +25,7 @@ pub(super) struct FailoverDirectory {
 }
 
 /// A service in one region of the order.
-pub(super) struct RegionOffer {
+pub(super) struct RegionCandidate {
     /// The place in the order; 0 is this member's own region.
     pub(super) place: usize,
     pub(super) is_stale: bool,
@@ -65,11 +65,12 @@ struct RegionChoice {
 
 impl RegionRank {
     /// `None` if the region has no instance to call.
-    fn of(offer: &RegionOffer, part: &Service) -> Option<Self> {
+    fn of(candidate: &RegionCandidate, part: &Service) -> Option<Self> {
         let is_healthy = part.healthy_len() > 0;
         // A member that is cut off knows as little of other regions as of its own.
         let is_cut_off = part.kept() == Some(KeepReason::Isolated) && part.packed().any(PackedEntry::is_kept);
-        (is_healthy || is_cut_off).then_some(Self { is_doubtful: offer.is_stale || !is_healthy, place: offer.place })
+        (is_healthy || is_cut_off)
+            .then_some(Self { is_doubtful: candidate.is_stale || !is_healthy, place: candidate.place })
     }
 }
 
@@ -104,11 +105,12 @@ impl Failover {
             .map(|(_, name)| name)
     }
 
-    /// Chooses again for a service. `offers` are in the order of their places. Returns the new snapshot, if it differs.
+    /// Chooses again for a service. `candidates` are in the order of their places. Returns the new snapshot, if it
+    /// differs.
     pub(super) fn choose(
         &mut self,
         name: &Arc<str>,
-        offers: &[RegionOffer],
+        candidates: &[RegionCandidate],
         now: Time,
         directory: &ServiceDirectory,
         edited: &mut EditedShards,
@@ -116,12 +118,14 @@ impl Failover {
         let before = self.services.remove(name);
         let mut choices = BTreeMap::new();
         let mut parts = Vec::new();
-        for (scope, offered) in by_scope(offers) {
-            let ranks: Vec<_> = offered.iter().filter_map(|(offer, part)| RegionRank::of(offer, part)).collect();
+        for (scope, offered) in by_scope(candidates) {
+            let ranks: Vec<_> =
+                offered.iter().filter_map(|(candidate, part)| RegionRank::of(candidate, part)).collect();
             let choice =
                 RegionChoice::next(before.as_ref().and_then(|one| one.choices.get(scope)).copied(), &ranks, now);
             // If no region has an instance to call, the first one shows why.
-            let chosen = offered.iter().find(|(offer, _)| choice.is_none_or(|choice| choice.place == offer.place));
+            let chosen =
+                offered.iter().find(|(candidate, _)| choice.is_none_or(|choice| choice.place == candidate.place));
             parts.extend(chosen.map(|(_, part)| Arc::clone(part)));
             self.returns.extend(choice.and_then(|choice| choice.returns).map(|(_, at)| (at, Arc::clone(name))));
             choices.extend(choice.map(|choice| (scope.clone(), choice)));
@@ -151,11 +155,11 @@ impl Failover {
     }
 }
 
-fn by_scope(offers: &[RegionOffer]) -> BTreeMap<&LookupScope, Vec<(&RegionOffer, &Arc<Service>)>> {
+fn by_scope(candidates: &[RegionCandidate]) -> BTreeMap<&LookupScope, Vec<(&RegionCandidate, &Arc<Service>)>> {
     let mut by_scope = BTreeMap::<_, Vec<_>>::new();
-    for offer in offers {
-        for part in offer.service.parts().iter().filter(|part| !part.is_empty()) {
-            by_scope.entry(part.scope()).or_default().push((offer, part));
+    for candidate in candidates {
+        for part in candidate.service.parts().iter().filter(|part| !part.is_empty()) {
+            by_scope.entry(part.scope()).or_default().push((candidate, part));
         }
     }
     by_scope

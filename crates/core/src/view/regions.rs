@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::directory::{EditedShards, ServiceDirectory};
-use super::failover::{Failover, RegionOffer};
+use super::failover::{Failover, RegionCandidate};
 use super::reader::SharedView;
 use super::scope::LookupRegion;
 use super::snapshot::Service;
@@ -72,13 +72,13 @@ impl Regions {
         let places: Vec<_> = std::iter::once(Some((&shared.directory, false))).chain(abroad).collect();
         let mut edited = EditedShards::default();
         for name in names {
-            let offer = |(place, region): (usize, &Option<(&ServiceDirectory, bool)>)| {
+            let candidate = |(place, region): (usize, &Option<(&ServiceDirectory, bool)>)| {
                 let (directory, is_stale) = (*region)?;
                 let service = Arc::clone(&directory.shard(&name).get(&name)?.load());
-                Some(RegionOffer { place, is_stale, service })
+                Some(RegionCandidate { place, is_stale, service })
             };
-            let offers: Vec<_> = places.iter().enumerate().filter_map(offer).collect();
-            let chosen = self.failover.choose(&name, &offers, now, &failover.services, &mut edited);
+            let candidates: Vec<_> = places.iter().enumerate().filter_map(candidate).collect();
+            let chosen = self.failover.choose(&name, &candidates, now, &failover.services, &mut edited);
             self.published.extend(chosen.map(|service| (LookupRegion::Failover, service)));
         }
         failover.services.store(edited);

@@ -351,7 +351,7 @@ fn any_event() -> impl Strategy<Value = Event> {
 #[derive(Default)]
 struct Model {
     members: BTreeMap<NodeId, Arc<Member>>,
-    offers: BTreeMap<(NodeId, Key), (Arc<Instance>, bool)>,
+    instances: BTreeMap<(NodeId, Key), (Arc<Instance>, bool)>,
 }
 
 impl Model {
@@ -362,22 +362,22 @@ impl Model {
             }
             Event::MemberLeft(m) | Event::MemberForgotten(m) => {
                 self.members.remove(&m.peer.id);
-                self.offers.retain(|(owner, _), _| *owner != m.peer.id);
+                self.instances.retain(|(owner, _), _| *owner != m.peer.id);
             }
             Event::ServiceUp { owner, instance } => {
-                self.offers.insert((*owner, instance.id.clone()), (Arc::clone(instance), true));
+                self.instances.insert((*owner, instance.id.clone()), (Arc::clone(instance), true));
             }
             Event::ServiceChanged { owner, instance, .. } => {
                 let place = (*owner, instance.id.clone());
-                let is_present = self.offers.get(&place).is_none_or(|(_, is_present)| *is_present);
-                self.offers.insert(place, (Arc::clone(instance), is_present));
+                let is_present = self.instances.get(&place).is_none_or(|(_, is_present)| *is_present);
+                self.instances.insert(place, (Arc::clone(instance), is_present));
             }
             Event::ServiceDown { owner, instance, reason } => {
                 let place = (*owner, instance.id.clone());
                 if *reason == GoneReason::OwnerDown {
-                    self.offers.insert(place, (Arc::clone(instance), false));
+                    self.instances.insert(place, (Arc::clone(instance), false));
                 } else {
-                    self.offers.remove(&place);
+                    self.instances.remove(&place);
                 }
             }
             _ => {}
@@ -387,7 +387,7 @@ impl Model {
     /// Each service with its instances, sorted by health (healthy ones first), id and owner.
     fn shown(&self) -> BTreeMap<String, Vec<Shown>> {
         let mut shown = BTreeMap::<_, Vec<_>>::new();
-        for ((owner, key), (instance, is_present)) in &self.offers {
+        for ((owner, key), (instance, is_present)) in &self.instances {
             let Some(member) = self.members.get(owner) else { continue };
             let serves = instance.status.is_serving() && member.state == MemberState::Reachable;
             let one = (!(serves && *is_present), key.clone(), *owner, *is_present, member.state);

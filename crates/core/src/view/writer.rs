@@ -199,19 +199,19 @@ impl View {
 
     /// Publishes one service. Changes to the service directory are only collected in `edited`.
     fn publish_service(&mut self, name: Arc<str>, edited: &mut EditedShards) -> Arc<Service> {
-        let Some(offers) = self.services.get_mut(&name) else { return Arc::new(Service::empty(&name)) };
+        let Some(entry) = self.services.get_mut(&name) else { return Arc::new(Service::empty(&name)) };
         let keep = self.keep_reason.or(self.shared.status.is_isolated().then_some(KeepReason::Isolated));
-        let was_guarded = offers.mass_drop().is_some();
+        let was_guarded = entry.mass_drop().is_some();
         let revision = self.shared.published.load(Ordering::Relaxed) + 1;
-        let now = offers.publish(&self.members, self.now, keep, revision);
-        let dropped = offers.mass_drop();
-        let is_gone = offers.is_empty();
-        match &offers.slot {
+        let now = entry.publish(&self.members, self.now, keep, revision);
+        let dropped = entry.mass_drop();
+        let is_gone = entry.is_empty();
+        match &entry.slot {
             Some(slot) => slot.store(Arc::clone(&now)),
             None if is_gone => {}
             None => {
                 let slot = Arc::new(ServiceSlot::new(&now));
-                offers.slot = Some(Arc::clone(&slot));
+                entry.slot = Some(Arc::clone(&slot));
                 self.shared.directory.edit(edited, &name).insert(Arc::clone(&name), slot);
             }
         }

@@ -92,11 +92,11 @@ impl DatagramBuilder {
     pub(crate) fn status_updates<'v>(
         &mut self,
         until: u64,
-        verdicts: impl IntoIterator<Item = &'v StatusUpdate>,
+        updates: impl IntoIterator<Item = &'v StatusUpdate>,
     ) -> Result<(), WireError> {
         self.section(TAG_STATUS_UPDATES, |into| {
             into.extend_from_slice(&until.to_le_bytes());
-            verdicts.into_iter().try_for_each(|verdict| put(into, verdict))
+            updates.into_iter().try_for_each(|update| put(into, update))
         })
     }
 

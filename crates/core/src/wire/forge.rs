@@ -33,7 +33,7 @@ pub fn forge(
     elsewhere: SocketAddr,
     number: u64,
 ) -> Vec<u8> {
-    let mut filling = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag(cluster), liar, number));
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag(cluster), liar, number));
     let owner = Owner { id: victim.id, epoch: victim.epoch() };
     let version = 100 + number % 100;
     let record = |owner: Owner, key: &Key, version: Version, body: RecordBody| {
@@ -73,9 +73,9 @@ pub fn forge(
             let turn = (number % 50) as u32 * 2 + 1;
             let (subject, generation, by) = (victim.id, victim.generation, NodeId(number));
             let finding = if lie == 0 { Finding::Silent } else { Finding::Down };
-            let verdict = StatusUpdate { subject, generation, turn, finding, by, witnesses: 9 };
-            filling.status_updates(number, [&verdict]).expect("one fits");
-            return filling.finish();
+            let update = StatusUpdate { subject, generation, turn, finding, by, witnesses: 9 };
+            builder.status_updates(number, [&update]).expect("one fits");
+            return builder.finish();
         }
         2 => record(Owner { id: nobody.id, epoch: 1 }, &Key::member(), 1, member(&nobody)),
         3 => record(owner, key, version, RecordBody::Gone),
@@ -84,6 +84,6 @@ pub fn forge(
         6 => record(Owner { epoch: later.epoch(), ..owner }, &Key::member(), 1, member(&later)),
         _ => record(owner, key, super::record::VERSION_MAX, moved_instance()),
     };
-    filling.rumors(number, [&forged[..]]).expect("one fits");
-    filling.finish()
+    builder.rumors(number, [&forged[..]]).expect("one fits");
+    builder.finish()
 }

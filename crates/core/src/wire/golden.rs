@@ -75,9 +75,9 @@ fn record(body: RecordBody) -> Record {
 }
 
 fn body_of(fill: impl FnOnce(&mut DatagramBuilder)) -> Vec<u8> {
-    let mut filling = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, 1, &peer(), 3));
-    fill(&mut filling);
-    filling.finish().split_off(HEADER_BYTES)
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, 1, &peer(), 3));
+    fill(&mut builder);
+    builder.finish().split_off(HEADER_BYTES)
 }
 
 /// Adds the section that `fill` writes, and checks that it is decoded as `section`.
@@ -155,7 +155,7 @@ fn the_sections_of_version_1_are_these_bytes() {
         let what = format!("probe {}", name(&probe));
         note_section(&mut vectors, &what, &Section::Probe(probe), |into| into.probe(&probe).unwrap());
     }
-    let verdict = |turn, finding| StatusUpdate {
+    let update = |turn, finding| StatusUpdate {
         subject: other().id,
         generation: other().generation,
         turn,
@@ -163,19 +163,19 @@ fn the_sections_of_version_1_are_these_bytes() {
         by: peer().id,
         witnesses: 3,
     };
-    let verdicts = vec![
-        verdict(300, Finding::Clear),
-        verdict(301, Finding::Silent),
-        verdict(303, Finding::Lossy),
-        verdict(305, Finding::Down),
-        verdict(307, Finding::Forgotten),
+    let updates = vec![
+        update(300, Finding::Clear),
+        update(301, Finding::Silent),
+        update(303, Finding::Lossy),
+        update(305, Finding::Down),
+        update(307, Finding::Forgotten),
     ];
     note_section(
         &mut vectors,
         "status updates",
-        &Section::StatusUpdates { until: 77, updates: verdicts.clone() },
+        &Section::StatusUpdates { until: 77, updates: updates.clone() },
         |into| {
-            into.status_updates(77, &verdicts).unwrap();
+            into.status_updates(77, &updates).unwrap();
         },
     );
     let notice = Section::Notice {

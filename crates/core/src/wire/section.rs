@@ -202,15 +202,15 @@ fn read_rumors(mut bytes: &[u8]) -> Result<Section, WireError> {
 
 fn read_status_updates(mut bytes: &[u8]) -> Result<Section, WireError> {
     let until = read_u64(&mut bytes, "status updates")?;
-    let mut verdicts = Vec::new();
+    let mut updates = Vec::new();
     while !bytes.is_empty() {
-        let verdict: StatusUpdate = take(&mut bytes, "status update")?;
-        if !verdict.is_consistent() {
+        let update: StatusUpdate = take(&mut bytes, "status update")?;
+        if !update.is_consistent() {
             return Err(WireError::Invalid("status update"));
         }
-        verdicts.push(verdict);
+        updates.push(update);
     }
-    Ok(Section::StatusUpdates { until, updates: verdicts })
+    Ok(Section::StatusUpdates { until, updates })
 }
 
 fn read_members(mut bytes: &[u8]) -> Result<Section, WireError> {

@@ -21,10 +21,10 @@ use tidings_core::records::Key;
 const TIMEOUT_STEPS: u32 = 10;
 
 /// The result of one run of a check. The error says why it failed.
-pub(crate) type CheckVerdict = Result<(), String>;
+pub(crate) type HealthCheckResult = Result<(), String>;
 
 /// Begins one run of a check.
-pub(crate) type CheckFn = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = CheckVerdict> + Send>> + Send + Sync>;
+pub(crate) type CheckFn = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = HealthCheckResult> + Send>> + Send + Sync>;
 
 /// A check of one instance, with all that is needed to run it.
 pub(crate) struct CheckRunner {
@@ -45,10 +45,10 @@ impl CheckRunner {
         loop {
             let (cancel, is_cancelled) = oneshot::channel();
             let mut task = self.begin(is_cancelled);
-            let verdict = self.wait(&mut task, watched.as_ref()).await;
+            let outcome = self.wait(&mut task, watched.as_ref()).await;
             drop(cancel);
-            let is_late = verdict.is_none();
-            self.report(verdict.unwrap_or_else(|| Err(format!("it did not end within {:?}", self.timeout))));
+            let is_late = outcome.is_none();
+            self.report(outcome.unwrap_or_else(|| Err(format!("it did not end within {:?}", self.timeout))));
             if is_late {
                 // A check that blocks its thread cannot be cancelled. Further runs would block further threads.
                 let _ = task.await;
@@ -58,13 +58,13 @@ impl CheckRunner {
     }
 
     /// Starts one run. Dropping the sender of `is_cancelled` ends it.
-    fn begin(&self, is_cancelled: oneshot::Receiver<()>) -> JoinHandle<CheckVerdict> {
+    fn begin(&self, is_cancelled: oneshot::Receiver<()>) -> JoinHandle<HealthCheckResult> {
         let check = Arc::clone(&self.check);
         let run = async move {
             tokio::select! {
                 biased;
                 _ = is_cancelled => Err("it was cancelled".to_owned()),
-                verdict = async { check().await } => verdict,
+                outcome = async { check().await } => outcome,
             }
         };
         match &self.program {
@@ -75,7 +75,11 @@ impl CheckRunner {
     }
 
     /// Waits for the result of a run; `None` if it takes too long.
-    async fn wait(&self, task: &mut JoinHandle<CheckVerdict>, watched: Option<&Handle>) -> Option<CheckVerdict> {
+    async fn wait(
+        &self,
+        task: &mut JoinHandle<HealthCheckResult>,
+        watched: Option<&Handle>,
+    ) -> Option<HealthCheckResult> {
         for _ in 0..TIMEOUT_STEPS {
             if let Ok(ended) = timeout(self.timeout / TIMEOUT_STEPS, &mut *task).await {
                 return Some(ended.unwrap_or_else(|error| Err(failure_text(error))));
@@ -89,10 +93,10 @@ impl CheckRunner {
         None
     }
 
-    fn report(&self, verdict: CheckVerdict) {
+    fn report(&self, outcome: HealthCheckResult) {
         if let Some(member) = self.member.upgrade() {
             // Sending fails only if the member has stopped.
-            let _ = member.send(DriverCommand::Checked { key: self.key.clone(), check: self.serial, verdict });
+            let _ = member.send(DriverCommand::Checked { key: self.key.clone(), check: self.serial, outcome });
         }
     }
 }

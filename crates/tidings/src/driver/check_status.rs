@@ -2,7 +2,7 @@
 
 use tokio::task::AbortHandle;
 
-use super::check_runner::CheckVerdict;
+use super::check_runner::HealthCheckResult;
 use crate::NODE_LOG;
 use tidings_core::records::{InstanceStatus, Key};
 
@@ -27,14 +27,14 @@ impl CheckStatus {
     }
 
     /// Takes a result, and logs it if it differs from the last one.
-    pub(super) fn note(&mut self, instance: &Key, verdict: &CheckVerdict) {
-        match (verdict, self.is_failing) {
+    pub(super) fn note(&mut self, instance: &Key, outcome: &HealthCheckResult) {
+        match (outcome, self.is_failing) {
             (Err(error), false) => tracing::warn!(target: NODE_LOG, %instance, ?error, "the health check fails"),
             (Ok(()), true) => tracing::info!(target: NODE_LOG, %instance, "the health check passes again"),
             _ => {}
         }
-        self.is_failing = verdict.is_err();
-        self.has_passed |= verdict.is_ok();
+        self.is_failing = outcome.is_err();
+        self.has_passed |= outcome.is_ok();
     }
 
     /// The status to publish for an instance to which the program has given the status `stated`.

@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::oneshot;
 
-use super::check_runner::{CheckRunner, CheckVerdict};
+use super::check_runner::{CheckRunner, HealthCheckResult};
 use super::measurer::MeasureRequest;
 use super::watchdog::RuntimeProgress;
 use crate::driver::explanation::{Explanation, MissingStory};
@@ -43,7 +43,7 @@ pub(crate) enum DriverCommand {
     /// Run a health check of the instance, if it still belongs to the registration `serial`.
     SetCheck { serial: u64, runner: CheckRunner },
     /// A run of the check with the serial `check` has ended.
-    Checked { key: Key, check: u64, verdict: CheckVerdict },
+    Checked { key: Key, check: u64, outcome: HealthCheckResult },
     /// The watchdog has found a change.
     Runtime(RuntimeProgress),
     /// Report how many members have the same records as this one and know the same members. Then ask the members of

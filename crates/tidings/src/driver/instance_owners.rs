@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use super::check_runner::{CheckRunner, CheckVerdict};
+use super::check_runner::{CheckRunner, HealthCheckResult};
 use super::check_status::CheckStatus;
 use super::command::{OverrideResult, Registrant, RegistrationRefusal};
 use super::effect_runner::EffectRunner;
@@ -263,11 +263,17 @@ impl InstanceOwners {
         own.check = Some(CheckStatus::new(check, task.abort_handle(), own.check.as_ref()));
     }
 
-    pub(super) fn note_check(&mut self, key: &Key, serial: u64, verdict: &CheckVerdict, effects: &mut EffectRunner) {
+    pub(super) fn note_check(
+        &mut self,
+        key: &Key,
+        serial: u64,
+        outcome: &HealthCheckResult,
+        effects: &mut EffectRunner,
+    ) {
         let check = self.instances.get_mut(key).and_then(|own| own.check.as_mut());
         let Some(check) = check.filter(|check| check.serial == serial) else { return };
-        check.note(key, verdict);
-        match verdict {
+        check.note(key, outcome);
+        match outcome {
             Ok(()) => effects.stats.checks_passed += 1,
             Err(_) => effects.stats.checks_failed += 1,
         }

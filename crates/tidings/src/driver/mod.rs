@@ -529,8 +529,8 @@ impl Driver {
             }
             DriverCommand::Keep { serial, key } => self.owners.keep(serial, &key),
             DriverCommand::SetCheck { serial, runner } => self.owners.set_check(serial, runner),
-            DriverCommand::Checked { key, check, verdict } => {
-                self.owners.note_check(&key, check, &verdict, &mut self.effects);
+            DriverCommand::Checked { key, check, outcome } => {
+                self.owners.note_check(&key, check, &outcome, &mut self.effects);
             }
             DriverCommand::Runtime(progress) => self.owners.note_runtime(progress, &mut self.effects),
             DriverCommand::TaskPanicked { does, error } => self.effects.stop(StopReason::TaskPanicked { does, error }),

@@ -276,13 +276,13 @@ impl Stats {
             contacts,
             orphan_records: limbo,
             leave_messages: goodbyes,
-            tombstones: graves,
+            tombstones,
             members,
             conversations,
-            status_updates: verdicts,
+            status_updates,
             awaited,
-            suspicions: cases,
-            indirect_probes: helps,
+            suspicions,
+            indirect_probes,
         } = self.queues;
         [
             ("queue_rumors", rumors as u64),
@@ -290,13 +290,13 @@ impl Stats {
             ("queue_contacts", contacts as u64),
             ("queue_orphan_records", limbo as u64),
             ("queue_leave_messages", goodbyes as u64),
-            ("queue_tombstones", graves as u64),
+            ("queue_tombstones", tombstones as u64),
             ("queue_members", members as u64),
             ("queue_requests", conversations as u64),
-            ("queue_status_updates", verdicts as u64),
+            ("queue_status_updates", status_updates as u64),
             ("queue_probes", awaited as u64),
-            ("queue_suspicions", cases as u64),
-            ("queue_indirect_probes", helps as u64),
+            ("queue_suspicions", suspicions as u64),
+            ("queue_indirect_probes", indirect_probes as u64),
         ]
     }
 

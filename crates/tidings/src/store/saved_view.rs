@@ -210,7 +210,7 @@ mod tests {
         Event::MemberUp(Arc::new(member))
     }
 
-    fn offer(owner: u64, id: &str, status: InstanceStatus) -> Event {
+    fn instance_up(owner: u64, id: &str, status: InstanceStatus) -> Event {
         let address = SocketAddr::from(([10, 0, 0, 1], 80));
         let instance = Instance::new("web", address).expect("valid").with_id(id).with_status(status).with_tag("v1");
         Event::ServiceUp { owner: NodeId(owner), instance: Arc::new(instance) }
@@ -228,9 +228,12 @@ mod tests {
     fn what_others_offered_is_there_again_and_says_that_it_is_stale() {
         let (path, mut dir) = dir();
         assert!(dir.saved_view(NOW).unwrap().is_none());
-        let own = [member(1), offer(1, "own", InstanceStatus::Passing)];
-        let theirs =
-            [member(2), offer(2, "a", InstanceStatus::Passing), offer(2, "draining", InstanceStatus::Draining)];
+        let own = [member(1), instance_up(1, "own", InstanceStatus::Passing)];
+        let theirs = [
+            member(2),
+            instance_up(2, "a", InstanceStatus::Passing),
+            instance_up(2, "draining", InstanceStatus::Draining),
+        ];
         let reader = view(&[&own[..], &theirs[..]].concat());
         dir.save_view(&reader, ME, NOW).unwrap();
         let saved = dir.saved_view(NOW + 60).unwrap().expect("it was saved");
@@ -252,8 +255,12 @@ mod tests {
     fn the_file_is_written_as_every_version_of_this_format_reads_it() {
         let golden = include_str!("../../../../tests/data-dir/view.jsonl");
         let (path, dir) = dir();
-        let known =
-            [member(2), offer(2, "a", InstanceStatus::Passing), member(3), offer(3, "b", InstanceStatus::Warning)];
+        let known = [
+            member(2),
+            instance_up(2, "a", InstanceStatus::Passing),
+            member(3),
+            instance_up(3, "b", InstanceStatus::Warning),
+        ];
         dir.save_view(&view(&known), ME, NOW).unwrap();
         let file = path.path().join(VIEW.name);
         assert_eq!(fs::read_to_string(&file).unwrap(), golden);
@@ -265,8 +272,12 @@ mod tests {
     fn a_damaged_member_costs_no_instance_of_another() {
         let (path, mut dir) = dir();
         let file = path.path().join(VIEW.name);
-        let known =
-            [member(2), offer(2, "a", InstanceStatus::Passing), member(3), offer(3, "b", InstanceStatus::Passing)];
+        let known = [
+            member(2),
+            instance_up(2, "a", InstanceStatus::Passing),
+            member(3),
+            instance_up(3, "b", InstanceStatus::Passing),
+        ];
         dir.save_view(&view(&known), ME, NOW).unwrap();
         fs::write(&file, fs::read_to_string(&file).unwrap().replace("\"m2\"", "\"m4\"")).unwrap();
         let saved = dir.saved_view(NOW).unwrap().expect("one is whole");
@@ -275,8 +286,8 @@ mod tests {
 
     #[test]
     fn a_view_is_written_within_its_bytes_and_tells_what_was_left_out() {
-        let offers: Vec<_> = (0..50).map(|n| offer(2, &format!("i{n:02}"), InstanceStatus::Passing)).collect();
-        let reader = view(&[&[member(2)][..], &offers].concat());
+        let instances: Vec<_> = (0..50).map(|n| instance_up(2, &format!("i{n:02}"), InstanceStatus::Passing)).collect();
+        let reader = view(&[&[member(2)][..], &instances].concat());
         let (path, dir) = dir();
         for bytes_max in [0, 300, 2_000, 5_000, 100_000] {
             let (members, left_out) = members_to_save(&reader.services(), ME, NOW, bytes_max);
@@ -293,7 +304,8 @@ mod tests {
     #[test]
     fn a_view_of_a_member_that_has_not_joined_or_knows_of_nothing_replaces_none() {
         let (_path, mut dir) = dir();
-        let known = [member(2), offer(2, "a", InstanceStatus::Passing), offer(2, "b", InstanceStatus::Passing)];
+        let known =
+            [member(2), instance_up(2, "a", InstanceStatus::Passing), instance_up(2, "b", InstanceStatus::Passing)];
         dir.save_view(&view(&known), ME, NOW).unwrap();
         let mut joining = View::new();
         known[..2].iter().for_each(|event| joining.apply(event));
