@@ -14,6 +14,8 @@ pub mod checks;
 #[doc(hidden)]
 pub mod compat;
 mod connections;
+#[doc(hidden)]
+pub mod connector;
 mod counters;
 pub mod dns;
 #[doc(hidden)]

@@ -10,17 +10,11 @@ use std::time::Duration;
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, HOST};
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Uri};
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
-use rustls::{ClientConfig, RootCertStore};
+use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use tidings::trust::tls::{certificates, private_key};
+use crate::connector::{self, ClientTls, ConnectError, ResponseBody, ResponseBodyError};
 use tidings_core::text_file::read_text_file;
 
 /// The most addresses of one source.
@@ -175,28 +169,8 @@ impl SourceAccess {
     }
 
     fn tls(&self) -> Result<Arc<ClientConfig>, SourceError> {
-        let mut roots = RootCertStore::empty();
-        match &self.authority {
-            Some(path) => {
-                for certificate in certificates(path, "authority").map_err(SourceError::new)? {
-                    roots.add(certificate).map_err(|error| SourceError::new(format!("authority {path:?}: {error}")))?;
-                }
-            }
-            None => drop(roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs)),
-        }
-        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
-        let builder = builder.with_safe_default_protocol_versions().map_err(SourceError::new)?;
-        let builder = builder.with_root_certificates(roots);
-        let mut config = match &self.identity {
-            None => builder.with_no_client_auth(),
-            Some((certificate, key)) => {
-                let chain = certificates(certificate, "certificate").map_err(SourceError::new)?;
-                let config = builder.with_client_auth_cert(chain, private_key(key).map_err(SourceError::new)?);
-                config.map_err(|error| SourceError::new(format!("private key {key:?}: {error}")))?
-            }
-        };
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(Arc::new(config))
+        let config = connector::verifying_config(self.authority.as_deref(), self.identity.as_ref());
+        config.map(Arc::new).map_err(SourceError::new)
     }
 }
 
@@ -223,35 +197,25 @@ impl SourceClient {
         let host = HeaderValue::from_str(&format!("{}:{}", self.url.host, self.url.port)).map_err(SourceError::new)?;
         request.headers_mut().insert(HOST, host);
         request.headers_mut().extend(self.access.token()?.map(|token| (AUTHORIZATION, token)));
-        let response = timeout(within, self.exchange(request.map(Full::new))).await;
-        let (head, body) = response.map_err(|_| SourceError::silence(within))??.into_parts();
-        let mut response = SourceResponse { headers: head.headers, body, unread: Vec::new(), start: 0, bytes_read: 0 };
+        let response = timeout(within, self.exchange(request)).await;
+        let (head, mut body) = response.map_err(|_| SourceError::silence(within))??.into_parts();
         if head.status.is_success() {
-            return Ok(response);
+            return Ok(SourceResponse { headers: head.headers, body });
         }
         // The status says enough if there is no text.
-        let _ = response.read_more(within.min(BODY_SILENCE_MAX)).await;
-        Err(SourceError::refusal(head.status, &response.unread))
+        let text = timeout(within.min(BODY_SILENCE_MAX), body.piece()).await.ok().and_then(Result::ok).flatten();
+        Err(SourceError::refusal(head.status, &text.unwrap_or_default()))
     }
 
-    async fn exchange(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SourceError> {
-        let stream = TcpStream::connect((self.url.bare_host(), self.url.port)).await.map_err(SourceError::new)?;
-        stream.set_nodelay(true).map_err(SourceError::new)?;
-        let Some(tls) = self.tls.clone().transpose()? else { return exchange_over(stream, request).await };
-        let name = ServerName::try_from(self.url.bare_host().to_owned()).map_err(SourceError::new)?;
-        let stream = tokio_rustls::TlsConnector::from(tls).connect(name, stream).await;
-        exchange_over(stream.map_err(no_tls)?, request).await
+    async fn exchange(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, SourceError> {
+        let tls = self.tls.clone().transpose()?;
+        let stream = connector::connect(&self.url.host, self.url.port, tls.as_deref().map(ClientTls::http1)).await;
+        let stream = stream.map_err(|error| match error {
+            ConnectError::Tls(error) => no_tls(error),
+            error => SourceError::new(error),
+        })?;
+        connector::exchange(stream, request).await.map_err(broken)
     }
-}
-
-async fn exchange_over(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    request: Request<Full<Bytes>>,
-) -> Result<Response<Incoming>, SourceError> {
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(broken)?;
-    // This task ends after the response, or when the response is dropped.
-    tokio::spawn(connection);
-    sender.send_request(request).await.map_err(broken)
 }
 
 fn no_tls(error: std::io::Error) -> SourceError {
@@ -277,11 +241,7 @@ fn broken(error: hyper::Error) -> SourceError {
 #[derive(Debug)]
 pub(crate) struct SourceResponse {
     headers: HeaderMap,
-    body: Incoming,
-    unread: Vec<u8>,
-    /// Where the next line begins in `unread`.
-    start: usize,
-    bytes_read: usize,
+    body: ResponseBody,
 }
 
 impl SourceResponse {
@@ -290,48 +250,32 @@ impl SourceResponse {
     }
 
     pub(crate) const fn bytes_read(&self) -> usize {
-        self.bytes_read
+        self.body.bytes_read()
     }
 
     /// The whole body.
     pub(crate) async fn json<T: DeserializeOwned>(mut self) -> Result<T, SourceError> {
-        while self.read_more(BODY_SILENCE_MAX).await? {}
-        parse(&self.unread)
+        parse(&self.body.rest(JSON_BYTES_MAX, BODY_SILENCE_MAX).await.map_err(unreadable)?)
     }
 
     /// The next line of a stream of JSON values; `None` at its end. Fails if no byte arrives for `silence_max`. The
     /// future can be dropped without losing a line.
     pub(crate) async fn line<T: DeserializeOwned>(&mut self, silence_max: Duration) -> Result<Option<T>, SourceError> {
-        let mut searched = 0;
-        loop {
-            let rest = &self.unread[self.start..];
-            if let Some(end) = rest[searched..].iter().position(|byte| *byte == b'\n').map(|at| searched + at) {
-                (self.start, searched) = (self.start + end + 1, 0);
-                match rest[..end].trim_ascii() {
-                    [] => continue,
-                    line => return parse(line).map(Some),
-                }
-            }
-            searched = rest.len();
-            if !self.read_more(silence_max).await? {
-                let last = std::mem::take(&mut self.unread);
-                return if last.trim_ascii().is_empty() { Ok(None) } else { parse(&last).map(Some) };
+        while let Some(line) = self.body.line(JSON_BYTES_MAX, silence_max).await.map_err(unreadable)? {
+            if !line.trim_ascii().is_empty() {
+                return parse(line).map(Some);
             }
         }
+        let last = self.body.rest(JSON_BYTES_MAX, silence_max).await.map_err(unreadable)?;
+        if last.trim_ascii().is_empty() { Ok(None) } else { parse(&last).map(Some) }
     }
+}
 
-    /// Adds the next bytes to `unread`. `false` at the end of the body.
-    async fn read_more(&mut self, within: Duration) -> Result<bool, SourceError> {
-        self.unread.drain(..std::mem::take(&mut self.start));
-        let frame = timeout(within, self.body.frame()).await.map_err(|_| SourceError::silence(within))?;
-        let Some(frame) = frame.transpose().map_err(broken)? else { return Ok(false) };
-        let bytes = frame.into_data().unwrap_or_default();
-        if self.unread.len() + bytes.len() > JSON_BYTES_MAX {
-            return Err(SourceError::new(format!("the answer has over {} MiB", JSON_BYTES_MAX >> 20)));
-        }
-        self.bytes_read = self.bytes_read.saturating_add(bytes.len());
-        self.unread.extend_from_slice(&bytes);
-        Ok(true)
+fn unreadable(error: ResponseBodyError) -> SourceError {
+    match error {
+        ResponseBodyError::Silence(within) => SourceError::silence(within),
+        ResponseBodyError::Broken(error) => broken(error),
+        ResponseBodyError::TooLong(limit) => SourceError::new(format!("the answer has over {} MiB", limit >> 20)),
     }
 }
 

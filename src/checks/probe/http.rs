@@ -1,20 +1,14 @@
 //! Runs an HTTP check: status 2xx is passing, 429 is warning, and every other status is critical. Each run opens a new
 //! connection, as a new client would.
 
-use std::pin::pin;
-
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Incoming;
 use hyper::header::{AUTHORIZATION, COOKIE, HOST, HeaderName, HeaderValue, LOCATION, PROXY_AUTHORIZATION};
-use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
+use hyper::{Method, Request, StatusCode};
 
-use super::{NotRun, RunError, tls};
+use super::{NotRun, RunError, connect};
 use crate::checks::url::{CheckUrl, UrlOrigin};
 use crate::checks::{CheckOutcome, HttpCheck, OUTPUT_BYTES_MAX, without_user};
+use crate::connector::{self, HTTP1, ResponseBody};
 
 /// The maximum number of redirections that one run follows.
 const REDIRECTS_MAX: usize = 10;
@@ -64,15 +58,10 @@ fn is_redirect(status: StatusCode) -> bool {
 
 /// Builds the request for `url`. If `url` is on another server than the `first` address, the request contains neither
 /// the credentials nor the headers of [`CREDENTIAL_HEADERS`].
-fn request(
-    http: &HttpCheck,
-    url: &CheckUrl,
-    method: &Method,
-    first: &CheckUrl,
-) -> Result<Request<Full<Bytes>>, String> {
+fn request(http: &HttpCheck, url: &CheckUrl, method: &Method, first: &CheckUrl) -> Result<Request<Bytes>, String> {
     let is_for_us = url.origin == first.origin;
     let body = if *method == Method::GET && http.method != "GET" { Bytes::new() } else { http.body.clone().into() };
-    let mut request = Request::new(Full::new(body));
+    let mut request = Request::new(body);
     *request.method_mut() = method.clone();
     *request.uri_mut() = url.request_target().parse().map_err(|error| format!("the path is invalid: {error}"))?;
     let headers = request.headers_mut();
@@ -101,49 +90,20 @@ fn request(
 
 type HttpCheckResponse = (StatusCode, Option<String>, Vec<u8>);
 
-async fn exchange(
-    http: &HttpCheck,
-    to: &UrlOrigin,
-    request: Request<Full<Bytes>>,
-) -> Result<HttpCheckResponse, RunError> {
-    let host = to.host.trim_start_matches('[').trim_end_matches(']');
-    let stream = TcpStream::connect((host, to.port)).await.map_err(|error| RunError::of(&error))?;
-    let answer = if to.is_tls {
-        let stream = tls::connect(&http.tls, host, stream, &[b"http/1.1"]).await?;
-        send_request(TokioIo::new(stream), request).await
-    } else {
-        send_request(TokioIo::new(stream), request).await
-    };
-    Ok(answer?)
-}
-
-async fn send_request<S>(stream: TokioIo<S>, request: Request<Full<Bytes>>) -> Result<HttpCheckResponse, String>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(stream).await.map_err(|error| error.to_string())?;
-    let mut exchange = pin!(async {
-        let response = sender.send_request(request).await.map_err(|error| with_cause(&error))?;
-        let location = response.headers().get(LOCATION).filter(|value| !value.is_empty());
-        let location = location.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
-        Ok((response.status(), location, read_start(response).await))
-    });
-    tokio::select! {
-        biased;
-        answer = &mut exchange => answer,
-        // The connection has ended, but the response may not have been read yet.
-        _ = connection => exchange.await,
-    }
+async fn exchange(http: &HttpCheck, to: &UrlOrigin, request: Request<Bytes>) -> Result<HttpCheckResponse, RunError> {
+    let stream = connect(&to.host, to.port, to.is_tls.then_some(&http.tls), HTTP1).await?;
+    let (head, body) = connector::exchange(stream, request).await.map_err(|error| with_cause(&error))?.into_parts();
+    let location = head.headers.get(LOCATION).filter(|value| !value.is_empty());
+    let location = location.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned());
+    Ok((head.status, location, read_start(body).await))
 }
 
 /// Reads at most [`OUTPUT_BYTES_MAX`] bytes of the body. Does not wait for the rest.
 ///
 /// An error only ends the body, because the status decides. Many servers close TLS without `close_notify`.
-async fn read_start(mut response: Response<Incoming>) -> Vec<u8> {
+async fn read_start(mut response: ResponseBody) -> Vec<u8> {
     let mut body = Vec::new();
-    while let Some(Ok(frame)) = response.frame().await {
-        let data = frame.data_ref().map_or(&[][..], |data| data);
+    while let Ok(Some(data)) = response.piece().await {
         body.extend_from_slice(&data[..data.len().min(OUTPUT_BYTES_MAX - body.len())]);
         if body.len() == OUTPUT_BYTES_MAX {
             break;

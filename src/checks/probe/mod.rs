@@ -5,14 +5,16 @@ mod command;
 mod grpc;
 mod http;
 mod socket;
-mod tls;
 
 use std::io;
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use rustls::ClientConfig;
 use tokio::task::JoinSet;
 
-use super::{Check, CheckKind, CheckOutcome, Function, Level};
+use super::{Check, CheckKind, CheckOutcome, Function, Level, TlsVerification};
+use crate::connector::{self, ClientStream, ClientTls, ConnectError, is_resource_shortage};
 
 /// An error during a run: either of this machine or of the checked service.
 #[derive(PartialEq, Eq, Debug)]
@@ -53,18 +55,35 @@ impl From<&str> for RunError {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct NotRun(pub(crate) String);
 
-/// Whether the error means that this machine or process has run out of a resource.
-fn is_resource_shortage(error: &io::Error) -> bool {
-    #[cfg(unix)]
-    {
-        use rustix::io::Errno;
-        let ours = [Errno::MFILE, Errno::NFILE, Errno::NOMEM, Errno::NOBUFS, Errno::AGAIN, Errno::ADDRNOTAVAIL];
-        error.raw_os_error().is_some_and(|code| ours.iter().any(|errno| errno.raw_os_error() == code))
+/// Opens a new connection for a run, as a new client would.
+async fn connect(
+    host: &str,
+    port: u16,
+    tls: Option<&TlsVerification>,
+    protocol: &[u8],
+) -> Result<Box<dyn ClientStream>, RunError> {
+    let client_tls = match tls {
+        Some(tls) => Some(ClientTls { config: tls_config(tls)?, server_name: tls.server_name.as_deref(), protocol }),
+        None => None,
+    };
+    connector::connect(host, port, client_tls).await.map_err(|error| match error {
+        ConnectError::Tcp(error) => RunError::of(&error),
+        error => RunError::Remote(error.to_string()),
+    })
+}
+
+/// The authorities of the system are read once per process.
+fn tls_config(tls: &TlsVerification) -> Result<&'static ClientConfig, RunError> {
+    static VERIFYING: OnceLock<ClientConfig> = OnceLock::new();
+    static UNVERIFIED: OnceLock<ClientConfig> = OnceLock::new();
+    if tls.skips_verify {
+        return Ok(UNVERIFIED.get_or_init(connector::unverified_config));
     }
-    #[cfg(not(unix))]
-    {
-        error.kind() == io::ErrorKind::OutOfMemory
+    if let Some(config) = VERIFYING.get() {
+        return Ok(config);
     }
+    let config = connector::verifying_config(None, None).map_err(|error| RunError::Local(error.to_string()))?;
+    Ok(VERIFYING.get_or_init(|| config))
 }
 
 /// Runs a check once, for at most its timeout. If the future is dropped, nothing continues to run.

@@ -2,22 +2,17 @@
 //! connection.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::body::{Bytes, Incoming};
+use hyper::body::Bytes;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HOST, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tidings_agent::connector::{self, ClientStream, ClientTls, ConnectError, ResponseBody, ResponseBodyError};
 use tidings_agent::v2::ErrorJson;
 use tidings_core::grammar::{parse_word, with_default_port};
 use tidings_core::text_file::read_text_file;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 
 use super::super::exit::{CliFailure, Exit, chain};
 use crate::cli::settings::http::HTTP_PORT;
@@ -127,9 +122,6 @@ pub(super) struct AgentResponse {
     pub(super) body: Bytes,
 }
 
-trait HttpTransport: AsyncRead + AsyncWrite + Unpin + Send {}
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> HttpTransport for T {}
-
 impl AgentClient {
     /// Creates a client from the options.
     ///
@@ -234,9 +226,7 @@ impl AgentClient {
             let (head, body) = response.into_parts();
             let text = |name: &str| Some(head.headers.get(name)?.to_str().ok()?.to_owned());
             let (index, date) = (text(INDEX).and_then(|index| index.parse().ok()), text(DATE.as_str()));
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-            let body = body.map_err(|error| self.connection_failure(&*error))?.to_bytes();
-            Ok(AgentResponse { status: head.status, index, date, body })
+            Ok(AgentResponse { status: head.status, index, date, body: self.whole(body, within).await? })
         };
         tokio::time::timeout(within, answered).await.unwrap_or_else(|_| Err(self.timeout_failure(within)))
     }
@@ -250,10 +240,9 @@ impl AgentClient {
             let response = self.exchange(Method::GET, path, None).await?;
             let (head, body) = response.into_parts();
             if head.status.is_success() {
-                return Ok(AgentEvents { api: self.clone(), body, waiting: Vec::new(), searched: 0 });
+                return Ok(AgentEvents { api: self.clone(), body });
             }
-            let body = Limited::new(body, ANSWER_BYTES_MAX).collect().await;
-            Err(self.status_failure(head.status, &body.map_err(|error| self.connection_failure(&*error))?.to_bytes()))
+            Err(self.status_failure(head.status, &self.whole(body, self.timeout).await?))
         };
         tokio::time::timeout(self.timeout, begun).await.unwrap_or_else(|_| Err(self.timeout_failure(self.timeout)))
     }
@@ -263,13 +252,8 @@ impl AgentClient {
         method: Method,
         path: &str,
         body: Option<&Value>,
-    ) -> Result<Response<Incoming>, CliFailure> {
+    ) -> Result<Response<ResponseBody>, CliFailure> {
         let stream = self.connect().await?;
-        let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream))
-            .await
-            .map_err(|error| self.connection_failure(&error))?;
-        // This task ends after the response, or when the response is dropped.
-        tokio::spawn(connection);
         let mut request = Request::builder().method(method).uri(path).header(HOST, self.address.authority());
         request = request.header(ACCEPT, "application/json, text/event-stream, text/plain");
         if let Some(token) = &self.token {
@@ -280,52 +264,39 @@ impl AgentClient {
         }
         let body = body.map(Value::to_string).unwrap_or_default();
         let request = request
-            .body(Full::new(Bytes::from(body)))
+            .body(Bytes::from(body))
             .map_err(|error| CliFailure::new(Exit::Usage, format!("{path:?} is no path: {error}")))?;
-        sender.send_request(request).await.map_err(|error| self.connection_failure(&error))
+        connector::exchange(stream, request).await.map_err(|error| self.connection_failure(&error))
     }
 
-    async fn connect(&self) -> Result<Box<dyn HttpTransport>, CliFailure> {
-        let AgentAddress { is_tls, host, port } = &self.address;
-        let connected = TcpStream::connect((host.as_str(), *port)).await;
-        let stream = connected.map_err(|error| {
-            let next = "start one with tidings dev, or say where it is with --api or TIDINGS_HTTP_ADDR";
-            CliFailure::new(Exit::Unreachable, format!("no agent answers at {}: {error}; {next}", self.address))
-        })?;
-        if !is_tls {
-            return Ok(Box::new(stream));
-        }
-        let name = ServerName::try_from(host.clone())
-            .map_err(|error| CliFailure::new(Exit::Usage, format!("--api {}: {error}", self.address)))?;
-        let connector = tokio_rustls::TlsConnector::from(Arc::new(self.tls()?));
-        let stream = connector.connect(name, stream).await.map_err(|error| {
-            let text = chain(&error);
-            let next = "name the authority that signed its certificate with --ca, or use http://";
-            CliFailure::new(Exit::Unreachable, format!("no TLS with the agent at {}: {text}; {next}", self.address))
-        })?;
-        Ok(Box::new(stream))
-    }
-
-    fn tls(&self) -> Result<rustls::ClientConfig, CliFailure> {
-        let mut roots = rustls::RootCertStore::empty();
-        match &self.ca {
-            Some(path) => {
-                let certificates = tidings::trust::tls::certificates(path, "authority");
-                for certificate in certificates.map_err(|error| CliFailure::caused(Exit::Failed, &error))? {
-                    let failed = |error| CliFailure::new(Exit::Failed, format!("--ca {}: {error}", path.display()));
-                    roots.add(certificate).map_err(failed)?;
-                }
+    async fn connect(&self) -> Result<Box<dyn ClientStream>, CliFailure> {
+        let address = &self.address;
+        let tls = address.is_tls.then(|| connector::verifying_config(self.ca.as_deref(), None)).transpose();
+        let tls = tls.map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
+        let stream = connector::connect(&address.host, address.port, tls.as_ref().map(ClientTls::http1)).await;
+        stream.map_err(|error| match error {
+            ConnectError::Tcp(error) => {
+                let next = "start one with tidings dev, or say where it is with --api or TIDINGS_HTTP_ADDR";
+                CliFailure::new(Exit::Unreachable, format!("no agent answers at {address}: {error}; {next}"))
             }
-            // System certificates that cannot be read are ignored. If one is missing, the handshake fails and says so.
-            None => drop(roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs)),
-        }
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let config = rustls::ClientConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
-        let mut config = config.with_root_certificates(roots).with_no_client_auth();
-        config.alpn_protocols = vec![b"http/1.1".to_vec()];
-        Ok(config)
+            ConnectError::ServerName(_, error) => CliFailure::new(Exit::Usage, format!("--api {address}: {error}")),
+            ConnectError::Tls(error) => {
+                let (text, next) =
+                    (chain(&error), "name the authority that signed its certificate with --ca, or use http://");
+                CliFailure::new(Exit::Unreachable, format!("no TLS with the agent at {address}: {text}; {next}"))
+            }
+        })
+    }
+
+    async fn whole(&self, mut body: ResponseBody, within: Duration) -> Result<Bytes, CliFailure> {
+        body.rest(ANSWER_BYTES_MAX, within).await.map(Bytes::from).map_err(|error| match error {
+            ResponseBodyError::Silence(_) => self.timeout_failure(within),
+            ResponseBodyError::Broken(error) => self.connection_failure(&error),
+            ResponseBodyError::TooLong(limit) => {
+                let text = format!("{} sent an answer of more than {limit} bytes", self.address);
+                CliFailure::new(Exit::Unreachable, text)
+            }
+        })
     }
 
     fn json<T: DeserializeOwned>(&self, body: &[u8]) -> Result<T, CliFailure> {
@@ -395,10 +366,7 @@ const LONG_POLL: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(super) struct AgentEvents {
     api: AgentClient,
-    body: Incoming,
-    waiting: Vec<u8>,
-    /// The number of bytes at the start of `waiting` that contain no line break.
-    searched: usize,
+    body: ResponseBody,
 }
 
 impl AgentEvents {
@@ -407,37 +375,25 @@ impl AgentEvents {
     /// # Errors
     /// The stream ended, because the agent stopped or the connection broke, or an event is too long.
     pub(super) async fn next(&mut self) -> Result<Value, CliFailure> {
-        loop {
-            let end = self.waiting[self.searched..].iter().position(|byte| *byte == b'\n');
-            if end.map_or(self.waiting.len(), |end| self.searched + end) > EVENT_BYTES_MAX {
-                let text = format!("{} sent an event of more than {EVENT_BYTES_MAX} bytes", self.api.address);
-                return Err(CliFailure::new(Exit::Failed, text));
-            }
-            if let Some(end) = end {
-                let line: Vec<u8> = self.waiting.drain(..=self.searched + end).collect();
-                self.searched = 0;
-                // The data of an event is always one line. Other lines hold the event name, which the data repeats, or
-                // a comment that keeps the connection open.
-                match line.strip_prefix(b"data:") {
-                    Some(data) => return self.api.json(data.trim_ascii()),
-                    None => continue,
-                }
-            }
-            self.searched = self.waiting.len();
-            let frame = tokio::time::timeout(SILENCE_MAX, self.body.frame()).await;
-            let silent = |_| {
-                let text = format!("the agent at {} sent nothing for {SILENCE_MAX:?}: it is gone", self.api.address);
+        let Self { api, body } = self;
+        let failure = |error| match error {
+            ResponseBodyError::Silence(time) => {
+                let text = format!("the agent at {} sent nothing for {time:?}: it is gone", api.address);
                 CliFailure::new(Exit::Unreachable, text)
-            };
-            match frame.map_err(silent)? {
-                Some(Ok(frame)) => self.waiting.extend_from_slice(frame.data_ref().map_or(&[][..], |data| data)),
-                Some(Err(error)) => return Err(self.api.connection_failure(&error)),
-                None => {
-                    let text = format!("the agent at {} ended the stream of events", self.api.address);
-                    return Err(CliFailure::new(Exit::Unreachable, text));
-                }
+            }
+            ResponseBodyError::Broken(error) => api.connection_failure(&error),
+            ResponseBodyError::TooLong(limit) => {
+                CliFailure::new(Exit::Failed, format!("{} sent an event of more than {limit} bytes", api.address))
+            }
+        };
+        while let Some(line) = body.line(EVENT_BYTES_MAX, SILENCE_MAX).await.map_err(failure)? {
+            // The data of an event is always one line. Other lines hold the event name, which the data repeats, or a
+            // comment that keeps the connection open.
+            if let Some(data) = line.strip_prefix(b"data:") {
+                return api.json(data.trim_ascii());
             }
         }
+        Err(CliFailure::new(Exit::Unreachable, format!("the agent at {} ended the stream of events", api.address)))
     }
 }
 
