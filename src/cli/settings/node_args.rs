@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use tidings::MemberTags;
 use tidings::host::machine::DEFAULT_GOSSIP;
-use tidings::registry::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, Registry, Target, TargetError};
-use tidings::store::recorder::{RECORDING_BYTES_MAX, RecordPlan};
+use tidings::registry::{Advertise, Builder, JoinPolicyKind, MemberOptions, Registry, Target, TargetError};
+use tidings::store::recorder::RECORDING_BYTES_MAX;
 use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::grammar::parse_socket_addr;
@@ -264,30 +264,23 @@ impl NodeArgs {
         let tuning = explicit.and_then(|explicit| self.profile.settings(self.detect_within, &explicit));
         let tuning = tuning.map_err(|error| CliFailure::caused(Exit::Usage, &error))?;
         let estimate = Estimate::of(&tuning, &self.profile.conditions());
-        let mut builder = Registry::builder(&self.cluster, &self.name)
-            .bind(self.bind)
-            .advertise_as(self.advertise.clone())
-            .join(self.join.iter().flat_map(|targets| targets.0.iter().cloned()))
-            .tags(tags::merged(&self.tags)?)
-            .failover(self.regions.failover_order(self.http.datacenter())?)
-            .canary_every(self.canary_every)
-            .remote_changes(self.remote_changes)
-            .neighbour_connections(self.neighbour_connections && !self.serves_at_gossip_port())
-            .join_policy(match self.join_policy {
-                JoinPolicyOption::Require => JoinPolicy::Require(self.join_timeout.unwrap_or(JOIN_WAIT)),
-                JoinPolicyOption::Warn => JoinPolicy::Warn(self.join_timeout.unwrap_or(ALONE_AFTER)),
-                JoinPolicyOption::Background => JoinPolicy::Background,
-            });
-        if let Some(dir) = &self.data_dir {
-            builder = builder.data_dir(dir.clone());
-        }
-        if let Some(zone) = &self.zone {
-            builder = builder.zone(zone);
-        }
-        if let Some(path) = &self.record {
-            builder = builder.record(RecordPlan { path: path.clone(), bytes_max: self.record_max_bytes });
-        }
-        Ok((builder.tuning(tuning), estimate))
+        let options = MemberOptions {
+            bind: Some(self.bind),
+            advertise: Some(self.advertise.clone()),
+            join: self.join.iter().flat_map(|targets| targets.0.iter().cloned()).collect(),
+            join_policy: Some(self.join_policy.into()),
+            join_timeout: self.join_timeout,
+            zone: self.zone.clone(),
+            tags: Some(tags::merged(&self.tags)?),
+            failover: Some(self.regions.failover_order(self.http.datacenter())?),
+            data_dir: self.data_dir.clone(),
+            canary_every: Some(self.canary_every),
+            neighbour_connections: Some(self.neighbour_connections && !self.serves_at_gossip_port()),
+            remote_changes: Some(self.remote_changes),
+            record: self.record.clone(),
+            record_max_bytes: Some(self.record_max_bytes),
+        };
+        Ok((options.apply(Registry::builder(&self.cluster, &self.name)).tuning(tuning), estimate))
     }
 
     /// How the node prints its view. Follows from `--output`, `--control` and whether standard output is a terminal.
@@ -312,6 +305,16 @@ enum JoinPolicyOption {
     Warn,
     /// Do not wait: start at once, and be ready as soon as a member answers
     Background,
+}
+
+impl From<JoinPolicyOption> for JoinPolicyKind {
+    fn from(option: JoinPolicyOption) -> Self {
+        match option {
+            JoinPolicyOption::Require => Self::Require,
+            JoinPolicyOption::Warn => Self::Warn,
+            JoinPolicyOption::Background => Self::Background,
+        }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]

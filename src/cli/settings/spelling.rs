@@ -8,19 +8,13 @@ use std::time::Duration;
 
 use clap::builder::{PossibleValue, ValueParser};
 use clap::{Arg, Command};
+pub(crate) use tidings::host::machine::variable;
 use tidings_core::grammar::{self, parse_bool, parse_word, split_list, split_words};
 
 use super::setting::{is_boolean, key, without_secrets};
 
 /// The shortest duration of an argument, other than 0. Timers and the API `/v2` count in milliseconds.
 const SHORTEST_SPAN: Duration = Duration::from_millis(1);
-
-/// The value of an environment variable. An empty or blank variable is not set.
-pub(crate) fn variable(name: impl AsRef<OsStr>) -> Option<OsString> {
-    let value = std::env::var_os(name)?;
-    let value = value.to_str().map_or_else(|| value.clone(), |text| text.trim().into());
-    Some(value).filter(|value| !value.is_empty())
-}
 
 /// Parses the duration of an argument.
 pub(crate) fn parse_span(text: &str) -> Result<Duration, String> {

@@ -1,5 +1,7 @@
-//! The defaults by which the members of one machine find each other.
+//! The name and the variables that a member finds on its machine, and the defaults by which the members of one machine
+//! find each other.
 
+use std::ffi::{OsStr, OsString};
 use std::net::{Ipv4Addr, SocketAddr};
 
 /// The cluster of members that are started without the name of a cluster.
@@ -18,4 +20,11 @@ pub fn host_name() -> String {
         Some(first) if !first.is_empty() => first.to_owned(),
         _ => "localhost".to_owned(),
     }
+}
+
+/// The value of an environment variable, without spaces around it. An empty or blank variable is not set.
+pub fn variable(name: impl AsRef<OsStr>) -> Option<OsString> {
+    let value = std::env::var_os(name)?;
+    let value = value.to_str().map_or_else(|| value.clone(), |text| text.trim().into());
+    Some(value).filter(|value| !value.is_empty())
 }

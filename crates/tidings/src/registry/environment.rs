@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use super::protocol::{ProtocolChoice, ProtocolLayer};
 use super::{
-    ALONE_AFTER, Advertise, AdvertiseError, Builder, ClusterKey, JOIN_WAIT, JoinPolicy, PemFiles, Plaintext,
-    RECORDING_BYTES_MAX, RecordPlan, StartError, Target,
+    Advertise, AdvertiseError, Builder, ClusterKey, JoinPolicy, JoinPolicyKind, MemberOptions, PemFiles, Plaintext,
+    StartError, Target,
 };
 use crate::NODE_LOG;
-use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name};
+use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
 use crate::host::random::salt;
 use crate::trust::key_file::{read_key_file, shown_path};
 use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
@@ -53,7 +53,7 @@ impl Builder {
     /// # Errors
     /// A variable has a wrong value, names a key file that cannot be used, or needs another variable.
     pub fn from_env() -> Result<Self, EnvError> {
-        Variables(&|name| std::env::var_os(name)).builder()
+        Variables(&|name| variable(name)).builder()
     }
 }
 
@@ -86,33 +86,40 @@ impl Variables<'_> {
         let name = self.name("TIDINGS_NAME", "member name")?.unwrap_or_else(unique_name);
         let mut builder = Builder::new(&cluster, &name).watchdog(true);
         builder.protocol = self.protocol()?;
-        if let Some(zone) = self.name("TIDINGS_ZONE", "zone")? {
-            builder = builder.zone(&zone);
-        }
-        if let Some(tags) = self.read("TIDINGS_TAGS", str::parse)? {
-            builder = builder.tags(tags);
-        }
-        if let Some(order) = self.read("TIDINGS_FAILOVER", |text| parse_failover_order(split_list(text)))? {
-            builder = builder.failover(order);
-        }
-        if let Some(dir) = self.path("TIDINGS_DATA_DIR") {
-            builder = builder.data_dir(dir);
-        }
-        if let Some(every) = self.read("TIDINGS_CANARY_EVERY", parse_span)? {
-            builder = builder.canary_every(every);
-        }
-        if let Some(are_kept) = self.read("TIDINGS_NEIGHBOUR_CONNECTIONS", parse_bool)? {
-            builder = builder.neighbour_connections(are_kept);
-        }
-        if let Some(are_allowed) = self.read("TIDINGS_REMOTE_CHANGES", parse_bool)? {
-            builder = builder.remote_changes(are_allowed);
-        }
-        if let Some(path) = self.path("TIDINGS_RECORD") {
-            let bytes_max = self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number")?.unwrap_or(RECORDING_BYTES_MAX);
-            builder = builder.record(RecordPlan { path, bytes_max });
-        }
-        builder = self.with_addresses(builder)?.insecure(self.switch("TIDINGS_INSECURE")?);
+        builder.chooses_bind = true;
+        let options = self.options()?;
+        builder = match options.join.is_empty() && options.bind.is_none() {
+            true => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT),
+            false => builder.join_policy(JoinPolicy::default()),
+        };
+        builder = options.apply(builder).insecure(self.switch("TIDINGS_INSECURE")?);
         self.with_security(builder, self.keys()?)
+    }
+
+    fn options(&self) -> Result<MemberOptions, EnvError> {
+        let policies = [
+            ("require", JoinPolicyKind::Require),
+            ("warn", JoinPolicyKind::Warn),
+            ("background", JoinPolicyKind::Background),
+        ];
+        let record = self.path("TIDINGS_RECORD");
+        let record_max_bytes = record.as_ref().map(|_| self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number"));
+        Ok(MemberOptions {
+            bind: self.read("TIDINGS_BIND", |text| parse_socket_addr(text, Some(DEFAULT_GOSSIP.port())))?,
+            advertise: self.read("TIDINGS_ADVERTISE", str::parse)?,
+            join: self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default(),
+            join_policy: self.read("TIDINGS_JOIN_POLICY", |text| parse_word(text, &policies))?,
+            join_timeout: self.read("TIDINGS_JOIN_TIMEOUT", parse_span)?,
+            zone: self.name("TIDINGS_ZONE", "zone")?,
+            tags: self.read("TIDINGS_TAGS", str::parse)?,
+            failover: self.read("TIDINGS_FAILOVER", |text| parse_failover_order(split_list(text)))?,
+            data_dir: self.path("TIDINGS_DATA_DIR"),
+            canary_every: self.read("TIDINGS_CANARY_EVERY", parse_span)?,
+            neighbour_connections: self.read("TIDINGS_NEIGHBOUR_CONNECTIONS", parse_bool)?,
+            remote_changes: self.read("TIDINGS_REMOTE_CHANGES", parse_bool)?,
+            record,
+            record_max_bytes: record_max_bytes.transpose()?.flatten(),
+        })
     }
 
     fn protocol(&self) -> Result<ProtocolChoice, EnvError> {
@@ -126,31 +133,6 @@ impl Variables<'_> {
         let choice = ProtocolChoice::from_environment(ProtocolLayer { profile, detect_within, single });
         choice.resolve().map_err(|error| refused(variable, error))?;
         Ok(choice)
-    }
-
-    fn with_addresses(&self, mut builder: Builder) -> Result<Builder, EnvError> {
-        let advertise: Advertise = self.read("TIDINGS_ADVERTISE", str::parse)?.unwrap_or_default();
-        let bind = self.read("TIDINGS_BIND", |text| parse_socket_addr(text, Some(DEFAULT_GOSSIP.port())))?;
-        let seeds = self.read("TIDINGS_JOIN", Target::split_list)?.unwrap_or_default();
-        builder.chooses_bind = true;
-        let builder = bind.into_iter().fold(builder, Builder::bind).advertise_as(advertise);
-        Ok(match (self.join_policy()?, seeds.is_empty() && bind.is_none()) {
-            (policy, false) => builder.join(seeds).join_policy(policy.unwrap_or_default()),
-            (Some(policy), true) => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT).join_policy(policy),
-            (None, true) => builder.join_by_default(DEFAULT_GOSSIP, LOCAL_JOIN_WAIT),
-        })
-    }
-
-    /// `None` if neither of its two variables is set.
-    fn join_policy(&self) -> Result<Option<JoinPolicy>, EnvError> {
-        let timeout = self.read("TIDINGS_JOIN_TIMEOUT", parse_span)?;
-        let policies = [
-            ("require", JoinPolicy::Require(timeout.unwrap_or(JOIN_WAIT))),
-            ("warn", JoinPolicy::Warn(timeout.unwrap_or(ALONE_AFTER))),
-            ("background", JoinPolicy::Background),
-        ];
-        let policy = self.read("TIDINGS_JOIN_POLICY", |text| parse_word(text, &policies))?;
-        Ok(policy.or(timeout.map(JoinPolicy::Require)))
     }
 
     fn keys(&self) -> Result<Vec<ClusterKey>, EnvError> {
@@ -252,6 +234,7 @@ mod tests {
 
     use super::*;
     use crate::registry::fixture::{cluster, member, silent, soon};
+    use crate::registry::JOIN_WAIT;
     use crate::{Profile, Registry};
 
     fn builder(variables: &[(&str, &str)]) -> Result<Builder, EnvError> {

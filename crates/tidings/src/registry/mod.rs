@@ -16,6 +16,7 @@ mod health;
 mod key_confirmation;
 mod measure;
 mod metrics;
+mod options;
 mod protocol;
 mod pulse;
 mod registration;
@@ -35,6 +36,8 @@ pub use self::handle::IdReader;
 pub use self::handle::{ForgetError, Registry, WeakRegistry};
 pub use self::health::{HealthCheck, HealthCheckError};
 pub use self::key_confirmation::KeyConfirmationError;
+#[doc(hidden)]
+pub use self::options::{JoinPolicyKind, MemberOptions};
 pub use self::registration::{RegisterError, Registration, UpdateError, WithdrawError};
 pub use self::serve::ServeError;
 pub use self::tags::ChangeTagsError;
