@@ -39,10 +39,10 @@ if [ "${AHEAD:-yes}" = yes ]; then
 fi
 
 cargo build --locked --quiet --profile "$profile" -p tidings-sim
-cargo bench --locked --quiet --profile "$profile" -p tidings-benches --features agent --bench cluster --no-run
+cargo bench --locked --quiet --profile "$profile" -p tidings-benches --bench cluster --no-run
 
 measure() {
-    "${ahead[@]}" cargo bench --locked --quiet --profile "$profile" -p tidings-benches --features agent --bench cluster -- "$@" >&2
+    "${ahead[@]}" cargo bench --locked --quiet --profile "$profile" -p tidings-benches --bench cluster -- "$@" >&2
 }
 
 simulate() {

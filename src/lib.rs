@@ -20,8 +20,6 @@ mod counters;
 pub mod dns;
 #[doc(hidden)]
 pub mod fallback;
-#[cfg(test)]
-mod fixture;
 mod formats;
 pub mod http;
 #[doc(hidden)]

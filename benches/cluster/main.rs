@@ -1,6 +1,7 @@
 //! Measures whole clusters of real `tidings node` processes on loopback, and reports whether each target holds.
 //!
-//! `cargo bench --bench cluster -- EXPERIMENT`. Without an experiment it runs a small set that ends within a minute.
+//! `cargo bench -p tidings-benches --bench cluster -- EXPERIMENT`. Without an experiment it runs a small set that ends
+//! within a minute.
 
 mod experiments;
 mod faults;
@@ -21,7 +22,7 @@ use std::time::Duration;
 use figures::{Found, Report};
 
 const USAGE: &str = "\
-usage: cargo bench --bench cluster -- [EXPERIMENT ...] [OPTION ...]
+usage: cargo bench -p tidings-benches --bench cluster -- [EXPERIMENT ...] [OPTION ...]
 
 experiments (with their default numbers of members and trials):
   join      start members through one seed; time until every view is complete    50, 20

@@ -71,7 +71,7 @@ impl Process {
         stderr: &Path,
     ) -> io::Result<(Self, ChildStdin, ChildStdout)> {
         let stderr = File::options().create(true).append(true).open(stderr)?;
-        let mut command = Command::new(options.program.as_deref().unwrap_or(Path::new(env!("CARGO_BIN_EXE_tidings"))));
+        let mut command = Command::new(options.program.as_deref().unwrap_or_else(|| &tidings_benches::AGENT));
         for (name, _) in std::env::vars_os() {
             if name.to_string_lossy().starts_with("TIDINGS_") {
                 command.env_remove(name);

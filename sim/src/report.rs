@@ -36,7 +36,8 @@ pub struct Summary {
     outcomes: Vec<ExperimentOutcome>,
 }
 
-/// The results of an experiment, in the JSON format that `cargo bench --bench cluster -- --json` also writes.
+/// The results of an experiment, in the JSON format that `cargo bench -p tidings-benches --bench cluster -- --json`
+/// also writes.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 pub struct ExperimentResults {
     /// The name of the experiment.

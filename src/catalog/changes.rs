@@ -332,7 +332,7 @@ mod tests {
     use std::task::{Context, Waker};
 
     use super::*;
-    use crate::fixture::members::{member, soon, web};
+    use tidings_test_support::members::{member, soon, web};
 
     fn these(names: &[&str]) -> ChangedServices {
         ChangedServices::These(names.iter().map(|name| Arc::from(*name)).collect())

@@ -7,7 +7,7 @@ use tidings_core::effect::InputError;
 
 use super::*;
 use crate::checks::Level;
-use crate::fixture::members::{PATIENCE, member, soon, until, web};
+use tidings_test_support::members::{PATIENCE, member, soon, until, web};
 
 fn definition(instance: Instance) -> ServiceDefinition {
     ServiceDefinition::new(instance, Origin::Client)

@@ -1,17 +1,8 @@
-//! What several test files need.
+//! What the test programs of the agent share: the fixtures of all packages, and the agent as a child process.
 //!
-//! They declare it as `pub mod support`. The compiler warns about unused items of a private module, and no test file
-//! uses all of them.
+//! They declare it as `pub mod support`. The compiler warns about unused items of a private module, and no program uses
+//! all of them.
 
-pub mod blocking;
-pub mod certificates;
-mod cluster;
-pub mod files;
-pub mod members;
-pub mod polling;
-pub mod port;
 pub mod process;
-pub mod request;
 
-pub use cluster::cluster;
-pub use members::PATIENCE;
+pub use tidings_test_support::*;

@@ -212,10 +212,10 @@ impl Stream for EventBody {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::members::member;
-    use crate::fixture::polling::eventually;
     use crate::server::HttpServerConfig;
     use crate::services::LocalServices;
+    use tidings_test_support::members::member;
+    use tidings_test_support::polling::eventually;
 
     #[tokio::test]
     async fn one_stream_more_than_the_limit_is_refused_and_counted_until_one_ends() {

@@ -91,7 +91,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     check_needs(shown)?;
     check_changeable(args, shown)?;
     args.isolation.fixed_list().map_err(blame(shown, &["fallback"]))?;
-    let http = args.http.plan(&args.cluster, args.keys.is_insecure(), args.drain_timeout, shown.to_vec());
+    let http = args.http.config(&args.cluster, args.keys.is_insecure(), args.drain_timeout, shown.to_vec());
     let of_http = ["http", "zookeeper", "nacos", "http_tokens", "http_cert", "http_key", "xds_client_ca"];
     let mut http = http.map_err(blame(shown, &of_http))?;
     if let Some(http) = &mut http {
@@ -108,7 +108,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
         others.etcd(args.http.prefixes()?, is_insecure).map_err(blame(shown, &["import_etcd", "export_etcd"]))?;
     let of_kubernetes = ["kubernetes", "kubernetes_url", "kubernetes_token_file", "kubernetes_ca"];
     sources.kubernetes = args.kubernetes.plan().map_err(blame(shown, &of_kubernetes))?;
-    let dns = args.dns.plan(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
+    let dns = args.dns.config(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
     let of_member = ["bind", "advertise", "join", "tls_ca", "tls_cert", "tls_key"];

@@ -255,7 +255,7 @@ async fn follow(shared: Weak<LocalServicesInner>, changes: Arc<Changes>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fixture::members::{PATIENCE, member, soon, until, web};
+    use tidings_test_support::members::{PATIENCE, member, soon, until, web};
 
     #[tokio::test]
     async fn a_replaced_copy_stays_if_the_later_one_has_lost_its_lease_since() {

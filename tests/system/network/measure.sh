@@ -144,7 +144,7 @@ cat "$work/scenario.toml"
 
 verdict "it has $HOSTS members in 3 zones" [ "$(written 'topology["nodes"]') $(written 'len(topology["zones"])')" = "$HOSTS 3" ]
 for zone in 0 1 2; do
-    # The mean round trip of the simulator: see sim/tests/measured.rs.
+    # The mean round trip of the simulator: see sim/tests/simulator/measured.rs.
     mean="ms(topology['rtt'][0][$zone]) * (1 + 1.133 * percent(topology['jitter']) / 100)"
     compare "round trip to zone ${ZONES[zone]}" "$(written "$mean")" "$(awk -F/ '/^rtt/ { print $5 }' "$work/ping$zone")" ms
 done

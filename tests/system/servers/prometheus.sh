@@ -115,7 +115,7 @@ if cat "$work/prometheus.yml" "$work/consul.yml" >"$work/with-consul.yml" \
     cp "$work/with-consul.yml" "$work/prometheus.yml"
     jobs="$jobs consul"
 else
-    echo "consul_sd is not built into this Prometheus; tests/http.rs replays its requests"
+    echo "consul_sd is not built into this Prometheus; tests/agent/http.rs replays its requests"
 fi
 promtool check config "$work/prometheus.yml" >/dev/null
 

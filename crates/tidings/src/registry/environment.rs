@@ -233,8 +233,8 @@ mod tests {
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::registry::fixture::{cluster, member, silent, soon};
     use crate::registry::JOIN_WAIT;
+    use crate::registry::fixture::{cluster, member, silent, soon};
     use crate::{Profile, Registry};
 
     fn builder(variables: &[(&str, &str)]) -> Result<Builder, EnvError> {

@@ -1,14 +1,4 @@
-//! Members for the tests of this crate.
-
-#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
-#[path = "../../../../tests/support/cluster.rs"]
-mod cluster;
-#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
-#[path = "../../../../tests/support/polling.rs"]
-mod polling;
-#[expect(unreachable_pub, reason = "the integration tests use it too, and need it to be public")]
-#[path = "../../../../tests/support/port.rs"]
-mod port;
+//! Members for the unit tests of this crate. Those of `tidings_test_support` have the types of another build of it.
 
 use std::future::Future;
 use std::net::SocketAddr;
@@ -18,9 +8,9 @@ use super::{Registry, ServiceWatch};
 use tidings_core::records::Instance;
 use tidings_core::view::Service;
 
-pub(crate) use cluster::cluster;
-pub(crate) use polling::{eventually, poll};
-pub(crate) use port::reserve;
+pub(crate) use tidings_test_support::cluster;
+pub(crate) use tidings_test_support::polling::{eventually, poll};
+pub(crate) use tidings_test_support::port::reserve;
 
 /// The limit for every wait in these tests. It is so long that a test that reaches it is stuck, even on a slow machine.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(20);

@@ -10,7 +10,8 @@ use tidings_core::node::MEASURE_FOR_MAX;
 /// half. A round trip then exceeds `rtt` by this multiple of `rtt` times `jitter` on average: e^(0.5² / 2).
 const MEAN_PER_JITTER: f64 = 1.133;
 
-/// The mean deviation of these round trips, as the same multiple. `sim/tests/measured.rs` checks both numbers.
+/// The mean deviation of these round trips, as the same multiple. `sim/tests/simulator/measured.rs` checks both
+/// numbers.
 const DEVIATION_PER_JITTER: f64 = 0.325;
 
 /// The largest `jitter` of a scenario.

@@ -53,7 +53,7 @@ fn topology_list(scenario: &str, key: &str) -> Vec<String> {
     texts(tables.get("topology").and_then(|table| table.get_ref().get(key)).expect("it has the key").get_ref())
 }
 
-/// `sim/tests/measured.rs` runs these files, and compares their networks with the measurements above.
+/// `sim/tests/simulator/measured.rs` runs these files, and compares their networks with the measurements above.
 #[test]
 fn the_files_that_the_simulator_is_tested_with_are_what_is_written() {
     for (name, measured) in [("alone", alone()), ("three-zones", in_zones(["a", "b", ""]))] {

@@ -1,0 +1,104 @@
+//! Asks `tune` random questions, and checks each answer in ordinary runs with seeds that `tune` did not use.
+//!
+//! `cargo run --release -p tidings-benches --features simulator --example tune_holds -- [QUESTIONS [SEED]]`. The exit
+//! code is 1 if more than one answer in twenty does not hold.
+
+use std::process::ExitCode;
+
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use rayon::prelude::*;
+use tidings_sim::run::{RunOptions, RunOutcome, run};
+use tidings_sim::scenario::Scenario;
+use tidings_sim::tune::{TuneQuestion, TuneRequirements, TuneWorld, advise};
+use tidings_sim::units::{Share, Span};
+
+/// Far from the seeds of `tune`.
+const FRESH_SEED: u64 = 1 << 40;
+const CRASHES: usize = 300;
+/// Ejections and traffic are measured in this many runs, each of as many members times seconds.
+const QUIET_RUNS: u64 = 5;
+const QUIET_MEMBER_S: u64 = 24_000;
+
+fn main() -> ExitCode {
+    let mut numbers = std::env::args().skip(1).map(|text| text.parse::<u64>().expect("arguments are numbers"));
+    let (questions, first) = (numbers.next().unwrap_or(20), numbers.next().unwrap_or(1));
+    let (mut held, mut refused) = (0, 0);
+    for seed in first..first + questions {
+        let (words, question) = question(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
+        let advice = advise(&question, false, &|| false).expect("the question is valid");
+        println!("{seed}: {words}\n  {}", advice.headline());
+        if advice.fits() {
+            held += u64::from(holds(advice.scenario(), &question.wishes));
+        } else {
+            refused += 1;
+        }
+    }
+    let failed = questions - held - refused;
+    println!("{held} answers held, {failed} did not, and {refused} said that nothing fits");
+    ExitCode::from(u8::from(failed * 20 > questions))
+}
+
+/// A random question, also in the flags of `tidings-sim tune`.
+fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
+    let mut pick = |values: &[f64]| *values.choose(rng).expect("there are values");
+    let (rtt, loss) = (pick(&[0.5, 2.0, 10.0, 40.0]), pick(&[0.0, 0.0, 0.001, 0.005, 0.02, 0.05]));
+    let (pause, every) = (pick(&[0.0, 100.0, 250.0, 400.0, 800.0]), pick(&[30.0, 100.0, 300.0]));
+    let (detect, per_hour) = (pick(&[1.0, 2.0, 4.0, 8.0, 20.0]), pick(&[0.0, 1.0, 20.0]));
+    let budget = pick(&[1.0, 3.0, 20.0]);
+    let (nodes, zones) = (rng.random_range(8..=60), rng.random_range(1..=3));
+    let pauses = (pause > 0.0).then(|| format!("{pause}ms/{every}s"));
+    let mut world = TuneWorld::default();
+    (world.nodes, world.zones, world.rtt, world.loss) =
+        (Some(nodes), Some(zones), Some(format!("{rtt}ms")), Share(loss));
+    world.pauses.extend(pauses.as_ref().map(|text| text.parse::<tidings_sim::tune::Pauses>().expect("well formed")));
+    let empty = Scenario::parse(TuneWorld::EMPTY, "empty").expect("it is valid");
+    let scenario = world.apply(empty, |_| unreachable!("no file is named")).expect("the values are in range");
+    let wishes = TuneRequirements {
+        detect_p99_ms: detect * 1e3,
+        false_per_month: per_hour * 730.0,
+        bytes_per_s: budget * 125.0,
+    };
+    let words = format!(
+        "--nodes {nodes} --zones {zones} --rtt {rtt}ms --loss {loss}{} --detect-p99 {detect}s \
+         --ejections {per_hour}/hour --budget {budget}kbit/s",
+        pauses.map_or_else(String::new, |text| format!(" --pauses {text}"))
+    );
+    (words, TuneQuestion::new(scenario, wishes))
+}
+
+fn holds(text: &str, wishes: &TuneRequirements) -> bool {
+    let mut quiet = Scenario::parse(text, "the answer").expect("tune writes valid scenarios");
+    let nodes = quiet.topology.nodes;
+    quiet.lasts = Span::from_secs(QUIET_MEMBER_S / nodes as u64);
+    let outcomes = runs(&quiet, QUIET_RUNS);
+    let mean = |name: &str| outcomes.iter().map(|outcome| outcome.figures[name]).sum::<f64>() / QUIET_RUNS as f64;
+    let (per_hour, bytes_per_s) = (mean("ejections_per_hour"), mean("bytes_per_s_mean"));
+
+    // The crashes come so far apart that each is known before the next, and not in step with the heartbeats.
+    let (times, apart_ms) = (nodes / 4, wishes.detect_p99_ms as usize + 1_037);
+    quiet.lasts = Span::from_millis((5_000 + times * apart_ms) as u64);
+    let step = format!("[[timeline]]\nat = \"5s\"\nevery = \"{apart_ms}ms\"\ntimes = {times}\ncrash = \"any 1\"\n");
+    let mut crashes = quiet.clone();
+    crashes.timeline.extend(Scenario::parse(&format!("{}{step}", TuneWorld::EMPTY), "").expect("valid").timeline);
+    let detections: Vec<f64> =
+        runs(&crashes, CRASHES.div_ceil(times) as u64).into_iter().flat_map(|outcome| outcome.detections_ms).collect();
+    let late = detections.iter().filter(|ms| **ms > wishes.detect_p99_ms).count();
+
+    let holds = detections.len() >= CRASHES
+        && late * 100 <= detections.len()
+        && per_hour * 730.0 <= wishes.false_per_month
+        && bytes_per_s <= wishes.bytes_per_s;
+    println!(
+        "  {}: {late} of {} crashes known too late, {per_hour:.1} ejections/hour, {:.2} kbit/s",
+        if holds { "holds" } else { "DOES NOT HOLD" },
+        detections.len(),
+        bytes_per_s / 125.0
+    );
+    holds
+}
+
+fn runs(scenario: &Scenario, count: u64) -> Vec<RunOutcome> {
+    (0..count).into_par_iter().map(|index| run(scenario, FRESH_SEED + index, RunOptions::default())).collect()
+}

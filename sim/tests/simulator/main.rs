@@ -1,0 +1,15 @@
+//! The simulator through its public API and its command line.
+
+mod determinism;
+mod identity;
+mod library;
+mod measured;
+mod playground;
+mod readme;
+mod releases;
+mod report;
+mod scenario_commands;
+mod scenario_format;
+mod swarm;
+mod tune;
+mod world;

@@ -1,0 +1,57 @@
+//! The scenarios, results, recordings and names of every release still work in the simulator.
+#![cfg(unix)]
+
+#[path = "../../../tests/releases/command_line.rs"]
+mod command_line;
+#[path = "../../../tests/releases/release.rs"]
+mod release;
+
+use std::fs;
+use std::path::Path;
+
+use command_line::CommandLine;
+use release::{Facts, Program, Release, files_below};
+use serde_json::Value;
+
+fn releases() -> Vec<Release> {
+    Release::all(&Path::new(env!("CARGO_MANIFEST_DIR")).join(".."))
+}
+
+#[test]
+fn what_each_release_stored_opens() {
+    for release in releases() {
+        let copy = release.copy();
+        let sim = CommandLine { program: env!("CARGO_BIN_EXE_tidings-sim"), dir: copy.path() };
+        let mut found = Facts::new();
+        for (folder, command) in [("scenarios", "run"), ("results", "report")] {
+            let opens = |file: &String| sim.run(&format!("tidings-sim {command} {folder}/{file}")).code == Some(0);
+            let files = files_below(&copy.path().join(folder));
+            found.extend(files.into_iter().filter(opens).map(|file| format!("{folder}: {folder}/{file}")));
+        }
+        let replayed = sim.run("tidings-sim replay member.rec");
+        // Another build may give other outputs, and ends with 1 then. It must read the whole file.
+        let is_whole =
+            ["the recording ends", "the recording is incomplete"].iter().any(|end| replayed.text.contains(end));
+        if matches!(replayed.code, Some(0 | 1)) && is_whole && replayed.text.contains("alpha") {
+            found.insert("recordings: member.rec".to_owned());
+        }
+        release.require("data.txt", Program::Simulator, &found);
+    }
+}
+
+#[test]
+fn the_names_of_each_release_still_work() {
+    for release in releases() {
+        let copy = release.copy();
+        let sim = CommandLine { program: env!("CARGO_BIN_EXE_tidings-sim"), dir: copy.path() };
+        let mut found = sim.names("tidings-sim", &release.frozen("surface.txt", Program::Simulator));
+        let calls = release.planned("calls").filter(|line| Program::of(line) == Program::Simulator);
+        found.extend(calls.filter(|line| sim.run(line).code == Some(0)).map(|line| format!("calls: {line}")));
+
+        sim.run("tidings-sim run scenarios/plain.toml --result result.json");
+        let result = fs::read(copy.path().join("result.json")).expect("the result is written");
+        let result: Value = serde_json::from_slice(&result).expect("JSON");
+        found.extend(result["figures"].as_object().expect("an object").keys().map(|name| format!("simulator: {name}")));
+        release.require("surface.txt", Program::Simulator, &found);
+    }
+}

@@ -1,0 +1,284 @@
+//! What an agent answers after a restart, with and without the other members: real processes on loopback.
+
+use std::io::{Read as _, Write as _};
+use std::net::{TcpStream, UdpSocket};
+use std::path::Path;
+use std::process::Stdio;
+
+use crate::support;
+use crate::support::PATIENCE;
+use crate::support::blocking::block_on;
+use crate::support::polling::eventually;
+use crate::support::process::{ANY_PORT, Process, node, output, tidings_at};
+use crate::support::request::request;
+use serde_json::Value;
+
+const NO_ERROR: u8 = 0;
+const SERVFAIL: u8 = 2;
+const NXDOMAIN: u8 = 3;
+
+const PAYMENTS: [&str; 2] = ["--service", "name=payments,addr=127.0.0.1:81"];
+
+struct Agent {
+    process: Process,
+    addr: String,
+    http: String,
+    dns: String,
+}
+
+impl Agent {
+    fn start(name: &str, dir: &Path, more: &[&str]) -> Self {
+        let mut command = node(name, more);
+        command.args(["--http", ANY_PORT, "--dns", ANY_PORT, "--data-dir"]).arg(dir);
+        let process = Process::start(command.stdin(Stdio::piped()));
+        let ready = process.until("ready", |_| true);
+        let [addr, http, dns] = ["addr", "http", "dns"].map(|key| ready[key].as_str().expect("an address").to_owned());
+        Self { process, addr, http, dns }
+    }
+
+    fn ask(&self, method: &str, path: &str) -> (u16, Value) {
+        let (status, body) = request(&self.http, method, path, "", &Value::Null).expect("it answers");
+        (status, serde_json::from_str(&body).unwrap_or_default())
+    }
+
+    fn get(&self, path: &str) -> (u16, Value) {
+        self.ask("GET", path)
+    }
+
+    fn until(&self, path: &str, status: u16) {
+        block_on(eventually(path, async || self.get(path).0 == status));
+    }
+
+    /// Sends a request, and leaves the response to [`header`].
+    fn send(&self, path: &str) -> TcpStream {
+        let mut stream = TcpStream::connect(&self.http).expect("it listens");
+        stream.set_read_timeout(Some(PATIENCE)).expect("it can be set");
+        write!(stream, "GET {path} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n\r\n", self.http).expect("it is sent");
+        stream
+    }
+
+    /// The response code for the addresses of a service, and the number of answers.
+    fn resolve(&self, service: &str) -> (u8, u8) {
+        let mut query = vec![0, 1, 1, 0, 0, 1, 0, 0, 0, 0, 0, 0];
+        for label in [service, "service", "tidings", ""] {
+            query.push(u8::try_from(label.len()).expect("a label"));
+            query.extend(label.as_bytes());
+        }
+        query.extend([0, 1, 0, 1]);
+        let (socket, mut response) = (UdpSocket::bind(ANY_PORT).expect("a free port"), [0; 512]);
+        socket.set_read_timeout(Some(PATIENCE)).expect("it can be set");
+        socket.send_to(&query, &self.dns).expect("it is sent");
+        socket.recv(&mut response).expect("a response");
+        (response[3] & 0xf, response[7])
+    }
+
+    /// The port of the first passing instance, in which `/v2` and Consul's API must agree.
+    fn stale_port(&self, service: &str) -> Value {
+        let (_, v2) = self.get(&format!("/v2/services/{service}?healthy=true"));
+        let (_, consul) = self.get(&format!("/v1/health/service/{service}?passing"));
+        assert_eq!(v2["stale"], true, "{v2}");
+        assert_eq!(v2["instances"][0]["record"]["address"]["port"], consul[0]["Service"]["Port"], "{v2} {consul}");
+        assert_eq!(self.get(&format!("/v1/catalog/service/{service}")).0, 200);
+        assert_eq!(self.resolve(service), (NO_ERROR, 1));
+        consul[0]["Service"]["Port"].clone()
+    }
+
+    fn assert_says_no_such_service(&self) {
+        assert_eq!((self.get("/v2/services/other").0, self.get("/v1/health/service/other").0), (404, 200));
+        assert_eq!(self.resolve("other"), (NXDOMAIN, 0));
+    }
+
+    fn stop(self) {
+        self.process.signal("TERM");
+        assert!(self.process.end().success());
+    }
+}
+
+fn header(mut stream: TcpStream, name: &str) -> String {
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("a response");
+    let value = response.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": "));
+    value.unwrap_or_else(|| panic!("no {name} in {response}")).to_owned()
+}
+
+/// The data directory of the agent `a`, whose only other member offered `payments` and was killed after `a` stopped.
+fn after_a_cluster() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (_b, seed) = Process::node("b", &PAYMENTS);
+    let a = Agent::start("a", dir.path(), &["--join", &seed]);
+    a.until("/v2/services/payments", 200);
+    a.stop();
+    dir
+}
+
+/// A join target that never answers.
+fn silent() -> (UdpSocket, String) {
+    let socket = UdpSocket::bind(ANY_PORT).expect("a free port");
+    let addr = socket.local_addr().expect("it is bound").to_string();
+    (socket, addr)
+}
+
+#[test]
+fn an_agent_that_reaches_none_of_its_members_never_says_no_such_service() {
+    let (_silent, seed) = silent();
+    let warn = ["--join", &seed, "--join-policy", "warn", "--join-timeout", "100ms"];
+    for join in [&warn[..], &[]] {
+        let dir = after_a_cluster();
+        let a = Agent::start("a", dir.path(), &[join, &["--service", "name=own,addr=127.0.0.1:82"]].concat());
+        let watch = Process::start(&mut tidings_at(&a.http, &["watch", "later"]));
+        assert_eq!((a.stale_port("payments"), a.stale_port("own")), (81.into(), 82.into()));
+        for path in [
+            "/v2/services/other",
+            "/v1/health/service/other",
+            "/v1/health/service/payments?tag=other",
+            "/v1/health/service/payments?consistent",
+            "/v1/catalog/service/other",
+            "/v1/catalog/services",
+            "/v1/sd/prometheus",
+        ] {
+            assert_eq!(a.get(path).0, 500, "{path}");
+        }
+        assert_eq!(a.resolve("other"), (SERVFAIL, 0));
+        assert_eq!(a.get("/v2/view").1["stale"], true, "templates go by this");
+        assert_eq!(a.get("/v2/services").1["services"][1]["service"], "payments");
+        assert_eq!((a.get("/readyz").0, a.get("/v1/agent/services").0), (200, 200));
+
+        // The cluster returns without the service. A client that has the stale answer is told at once.
+        let path = "/v1/health/service/payments";
+        assert_eq!(header(a.send(path), "x-consul-knownleader"), "false");
+        let waiting = a.send(&format!("{path}?index={}&wait=5m", header(a.send(path), "x-consul-index")));
+        let _c = Process::node("c", &["--join", &a.addr, "--service", "name=later,addr=127.0.0.1:83"]);
+        assert_eq!(header(waiting, "x-consul-knownleader"), "true");
+        assert_eq!((a.get("/v2/services/payments").0, a.get("/v2/services/later").0), (404, 200));
+        assert!(watch.line().contains("later"));
+        a.assert_says_no_such_service();
+    }
+}
+
+#[test]
+fn an_agent_that_expects_no_member_knows_its_cluster() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let (_silent, seed) = silent();
+    let first = Agent::start("a", dir.path(), &["--join", &seed, "--join-policy", "warn", "--join-timeout", "100ms"]);
+    first.assert_says_no_such_service();
+    let (b, _) = Process::node("b", &[&PAYMENTS[..], &["--join", &first.addr]].concat());
+    first.until("/v2/services/payments", 200);
+    b.signal("TERM");
+    first.until("/v2/members/b", 404);
+    first.stop();
+    Agent::start("a", dir.path(), &[]).assert_says_no_such_service();
+}
+
+#[test]
+fn without_its_file_of_members_an_agent_starts_a_new_cluster() {
+    let dir = after_a_cluster();
+    std::fs::remove_file(dir.path().join("member.jsonl")).expect("it is there");
+    let a = Agent::start("a", dir.path(), &[]);
+    a.assert_says_no_such_service();
+    assert_eq!(a.get("/v2/services/payments").0, 404);
+}
+
+#[test]
+fn the_fixed_list_is_the_last_source() {
+    let fixed = ["--fallback", "name=payments,addr=127.0.0.1:91", "--fallback", "name=Db,addr=127.0.0.1:92"];
+    let dir = after_a_cluster();
+    let a = Agent::start("a", dir.path(), &fixed);
+    assert_eq!((a.stale_port("payments"), a.stale_port("Db")), (81.into(), 92.into()));
+    drop(a);
+
+    let (dir, (_silent, seed)) = (tempfile::tempdir().expect("a temporary directory"), silent());
+    let warn = ["--join", &seed, "--join-policy", "warn", "--join-timeout", "100ms"];
+    let new = Agent::start("new", dir.path(), &[&fixed[..], &warn].concat());
+    assert_eq!(new.stale_port("payments"), 91);
+    let _c = Process::node("c", &["--join", &new.addr]);
+    new.until("/v2/services/payments", 404);
+}
+
+#[test]
+fn wrong_settings_for_isolation_are_refused() {
+    let db = "name=db,addr=127.0.0.1:1";
+    for (arguments, error) in [
+        (&["--fallback", "name=db,addr=:1"][..], "needs a host"),
+        (&["--fallback", "name=db,addr=127.0.0.1:1,check=ttl:1s"], "is not checked"),
+        (&["--fallback", db, "--fallback", db], "have the id"),
+        (&["--exit-after-isolation", "0s"], "the least is 250ms"),
+    ] {
+        let (code, _, stderr) = output(&mut node("a", arguments));
+        assert!(code == Some(2) && stderr.contains(error), "{arguments:?}: {code:?} {stderr}");
+    }
+}
+
+#[test]
+fn a_long_isolation_ends_the_process() {
+    let limit = ["--exit-after-isolation", "500ms"];
+    let (first, seed) = Process::node("first", &limit);
+    let dir = after_a_cluster();
+    assert_eq!(Agent::start("a", dir.path(), &limit).process.end().code(), Some(9));
+    // The first member of a cluster has been alone for longer than that, and still runs.
+    let (second, _) = Process::node("second", &["--join", &seed]);
+    let (third, _) = Process::node("third", &["--join", &seed]);
+    second.signal("STOP");
+    third.signal("STOP");
+    assert_eq!(first.end().code(), Some(9));
+}
+
+#[test]
+fn a_configured_check_keeps_its_status_over_a_restart() {
+    let dir = tempfile::tempdir().expect("a temporary directory");
+    let start = |check: &str| {
+        Agent::start("a", dir.path(), &["--service", &format!("id=db,name=db,addr=127.0.0.1:1,check={check}")])
+    };
+    let status = |agent: &Agent| agent.get("/v2/services/db").1["instances"][0]["record"]["status"].to_string();
+    let mut a = start("ttl:60s");
+    for (report, level) in [("pass", "passing"), ("fail", "critical"), ("warn", "warning")] {
+        assert_eq!(a.ask("PUT", &format!("/v1/agent/check/{report}/service:db")).0, 200);
+        let file = || std::fs::read_to_string(dir.path().join("checks.jsonl")).unwrap_or_default();
+        let entry = format!(r#"{{"id":"service:db","kind":"ttl","level":"{level}","since_ms":"#);
+        block_on(eventually("the status is saved", async || file().contains(&entry)));
+        drop(a);
+        a = start("ttl:60s");
+        assert!(status(&a).contains(level), "{}", status(&a));
+    }
+    a.stop();
+    let closed = support::port::reserve();
+    assert!(
+        status(&start(&format!("tcp:{}", closed.addr))).contains("critical"),
+        "a check of another kind starts anew"
+    );
+}
+
+#[cfg(unix)]
+#[test]
+fn a_planned_restart_keeps_the_services_and_a_stop_removes_them() {
+    let [seed_dir, dir] = [(); 2].map(|()| tempfile::tempdir().expect("a directory"));
+    let seed = Agent::start("seed", seed_dir.path(), &[]);
+    let join = ["--join", seed.addr.as_str(), "--restart-timeout", "10m"];
+    let retired = ["--service", "name=retired,addr=127.0.0.1:82"];
+    let first = Agent::start("a", dir.path(), &[&join[..], &PAYMENTS, &retired].concat());
+    seed.until("/v2/services/payments", 200);
+    seed.until("/v2/services/retired", 200);
+
+    first.process.signal("USR2");
+    assert!(first.process.end().success());
+    assert_eq!(seed.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
+    let (_, members, _) = output(&mut tidings_at(&seed.http, &["members"]));
+    assert!(members.contains("restarting"), "{members}");
+    for command in [&["explain", "a"][..], &["doctor"], &["forget", "a"]] {
+        let (_, stdout, stderr) = output(&mut tidings_at(&seed.http, command));
+        assert!(format!("{stdout}{stderr}").contains("restarting"), "{command:?}: {stdout}{stderr}");
+    }
+
+    let second = Agent::start("a", dir.path(), &[&join[..], &PAYMENTS].concat());
+    let gone = seed.process.until("service_down", |_| true);
+    assert_eq!((&gone["service"], &gone["reason"]), (&"retired".into(), &"member_restarted".into()));
+    assert_eq!(seed.get("/v1/health/service/payments?passing").1.as_array().map(Vec::len), Some(1));
+
+    second.process.signal("TERM");
+    assert_eq!(seed.process.until("service_down", |_| true)["reason"], "member_left");
+}
+
+#[test]
+fn a_restart_timeout_beyond_the_limit_is_refused() {
+    let (code, _, stderr) = output(&mut node("a", &["--restart-timeout", "11m"]));
+    assert!(code == Some(2) && stderr.contains("11m") && stderr.contains("the limit is 10m"), "{stderr}");
+}

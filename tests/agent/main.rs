@@ -1,0 +1,28 @@
+//! The agent and the command line from outside, with real members on loopback. One program holds all these tests, so
+//! that it is linked once, and its tests run side by side.
+
+#[path = "../support/mod.rs"]
+pub mod support;
+
+mod checks;
+mod cli;
+mod client;
+mod config_file;
+mod dns;
+mod hanging;
+mod http;
+mod joining;
+mod key_confirmation;
+mod known_deaths;
+mod lone_start;
+mod old_names;
+mod other_registries;
+mod owners;
+mod run_ends;
+mod saved_services;
+mod scenario;
+mod scopes;
+mod surroundings;
+mod tags;
+mod template;
+mod wildcards;

@@ -1,0 +1,380 @@
+//! Rules of this repository that the compiler does not check. The tests read the sources as text, and list each breach
+//! with file and line.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+use crate::support::files::{File, files, none, root};
+
+/// The longest line, in characters.
+const COLUMNS_MAX: usize = 120;
+
+/// A file that is read as Rust.
+trait RustSource {
+    /// The lines without comments, and with empty string literals.
+    fn code(&self) -> impl Iterator<Item = (usize, String)>;
+
+    /// The first line of the tests in this file. If there are none, a number above all lines.
+    fn first_test_line(&self) -> usize;
+}
+
+impl RustSource for File {
+    fn code(&self) -> impl Iterator<Item = (usize, String)> {
+        self.lines().map(|(number, line)| (number, code_of(line)))
+    }
+
+    fn first_test_line(&self) -> usize {
+        if self.name.split('/').any(|part| ["tests", "test-support", "tests.rs", "fixture.rs"].contains(&part)) {
+            return 1;
+        }
+        let mut pairs = self.code().zip(self.code().skip(1));
+        let opening = pairs.find(|((_, before), (_, code))| before.trim() == "#[cfg(test)]" && opens_module(code));
+        opening.map_or(usize::MAX, |(_, (line, _))| line)
+    }
+}
+
+fn opens_module(code: &str) -> bool {
+    code.starts_with("mod ") && code.ends_with('{')
+}
+
+/// Every Rust file of the repository except this one, which contains the names that it forbids.
+fn rust_files() -> Vec<File> {
+    files("", ".rs").into_iter().filter(|file| file.name != "tests/repository/tidy.rs").collect()
+}
+
+/// A line without its comment, and with empty string literals. A literal of several lines is not recognised: its text
+/// is read as code, and may break a rule by mistake.
+fn code_of(line: &str) -> String {
+    let mut code = String::new();
+    let mut chars = line.chars().peekable();
+    let mut in_string = false;
+    while let Some(c) = chars.next() {
+        match c {
+            '\\' if in_string => {
+                chars.next();
+            }
+            '"' => {
+                in_string = !in_string;
+                code.push('"');
+            }
+            '\'' if !in_string => {
+                // Skips a character literal ('x' or an escape), which may hold a quote or a slash. A lifetime is kept.
+                let rest: String = chars.clone().take(2).collect();
+                code.push('\'');
+                if rest.starts_with('\\') || rest.ends_with('\'') {
+                    let is_escape = rest.starts_with('\\');
+                    chars.next();
+                    if is_escape {
+                        chars.next();
+                    }
+                    let _ = chars.find(|c| *c == '\'');
+                    code.push('\'');
+                }
+            }
+            '/' if !in_string && chars.peek() == Some(&'/') => break,
+            _ if in_string => {}
+            _ => code.push(c),
+        }
+    }
+    code
+}
+
+#[test]
+fn only_wire_knows_bincode() {
+    let mut breaches = Vec::new();
+    for file in rust_files().into_iter().filter(|file| !file.name.starts_with("crates/core/src/wire/")) {
+        let named = file.code().filter(|(_, code)| names(code, "bincode"));
+        breaches.extend(named.map(|(line, _)| file.breach(line, "bincode")).collect::<Vec<_>>());
+    }
+    none("only the module wire uses bincode", breaches);
+}
+
+/// The files that may call into a `compat` module, because old input arrives there or old output is written there.
+const COMPAT_CALLERS: &[&str] = &[
+    // `Channel::new` also takes a picker.
+    "crates/tidings/src/select/grpc.rs",
+    // Old data directories, and the datagrams of old members.
+    "crates/tidings/src/store/data_dir.rs",
+    "crates/tidings/src/driver/effect_runner.rs",
+    "crates/tidings/src/store/saved_view.rs",
+    // Old recordings, results, and names of scenarios and experiments.
+    "crates/core/src/recording.rs",
+    "sim/src/experiment/mod.rs",
+    "sim/src/html/result_file.rs",
+    "sim/src/library.rs",
+    "sim/src/main.rs",
+    "sim/src/tune_command.rs",
+    // Old settings, flags and commands.
+    "crates/tidings/src/registry/environment.rs",
+    "sim/src/scenario/settings.rs",
+    "sim/src/sweep.rs",
+    "src/cli/settings/config.rs",
+    "src/cli/settings/merge.rs",
+    "src/cli/member/control.rs",
+    "src/cli/mod.rs",
+    "src/cli/settings/node_args.rs",
+    // Old routes, metrics, counters, events and JSON keys.
+    "src/cli/client/diff.rs",
+    "src/cli/client/doctor.rs",
+    "src/cli/client/read.rs",
+    "src/cli/client/template/template_data.rs",
+    "src/cli/client/write.rs",
+    "src/cli/output/printer.rs",
+    "src/api/metrics/table.rs",
+    "src/http/listener.rs",
+    "src/api/v2/json.rs",
+    "src/api/v2/openapi.rs",
+    "src/api/v2/types/instances.rs",
+];
+
+/// The folders of the protocols in `src/api`.
+const PROTOCOLS: [&str; 9] = ["consul", "etcd", "eureka", "nacos", "peer", "prometheus", "v2", "xds", "zookeeper"];
+
+/// The file that exports parts of the APIs under their public paths.
+const PUBLIC_PATHS: &str = "src/http/mod.rs";
+
+/// So that a protocol can be added, changed or left out by itself.
+#[test]
+fn no_protocol_imports_another_and_no_lower_layer_imports_one() {
+    let mut breaches = Vec::new();
+    for file in rust_files() {
+        let is_in = |folder: &str| file.name.starts_with(&format!("src/{folder}/"));
+        let forbidden: Vec<String> = if PROTOCOLS.iter().any(|name| is_in(&format!("api/{name}"))) {
+            let others = PROTOCOLS.iter().filter(|name| !is_in(&format!("api/{name}")));
+            others.flat_map(|name| [format!("api::{name}"), format!("super::{name}")]).collect()
+        } else if ["catalog", "formats", "services", "sources", "dns"].into_iter().any(is_in) {
+            ["crate::api", "crate::http", "crate::server"].map(str::to_owned).to_vec()
+        } else if is_in("http") && file.name != PUBLIC_PATHS {
+            vec!["crate::api".to_owned(), "crate::server".to_owned()]
+        } else {
+            continue;
+        };
+        for (line, code) in file.code() {
+            let found = forbidden.iter().filter(|path| code.contains(*path));
+            breaches.extend(found.map(|path| file.breach(line, format!("it names {path}"))));
+        }
+    }
+    none("no protocol imports another, and no lower layer imports one", breaches);
+}
+
+/// So that old names stay in one place, and today's code can be read without them.
+#[test]
+fn nothing_depends_on_a_compat_module() {
+    let is_source = |file: &File| file.name.starts_with("src/") || file.name.contains("/src/");
+    let (mut breaches, mut callers) = (Vec::new(), Vec::new());
+    for file in rust_files().into_iter().filter(|file| is_source(file) && !file.name.contains("/compat/")) {
+        for (line, code) in file.code() {
+            let is_declaration = code.ends_with("mod compat;");
+            let restores_paths = code.starts_with("pub use crate::compat::paths::") && code.ends_with("::*;");
+            if code.contains("(deprecated") {
+                breaches.push(file.breach(line, "use the new name instead of allowing a deprecated one"));
+            } else if names(&code, "compat") && !is_declaration && !restores_paths {
+                callers.push(file.name.clone());
+                if !COMPAT_CALLERS.contains(&file.name.as_str()) {
+                    breaches.push(file.breach(line, "this file is not in COMPAT_CALLERS"));
+                }
+            }
+        }
+    }
+    none("only the listed files depend on a compat module", breaches);
+    let stale: Vec<_> = COMPAT_CALLERS.iter().filter(|listed| !callers.iter().any(|name| name == *listed)).collect();
+    assert!(stale.is_empty(), "remove {stale:?} from COMPAT_CALLERS: they do not call a compat module");
+}
+
+#[test]
+fn no_line_is_longer_than_a_screen_is_wide() {
+    let mut breaches = Vec::new();
+    for file in rust_files() {
+        for (line, text) in file.lines() {
+            let columns = text.chars().count();
+            // A line with a string literal or a URL may be longer, because it cannot always be broken.
+            if columns > COLUMNS_MAX && !text.contains('"') && !text.contains("://") {
+                breaches.push(file.breach(line, format!("{columns} columns, the limit is {COLUMNS_MAX}")));
+            }
+        }
+    }
+    none("no line is longer than a screen is wide", breaches);
+}
+
+#[test]
+fn only_one_function_of_the_tests_sleeps() {
+    let (mut breaches, mut allowed) = (Vec::new(), 1);
+    for file in rust_files() {
+        for (line, _) in file.code().skip(file.first_test_line() - 1).filter(|(_, code)| code.contains("sleep(")) {
+            if file.name == "crates/test-support/src/polling.rs" && allowed > 0 {
+                allowed -= 1;
+            } else {
+                breaches.push(file.breach(line, "wait for an event, or call `poll` or `eventually`"));
+            }
+        }
+    }
+    none("only one function of the tests sleeps", breaches);
+}
+
+/// The files whose tests can use the fixtures of `tidings-test-support`.
+fn files_with_fixtures() -> impl Iterator<Item = File> {
+    let has_fixtures = |file: &File| {
+        ["tests/", "crates/tidings/src/", "crates/tidings/tests/", "crates/test-support/"]
+            .iter()
+            .any(|dir| file.name.starts_with(dir))
+    };
+    rust_files().into_iter().filter(has_fixtures)
+}
+
+#[test]
+fn no_test_waits_in_a_busy_loop() {
+    let mut breaches = Vec::new();
+    for file in files_with_fixtures() {
+        let tests: Vec<_> = file.code().skip(file.first_test_line() - 1).collect();
+        for ((_, before), (line, code)) in tests.iter().zip(tests.iter().skip(1)) {
+            if names(code, "yield_now") && (names(before, "while") || names(before, "loop")) {
+                breaches.push(file.breach(*line, "call `poll` or `eventually`"));
+            }
+        }
+    }
+    none("no test waits in a busy loop", breaches);
+}
+
+#[test]
+fn no_test_writes_out_the_name_of_its_cluster() {
+    let has_name = |text: &str| {
+        let rest = ["Registry::builder(\"", "\"--cluster\", \""].iter().find_map(|start| text.split_once(start));
+        rest.is_some_and(|(_, name)| !name.starts_with('"'))
+    };
+    let mut breaches = Vec::new();
+    for file in files_with_fixtures() {
+        let named = file.lines().skip(file.first_test_line() - 1).filter(|(_, text)| has_name(text));
+        breaches.extend(named.map(|(line, _)| file.breach(line, "call `cluster()`")));
+    }
+    none("each test has a cluster of its own, because clusters of one name merge through a reused port", breaches);
+}
+
+#[test]
+fn nothing_points_out_of_the_repository() {
+    let mut breaches = Vec::new();
+    let endings = [".rs", ".md", ".toml", ".yml", ".yaml", ".txt", ".sh", "run"];
+    // A checkout with a short path, as in a container, has a name that texts use for other things.
+    let checkout = root().to_str().filter(|path| path.matches('/').count() > 1);
+    for file in
+        endings.iter().flat_map(|ending| files("", ending)).filter(|file| file.name != "tests/repository/tidy.rs")
+    {
+        for (line, text) in file.lines() {
+            if checkout.is_some_and(|path| text.contains(path)) {
+                breaches.push(file.breach(line, "this is the path of one checkout: write a relative one"));
+            }
+            if levels_up(text) > file.name.matches('/').count() {
+                breaches.push(file.breach(line, "this path leads above the root of the repository"));
+            }
+        }
+    }
+    none("nothing points out of the repository", breaches);
+}
+
+#[test]
+fn limits_in_the_docs_are_those_of_the_code() {
+    let mut values = BTreeMap::new();
+    for file in rust_files() {
+        for line in file.text.lines() {
+            // This finds lines such as `pub const NAME: usize = 4_096;`. Values that are calculated are not compared.
+            let Some((name, rest)) = line.trim().strip_prefix("pub const ").and_then(|rest| rest.split_once(':'))
+            else {
+                continue;
+            };
+            let value = rest.split_once("= ").map_or("", |(_, value)| value.trim_end_matches(';'));
+            values.insert(name.to_owned(), value.replace('_', ","));
+        }
+    }
+    let is_constant = |word: &&str| word.len() > 1 && word.contains('_') && *word == word.to_uppercase();
+    let (mut breaches, mut compared) = (Vec::new(), 0);
+    for file in files("docs", "limits.md") {
+        for (number, line) in file.lines() {
+            for name in line.split('`').filter(is_constant) {
+                match values.get(name) {
+                    None => breaches.push(file.breach(number, format!("there is no constant {name}"))),
+                    Some(value) if value.chars().all(|c| c.is_ascii_digit() || c == ',') => {
+                        compared += 1;
+                        if !line.contains(&format!(" {value} (`{name}`)")) {
+                            breaches.push(file.breach(number, format!("{name} is {value}")));
+                        }
+                    }
+                    Some(_) => {}
+                }
+            }
+        }
+    }
+    assert!(compared > 10, "only {compared} limits were compared: they are not where this test looks");
+    none("docs/reference/limits.md gives the limits of the code", breaches);
+}
+
+#[test]
+fn every_markdown_file_has_one_title() {
+    let mut breaches = Vec::new();
+    for file in files("", ".md") {
+        let mut in_code = false;
+        let mut titles = Vec::new();
+        for (line, text) in file.lines() {
+            if text.trim_start().starts_with("```") {
+                in_code = !in_code;
+            } else if !in_code && text.starts_with("# ") {
+                titles.push(line);
+            }
+        }
+        if titles.len() != 1 {
+            let line = titles.get(1).copied().unwrap_or(1);
+            breaches.push(file.breach(line, format!("{} titles of the first level", titles.len())));
+        }
+    }
+    none("every Markdown file has one title", breaches);
+}
+
+/// Compares with `docs/reference/metrics.md` only. A test in `tests/agent/http.rs` compares that file with `/metrics`.
+#[test]
+fn alerts_and_the_dashboard_use_documented_metrics() {
+    let docs = fs::read_to_string(root().join("docs/reference/metrics.md")).expect("it is there");
+    let known: Vec<&str> = docs.lines().filter_map(|line| line.strip_prefix("| `")?.split('`').next()).collect();
+    let ours = ["tidings_", "service_", "health_checks_", "load_balancer_"];
+    let labels = ["service_name", "service_namespace", "service_group"];
+    let is_figure = |word: &&str| ours.iter().any(|begin| word.starts_with(begin)) && !labels.contains(word);
+    let (mut breaches, mut asked) = (Vec::new(), 0);
+    for file in [files("contrib", ".json"), files("contrib", ".yml")].into_iter().flatten() {
+        for (number, line) in file.lines() {
+            for word in line.split(|c: char| !c.is_ascii_alphanumeric() && c != '_').filter(is_figure) {
+                let name = ["_bucket", "_sum", "_count"].iter().find_map(|end| word.strip_suffix(end)).unwrap_or(word);
+                asked += 1;
+                if !known.contains(&name) {
+                    breaches.push(file.breach(number, format!("docs/reference/metrics.md does not list {name}")));
+                }
+            }
+        }
+    }
+    assert!(asked > 50, "found only {asked} metrics: this test looks in the wrong place");
+    none("alerts and the dashboard use only metrics of docs/reference/metrics.md", breaches);
+}
+
+#[test]
+fn comments_and_literals_are_not_read_as_code() {
+    assert_eq!(code_of(r#"let a = "HashMap // no"; // HashMap"#), r#"let a = ""; "#);
+    assert_eq!(code_of(r#"x == '"' && y == '\'' // "z"#), "x == '' && y == '' ");
+    assert_eq!(code_of("fn f<'a>(x: &'a str) {"), "fn f<'a>(x: &'a str) {");
+    assert!(names("let x: HashMap<", "HashMap") && !names("let x: MyHashMap<", "HashMap"));
+    assert!(names("std::thread::spawn", "thread::") && !names("Instants", "Instant"));
+    assert_eq!(["see ../../a and ../b", "$here/../../a", "1../2", "../tidings/crates"].map(levels_up), [2, 0, 0, 0]);
+}
+
+/// Whether `code` contains `word` as a whole word.
+fn names(code: &str, word: &str) -> bool {
+    let is_part = |c: char| c.is_alphanumeric() || c == '_';
+    code.match_indices(word).any(|(at, _)| {
+        let goes_on_before = code[..at].ends_with(is_part);
+        let goes_on_after = word.ends_with(is_part) && code[at + word.len()..].starts_with(is_part);
+        !goes_on_before && !goes_on_after
+    })
+}
+
+/// The most directories that a relative path in `text` goes up at its start.
+fn levels_up(text: &str) -> usize {
+    let words = text.split(|c: char| !c.is_alphanumeric() && !"._-/}".contains(c));
+    // This is how a user's project names a checkout beside it.
+    let paths = words.filter(|word| !word.starts_with("../tidings/"));
+    paths.map(|path| (path.len() - path.trim_start_matches("../").len()) / "../".len()).max().unwrap_or(0)
+}
