@@ -26,7 +26,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-# An agent of f32790b takes at most 4,096 instances.
+# An agent of 0.1.1 takes at most 4,096 instances.
 PER_OWNER = 4_000
 OWNERS_MIN = 20
 PER_SERVICE = 50

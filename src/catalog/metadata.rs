@@ -29,7 +29,7 @@ pub(crate) const NACOS_WEIGHT: &str = "tidings-nacos-weight";
 /// The key with the value that an import has in etcd. It is the only private one that an import keeps.
 pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 
-/// The keys of private metadata. Members of f32790b write and read the first three.
+/// The keys of private metadata. Members of 0.1.1 write and read the first three.
 const PRIVATE_KEYS: [&str; 13] = [
     "tidings-etcd-value",
     "tidings-etcd-lease",

@@ -110,10 +110,10 @@ impl CliCommand {
     }
 }
 
-/// What `--version` prints after the name. `contrib/release.sh` sets the commit.
+/// What `--version` prints after the name. `build.rs` finds the commit.
 fn long_version() -> String {
     use std::env::consts::{ARCH, OS};
-    let commit = option_env!("TIDINGS_COMMIT").unwrap_or("unknown");
+    let commit = option_env!("TIDINGS_BUILT_FROM").unwrap_or("unknown");
     let linked = if cfg!(target_feature = "crt-static") { "static" } else { "dynamic" };
     format!("{}\ncommit: {commit}\ntarget: {ARCH}-{OS}, {linked}", env!("CARGO_PKG_VERSION"))
 }

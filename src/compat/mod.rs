@@ -1,4 +1,4 @@
-//! Keeps the names of the release 948440e working: settings, commands, routes, JSON keys, counters and metrics.
+//! Keeps the names of the release 0.1.0 working: settings, commands, routes, JSON keys, counters and metrics.
 //!
 //! The agent calls this module only where names come in or go out. It is public only for the command line.
 

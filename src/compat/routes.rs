@@ -12,7 +12,7 @@ use super::json::{EXPLANATION, REGISTRATIONS, copy_to_old_keys};
 /// Changes the fields of an answer.
 type Rewrite = fn(&mut Map<String, Value>);
 
-/// What the answer to a request needs for clients of 948440e. Most answers need nothing, and are never parsed.
+/// What the answer to a request needs for clients of 0.1.0. Most answers need nothing, and are never parsed.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OldKeys(Option<Rewrite>);
 

@@ -120,7 +120,7 @@ impl LocalServices {
         self.shared.state().saved_levels.clear();
     }
 
-    /// Leaves the files in the data directory in the format that f32790b reads. For the end of an agent, after its
+    /// Leaves the files in the data directory in the format that 0.1.1 reads. For the end of an agent, after its
     /// member has left. A failure is logged, and loses nothing.
     #[doc(hidden)]
     pub async fn close_files(&self) {

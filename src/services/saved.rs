@@ -74,7 +74,7 @@ impl SavedInstance {
 }
 
 /// The addresses of an instance that stand for the address of its member. The instance itself is saved as it is
-/// published, because f32790b would publish a wildcard after a rollback.
+/// published, because 0.1.1 would publish a wildcard after a rollback.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct SavedWildcards {

@@ -32,6 +32,18 @@ impl Process {
 }
 
 #[test]
+fn the_version_names_the_release_and_the_commit_of_the_checkout() {
+    let (_, version, _) = output(&mut tidings(&["--version"]));
+    assert!(version.starts_with(concat!("tidings ", env!("CARGO_PKG_VERSION"), "\n")), "{version}");
+    let mut git = std::process::Command::new("git");
+    let head = git.args(["--git-dir=.git", "rev-parse", "--short=12", "HEAD"]).output();
+    // An archive of the sources has no commit.
+    let head = head.ok().filter(|head| head.status.success()).map(|head| String::from_utf8(head.stdout).expect("text"));
+    let commit = option_env!("TIDINGS_COMMIT").or(head.as_deref().map(str::trim)).unwrap_or("unknown");
+    assert!(version.contains(&format!("\ncommit: {commit}\n")), "{version}");
+}
+
+#[test]
 fn help_and_version_are_no_errors() {
     let commands = [&["--help"][..], &["--version"], &["node", "--help"], &["demo", "--help"], &["man", "--help"]];
     for arguments in commands {

@@ -149,7 +149,8 @@ fn error(message: &str) -> Value {
 fn member(name: &str, state: &str) -> Value {
     json!({
         "member": name, "member_id": format!("{name:0>16}"), "addr": "127.0.0.1:7900", "zone": "eu", "state": state,
-        "is_self": name == "a", "evidence_ms": 1_200, "generation": "1.0", "software": "0.1.0", "wire": [1, 1],
+        "is_self": name == "a", "evidence_ms": 1_200, "generation": "1.0",
+        "software": env!("CARGO_PKG_VERSION"), "wire": [1, 2],
     })
 }
 
@@ -205,6 +206,16 @@ fn members_are_a_table_for_people_and_json_or_yaml_for_programs() {
     assert!(agent.shows(&["members", "-o", "yaml"]).contains("- addr: 127.0.0.1:7900\n"));
     agent.shows(&["members", "--state", "down"]);
     assert_eq!(agent.asked().last().expect("it was asked").line, "GET /v2/members?state=down");
+}
+
+#[test]
+fn members_of_older_releases_are_marked_with_their_release() {
+    let mut all = ["a", "b", "c", "d"].map(|name| member(name, "reachable"));
+    (all[1]["software"], all[1]["wire"]) = (json!("0.1.0"), json!([1, 1]));
+    (all[2]["software"], all[3]["software"]) = (json!("0.1.0"), json!("10.0.0"));
+    let table = Agent::new(&[("GET /v2/members", 200, members(&all))]).shows(&["members"]);
+    let last_column: Vec<_> = table.lines().filter_map(|line| line.split_whitespace().last()).collect();
+    assert_eq!(last_column, ["OUTDATED", "eu", "0.1.1", "0.1.2", "eu"], "{table}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! How the names of the release 948440e behave: their warnings, their rights, and where they do not appear.
+//! How the names of the release 0.1.0 behave: their warnings, their rights, and where they do not appear.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;

@@ -196,7 +196,7 @@ fn each_kind_of_change_is_appended_and_outlives_a_kill() {
     assert_eq!(registered(&http), wanted);
     agent.signal("TERM");
     assert_eq!(agent.end().code(), Some(0));
-    assert!(file().contains(r#"{"format":1,"#) && !file().contains("gone"), "f32790b reads it after a rollback");
+    assert!(file().contains(r#"{"format":1,"#) && !file().contains("gone"), "0.1.1 reads it after a rollback");
 }
 
 #[test]

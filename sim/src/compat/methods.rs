@@ -1,4 +1,4 @@
-//! Methods and variants of release 948440e that were renamed, or have moved to another type.
+//! Methods and variants of release 0.1.0 that were renamed, or have moved to another type.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

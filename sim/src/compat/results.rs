@@ -6,7 +6,7 @@ use tidings_core::settings::SettingValue;
 
 use crate::tune::{AdviceRow, MemberSettings, ProbeTiming, TuneAdvice, TuneFile, TuneRow, Wish, toml_line};
 
-/// Adds the keys that a result of 948440e lacks. That release always compared with the shipped settings.
+/// Adds the keys that a result of 0.1.0 lacks. That release always compared with the shipped settings.
 pub(crate) fn upgrade(mut result: Value) -> Value {
     let rows = result.get_mut("candidates").and_then(Value::as_array_mut).into_iter().flatten();
     for row in rows.filter_map(Value::as_object_mut) {
@@ -17,7 +17,7 @@ pub(crate) fn upgrade(mut result: Value) -> Value {
     result
 }
 
-/// The file as JSON, with the keys that 948440e wrote too.
+/// The file as JSON, with the keys that 0.1.0 wrote too.
 pub fn with_old_keys(file: &TuneFile) -> Value {
     let mut result = json!(file);
     for (place, row) in file.candidates.iter().enumerate() {
@@ -28,7 +28,7 @@ pub fn with_old_keys(file: &TuneFile) -> Value {
     result
 }
 
-/// The advice as JSON, with the keys that 948440e and f32790b wrote too. As there, the settings in use come first, and
+/// The advice as JSON, with the keys that 0.1.0 and 0.1.1 wrote too. As there, the settings in use come first, and
 /// `detect_p99_ms` is the slowest crash if there were few.
 pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
     let mut advice = advice.clone();

@@ -1,4 +1,4 @@
-//! The search of the releases 948440e and f32790b, for programs that call it: it tries profiles and values of
+//! The search of the releases 0.1.0 and 0.1.1, for programs that call it: it tries profiles and values of
 //! `detect_within`. The command `tidings-sim tune` uses [`advise`](crate::tune::advise), and `report` reads the
 //! [`TuneFile`] of these releases.
 

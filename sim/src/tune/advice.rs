@@ -72,7 +72,7 @@ pub(crate) struct AdviceRow {
 }
 
 impl TuneAdvice {
-    /// The version of the format. Files of the releases 948440e and f32790b have none.
+    /// The version of the format. Files of the releases 0.1.0 and 0.1.1 have none.
     const FORMAT: u32 = 2;
 
     pub(super) fn new(

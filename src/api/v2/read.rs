@@ -250,7 +250,7 @@ fn shown_members(http: &HttpState) -> Vec<MemberJson> {
     http.reader.members().iter().map(|member| MemberJson::of(http, member)).collect()
 }
 
-/// Leaves `gets_calls` out where it adds nothing, because `tidings diff` of f32790b would show it as a difference.
+/// Leaves `gets_calls` out where it adds nothing, because `tidings diff` of 0.1.1 would show it as a difference.
 fn in_whole_view(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
     let mut shown = InstanceJson::of(http, listed);
     shown.gets_calls.take_if(|gets_calls| *gets_calls == shown.healthy && !shown.kept);

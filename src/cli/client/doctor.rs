@@ -28,6 +28,7 @@ use super::read::EVERY_SERVICE;
 use super::settings::{ProtocolValues, protocol_of_all};
 use super::show::{member_state, state, text};
 use super::sources::about_sources;
+use super::versions;
 use crate::cli::output::{jsonl, table};
 
 /// An answer of the agent that takes longer than this is reported as slow.
@@ -310,17 +311,24 @@ fn about_members(report: &mut DoctorReport, members: &MembersJson) {
 
 fn about_versions(report: &mut DoctorReport, members: &MembersJson) {
     let members: Vec<_> = members.members.iter().filter(|member| member.state == MemberState::Reachable).collect();
-    let software: BTreeSet<String> = members.iter().map(|member| member.software.to_string()).collect();
+    let mut by_release = BTreeMap::<_, Vec<String>>::new();
+    for member in &members {
+        let release = versions::release_of(member);
+        by_release.entry((versions::order(release), release)).or_default().push(member.member.to_string());
+    }
+    let Some(((_, latest), _)) = by_release.pop_last() else { return };
     let oldest = members.iter().map(|member| member.wire[0]).max().unwrap_or_default();
     let newest = members.iter().map(|member| member.wire[1]).min().unwrap_or_default();
-    let all: Vec<String> = software.into_iter().collect();
+    let older: Vec<_> =
+        by_release.iter().map(|((_, release), names)| format!("{release} ({})", named(names))).collect();
     if oldest > newest {
         let found = format!("wire versions do not overlap: some need {oldest}, some speak only up to {newest}");
         report.say(Grade::Wrong, "versions", found, "upgrade the older ones, in steps");
-    } else if all.len() > 1 {
-        report.say(Grade::Warn, "versions", format!("mixed: {}", named(&all)), "fine during an upgrade; end it");
+    } else if !older.is_empty() {
+        let found = format!("mixed: older than {latest} are {}", named(&older));
+        report.say(Grade::Warn, "versions", found, "fine during an upgrade; end it by upgrading these members");
     } else {
-        report.ok("versions", format!("all run {}", named(&all)));
+        report.ok("versions", format!("all run {latest}"));
     }
 }
 
@@ -689,6 +697,18 @@ mod tests {
         assert_eq!(look(vec![member("1", [1, 1]), member("1", [1, 1])]), "ok");
         assert_eq!(look(vec![member("1", [1, 1]), member("2", [1, 2])]), "warn");
         assert_eq!(look(vec![member("1", [1, 1]), member("3", [2, 3])]), "wrong");
+    }
+
+    #[test]
+    fn members_of_older_releases_are_named_with_their_release() {
+        let member = |name: &str, software: &str, wire: u8| json!({ "member": name, "state": "reachable", "software": software, "wire": [1, wire] });
+        let look = |members: &[Value]| found(|report| about_versions(report, &list(members))).swap_remove(0);
+        let (a, b) = (member("a", "0.1.0", 1), member("b", "0.1.0", 2));
+        let (grade, told) = look(&[a.clone(), b.clone()]);
+        assert!(grade == "warn" && told.contains("older than 0.1.2 are 0.1.1 (a)"), "{told}");
+        let (_, told) = look(&[member("d", "0.1.10", 2), b.clone(), member("c", "0.1.3", 2), a]);
+        assert!(told.contains("older than 0.1.10 are 0.1.1 (a), 0.1.2 (b), 0.1.3 (c)"), "{told}");
+        assert!(look(&[b]).1.contains("all run 0.1.2"));
     }
 
     #[test]

@@ -19,6 +19,7 @@ mod tags;
 #[cfg(unix)]
 mod template;
 mod top;
+mod versions;
 mod watch;
 mod write;
 

@@ -18,13 +18,15 @@ use super::answer::Answer;
 use super::filter::TextFilter;
 use super::http::{AgentClient, member_query, percent_encoded};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
+use super::versions::{outdated_release, release_of};
 use super::{Common, ScopeArgs, Screen};
 use crate::cli::output::table;
 use crate::cli::settings::spec;
 
 /// Show every member with its state.
 ///
-/// For members that are not reachable, also show when the agent last heard from them.
+/// For members that are not reachable, also show when the agent last heard from them. The column OUTDATED shows the
+/// release of each member that runs an older one than this command.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct MembersArgs {
     #[command(flatten)]
@@ -162,7 +164,8 @@ pub(super) const MEMBERS: &[Column<MemberJson>] = &[
     column("TAGS", |row| plain(&row.tags)),
     wide("ID", |row| dim(&row.member_id)),
     wide("GENERATION", |row| dim(&row.generation)),
-    wide("SOFTWARE", |row| plain(&row.software)),
+    wide("SOFTWARE", |row| plain(release_of(row))),
+    column("OUTDATED", |row| warning(outdated_release(row))),
 ];
 
 pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[

@@ -1,4 +1,4 @@
-//! Keeps what the release 948440e named differently working: its settings, its recordings and its Rust names.
+//! Keeps what the release 0.1.0 named differently working: its settings, its recordings and its Rust names.
 
 pub(crate) mod recording;
 mod rust_names;

@@ -1,4 +1,4 @@
-//! Reads recordings of 948440e. They have the format number of later recordings, but other numbers for their inputs.
+//! Reads recordings of 0.1.0. They have the format number of later recordings, but other numbers for their inputs.
 
 use std::net::SocketAddr;
 
@@ -10,7 +10,7 @@ use crate::membership::NodeId;
 use crate::records::Key;
 use crate::wire::{FrameDecoder, RecordedConfig, RecordedInput, decode_recorded};
 
-/// If 948440e recorded this configuration, translates its settings and returns the decoder for the frames that follow.
+/// If 0.1.0 recorded this configuration, translates its settings and returns the decoder for the frames that follow.
 /// Only the names of the settings tell such a recording from a later one.
 pub(crate) fn upgrade(config: &mut RecordedConfig) -> Option<FrameDecoder> {
     let names: Vec<&str> = config.settings.iter().map(|(name, _)| name.as_str()).collect();
@@ -22,7 +22,7 @@ pub(crate) fn upgrade(config: &mut RecordedConfig) -> Option<FrameDecoder> {
     Some(decode_recorded::<OldInput>)
 }
 
-/// An input as 948440e stored it. The position of a variant is its number in the file.
+/// An input as 0.1.0 stored it. The position of a variant is its number in the file.
 #[derive(Deserialize)]
 enum OldInput {
     Wake,

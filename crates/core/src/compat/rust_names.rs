@@ -1,4 +1,4 @@
-//! Rust names of release 948440e on types that the crate `tidings` re-exports, and the macros that declare old names.
+//! Rust names of release 0.1.0 on types that the crate `tidings` re-exports, and the macros that declare old names.
 
 use std::sync::Arc;
 use std::time::Duration;

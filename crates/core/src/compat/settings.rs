@@ -1,4 +1,4 @@
-//! Translates the protocol settings of 948440e into those of [`SETTINGS`](crate::settings::SETTINGS).
+//! Translates the protocol settings of 0.1.0 into those of [`SETTINGS`](crate::settings::SETTINGS).
 
 use std::ops::RangeInclusive;
 
@@ -15,7 +15,7 @@ const RENAMED: &[(&str, &str)] = &[
 /// Settings without a successor.
 const REMOVED: &[&str] = &["gossip_fanout", "gossip_period", "probe_period", "probe_rtt"];
 
-/// 948440e had another setting of this name, with this wider range.
+/// 0.1.0 had another setting of this name, with this wider range.
 const WIDER: (&str, RangeInclusive<usize>) = ("indirect_probes", 1..=32);
 
 /// Settings under today's names.
@@ -27,7 +27,7 @@ pub struct TranslatedSettings {
     pub warnings: Vec<String>,
 }
 
-/// Parses each `NAME=VALUE` as [`settings::parse`] does, and accepts the names and values of 948440e too. If a setting
+/// Parses each `NAME=VALUE` as [`settings::parse`] does, and accepts the names and values of 0.1.0 too. If a setting
 /// is given under both of its names, the old name wins.
 ///
 /// # Errors
@@ -45,7 +45,7 @@ pub fn parse(texts: &[impl AsRef<str>]) -> Result<TranslatedSettings, SettingErr
     Ok(translated)
 }
 
-/// Whether only 948440e had a setting of this name.
+/// Whether only 0.1.0 had a setting of this name.
 pub fn is_old(name: &str) -> bool {
     REMOVED.contains(&name) || RENAMED.iter().any(|(old, _)| *old == name)
 }

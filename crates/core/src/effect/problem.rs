@@ -24,7 +24,7 @@ pub enum Warning {
     WireVersion {
         /// The address that the datagram came from.
         from: SocketAddr,
-        /// The oldest and newest version that the sender speaks. Version 0 is the format of the release 948440e.
+        /// The oldest and newest version that the sender speaks. Version 0 is the format of the release 0.1.0.
         theirs: (u8, u8),
         /// The oldest and newest version that this member speaks.
         ours: (u8, u8),
@@ -100,11 +100,9 @@ pub enum Warning {
 
 fn wire_mismatch(theirs: (u8, u8), ours: (u8, u8)) -> String {
     match theirs {
-        (0, 0) => {
-            "runs the release 948440e, which cannot be in one cluster with later ones; stop all its members, and \
+        (0, 0) => "runs the release 0.1.0, which cannot be in one cluster with later ones; stop all its members, and \
                    start them with this version"
-                .to_owned()
-        }
+            .to_owned(),
         _ => format!("speaks wire versions {theirs:?}, we speak {ours:?}"),
     }
 }

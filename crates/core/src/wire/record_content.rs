@@ -18,7 +18,7 @@ use crate::records::{
 
 const KIND_MEMBER: u8 = 1;
 const KIND_INSTANCE: u8 = 2;
-/// An instance with its origin. It is a kind of its own, so that members of f32790b do not take it for a local one.
+/// An instance with its origin. It is a kind of its own, so that members of 0.1.1 do not take it for a local one.
 const KIND_IMPORT: u8 = 3;
 pub(super) const KIND_SOURCE: u8 = 4;
 pub(super) const KIND_DATACENTER: u8 = 5;

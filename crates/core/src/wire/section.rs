@@ -28,7 +28,7 @@ pub(super) const TAG_CANARY: u8 = 11;
 pub(super) const TAG_MEMBERS: u8 = 12;
 pub(super) const TAG_SWIM: u8 = 13;
 pub(super) const TAG_QUOTE: u8 = 14;
-// Tag 5 is reserved for signatures. Tag 1 had another meaning in 948440e.
+// Tag 5 is reserved for signatures. Tag 1 had another meaning in 0.1.0.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

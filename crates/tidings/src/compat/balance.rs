@@ -1,4 +1,4 @@
-//! `Balance` of release 948440e: a tower service for any protocol, which picks an instance for each request.
+//! `Balance` of release 0.1.0: a tower service for any protocol, which picks an instance for each request.
 
 use std::any::Any;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! `Caller` of release 948440e, on top of [`ServiceClient`].
+//! `Caller` of release 0.1.0, on top of [`ServiceClient`].
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! In release 948440e a gRPC channel was made from a picker.
+//! In release 0.1.0 a gRPC channel was made from a picker.
 
 use crate::select::failover::Failover;
 use crate::select::grpc::Channel;

@@ -1,4 +1,4 @@
-//! Methods, variants and a trait of release 948440e that were renamed.
+//! Methods, variants and a trait of release 0.1.0 that were renamed.
 
 use std::error::Error;
 use std::time::Duration;

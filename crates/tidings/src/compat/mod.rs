@@ -1,4 +1,4 @@
-//! What release 948440e named or stored differently. No other code depends on this module, except at the places that
+//! What release 0.1.0 named or stored differently. No other code depends on this module, except at the places that
 //! `tests/repository/tidy.rs` lists.
 
 #[cfg(feature = "tower")]

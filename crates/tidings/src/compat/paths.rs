@@ -1,4 +1,4 @@
-//! The Rust paths of release 948440e. Each module here holds the old names of one module, which imports them with a
+//! The Rust paths of release 0.1.0. Each module here holds the old names of one module, which imports them with a
 //! glob. `tests/releases/948440e/rust/left-out.txt` lists what has no successor.
 
 #![doc(hidden)]

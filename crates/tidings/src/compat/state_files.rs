@@ -1,4 +1,4 @@
-//! Converts the data directory of the release 948440e: four JSON files, each with one checksum over its content.
+//! Converts the data directory of the release 0.1.0: four JSON files, each with one checksum over its content.
 //!
 //! An old file stays as it is, so that release still starts from it. Beside it, `NAME.converted` holds its checksum
 //! once the new file is written. A file without that mark, or with the mark of other content, is the newest state: the
@@ -53,12 +53,12 @@ pub(crate) fn convert(dir: &Path, now: u64) -> Result<(), DataDirError> {
     Ok(())
 }
 
-/// The release f32790b renames old files and starts as a new member. Only the operator can choose between the two.
+/// The release 0.1.1 renames old files and starts as a new member. Only the operator can choose between the two.
 fn warn_of_files_set_aside(dir: &Path) {
     let names = fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.file_name());
     let aside: Vec<_> = names.filter(|name| name.to_string_lossy().contains(".json.old-format-")).collect();
     if !aside.is_empty() {
-        tracing::warn!(target: NODE_LOG, "the keys and registrations of the release 948440e in {aside:?} of {dir:?} are \
+        tracing::warn!(target: NODE_LOG, "the keys and registrations of the release 0.1.0 in {aside:?} of {dir:?} are \
             not used; restore these files as the upgrade guide says, or delete them");
     }
 }

@@ -1,4 +1,4 @@
-//! Recognises members of the release 948440e. This version cannot work with them, and should say so.
+//! Recognises members of the release 0.1.0. This version cannot work with them, and should say so.
 //!
 //! That release calls its wire format version 1 too, so the header does not show it. Three things do:
 //!
@@ -129,7 +129,7 @@ mod tests {
     use super::*;
     use crate::trust::keys::ClusterKey;
 
-    /// A sealed Hello of the program of 948440e, in the cluster `demo`.
+    /// A sealed Hello of the program of 0.1.0, in the cluster `demo`.
     const SEALED_HELLO: &str = "0201ba306345af8a9ff55658cea2b4e2f5d6c48cb0bf2a0100000000005c55e0c3ceeaa915d1973e11ed22988851295bef38e6922c32c1049d9b9d7a7526a9db6ff6c6d0f49c2537fc3aab098378000cc4786e3a8d8f5903";
 
     fn address(port: u16) -> SocketAddr {
@@ -157,7 +157,7 @@ mod tests {
         let found = inspect(&mut OldMembers::new("demo".into()), 2, &bytes(SEALED_HELLO));
         let Some(OldMemberAction::Warn(warning)) = found else { panic!("{found:?}") };
         let text = warning.to_string();
-        assert!(text.contains("948440e") && !text.contains("key"), "{text}");
+        assert!(text.contains("0.1.0") && !text.contains("key"), "{text}");
         assert_eq!(inspect(&mut OldMembers::new("other".into()), 2, &bytes(SEALED_HELLO)), None);
     }
 

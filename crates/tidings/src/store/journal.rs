@@ -30,7 +30,7 @@ use super::state_file::{self, FORMAT, StateFile, StateFileContent, StateFileHead
 /// bringing removed entries back.
 const APPENDED_FORMAT: u64 = 2;
 
-/// Entries of up to this many bytes are written whole. That is cheap, and f32790b can read the file after a crash.
+/// Entries of up to this many bytes are written whole. That is cheap, and 0.1.1 can read the file after a crash.
 const WHOLE_BYTES_MAX: u64 = 16 * 1024;
 
 /// A file is compacted before it gets this many times as large as its entries. So all compactions together write no
@@ -154,7 +154,7 @@ impl Journal {
         written
     }
 
-    /// Leaves the file in format 1, which f32790b reads. Unless the directory `is_locked`, this locks it. A file
+    /// Leaves the file in format 1, which 0.1.1 reads. Unless the directory `is_locked`, this locks it. A file
     /// that another process has changed stays as it is.
     ///
     /// # Errors

@@ -39,7 +39,7 @@ pub struct InstanceJson {
     pub kept: bool,
     /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. False if a later
     /// registration has replaced it. In `/v2/view` it is absent if it equals `healthy` and the instance is not kept.
-    // An agent of f32790b never has it.
+    // An agent of 0.1.1 never has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -53,7 +53,7 @@ pub(super) struct TemplateInstance {
     pub(super) weight: u64,
     pub(super) healthy: bool,
     pub(super) kept: bool,
-    /// `None` from an agent of f32790b.
+    /// `None` from an agent of 0.1.1.
     #[serde(skip)]
     gets_calls: Option<bool>,
     pub(super) status: String,
