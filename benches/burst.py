@@ -12,7 +12,6 @@ everything runs. docs/reference/performance.md has the results.
 """
 
 import argparse
-import contextlib
 import os
 import resource
 import statistics
@@ -20,12 +19,16 @@ import subprocess
 import sys
 import tempfile
 import time
-import urllib.request
 from pathlib import Path
 from typing import NamedTuple
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
+
+from harness.agents import HTTP_PORT, Process, ask
+from harness.hosts import only_loopback
+
 FEW, MANY = 1_900, 19_000
-ADDRESS = "127.0.0.1:8500"
+ADDRESS = f"127.0.0.1:{HTTP_PORT}"
 PATIENCE_S = 60
 # Work that a server puts off until after its answers counts too.
 SETTLE_S = 1
@@ -49,16 +52,6 @@ def command(kind: str, program: str, folder: str) -> list[str]:
     return [program, *options.split(), "--data-dir", f"{folder}/data"]
 
 
-def wait_until_ready(kind: str) -> None:
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    url = f"http://{ADDRESS}/{'readyz' if kind == 'tidings' else 'health'}"
-    for _ in range(PATIENCE_S * 10):
-        with contextlib.suppress(OSError), opener.open(url, timeout=PATIENCE_S):
-            return
-        time.sleep(0.1)
-    sys.exit(f"{kind} does not get ready")
-
-
 def processor_s(pid: int) -> float:
     threads = Path(f"/proc/{pid}/task").iterdir()
     return sum(int((thread / "schedstat").read_text().split()[0]) for thread in threads) / 1e9
@@ -78,20 +71,18 @@ def template_processor_s(program: str) -> float:
 
 
 def burst(kind: str, program: str, clients: str, count: int) -> Figures:
-    with tempfile.TemporaryDirectory() as folder:
-        quiet = subprocess.DEVNULL
-        server = subprocess.Popen(command(kind, program, folder), stdin=quiet, stdout=quiet, stderr=quiet)
-        try:
-            wait_until_ready(kind)
-            used, written = processor_s(server.pid), written_mb(server.pid)
-            printed = subprocess.check_output([clients, kind, ADDRESS, str(count)], env={})
-            seconds, of_clients = map(float, printed.split())
-            time.sleep(SETTLE_S)
-            used, written = processor_s(server.pid) - used, written_mb(server.pid) - written
-            return Figures(seconds, used, written, of_clients, template_processor_s(program) if kind == "tidings" else 0)
-        finally:
-            server.kill()
-            server.wait()
+    health = "/readyz" if kind == "tidings" else "/health"
+    with (
+        tempfile.TemporaryDirectory() as folder,
+        Process(command(kind, program, folder), Path(folder, f"{kind}.log"), logs_stdout=False) as server,
+    ):
+        server.wait_until(f"{kind} is ready", lambda: ask(HTTP_PORT, health).status == 200, PATIENCE_S)
+        used, written = processor_s(server.pid), written_mb(server.pid)
+        printed = subprocess.check_output([clients, kind, ADDRESS, str(count)], env={})
+        seconds, of_clients = map(float, printed.split())
+        time.sleep(SETTLE_S)
+        used, written = processor_s(server.pid) - used, written_mb(server.pid) - written
+        return Figures(seconds, used, written, of_clients, template_processor_s(program) if kind == "tidings" else 0)
 
 
 def build_clients(folder: str) -> str:
@@ -121,10 +112,7 @@ def main() -> None:
     parser.add_argument("etcd")
     parser.add_argument("--runs", type=int, default=3)
     arguments = parser.parse_args()
-    if "BURST_ISOLATED" not in os.environ:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "BURST_ISOLATED": "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    only_loopback()
     with tempfile.TemporaryDirectory() as folder:
         compare(arguments.tidings, arguments.etcd, build_clients(folder), arguments.runs)
 

@@ -13,10 +13,8 @@ import argparse
 import contextlib
 import http.client
 import json
-import os
 import random
 import re
-import signal
 import subprocess
 import sys
 import tempfile
@@ -25,6 +23,11 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
+
+from harness.hosts import only_loopback
+from harness.waiting import until
 
 # An agent of 0.1.1 takes at most 4,096 instances.
 PER_OWNER = 4_000
@@ -65,13 +68,7 @@ def ask(agent: int, path: str, body: object = None) -> Any:
 
 
 def wait_until(what: str, is_so: Callable[[], object], every_s: float = 0.1) -> None:
-    deadline = time.monotonic() + PATIENCE_S
-    while time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            if is_so():
-                return
-        time.sleep(every_s)
-    sys.exit(f"after {PATIENCE_S} s, it is not true that {what}")
+    until(what, is_so, PATIENCE_S, every_s, despite=(OSError,))
 
 
 @contextlib.contextmanager
@@ -322,18 +319,9 @@ def parse_arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def isolate() -> None:
-    """Runs this script again in a network namespace of its own, unless it is in one already."""
-    if "CATALOGUE_ISOLATED" not in os.environ:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "CATALOGUE_ISOLATED": "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))
-
-
 def main() -> None:
     arguments = parse_arguments()
-    isolate()
+    only_loopback()
     columns = []
     for program in arguments.programs:
         if arguments.what == "size":

@@ -36,6 +36,10 @@ from datetime import datetime
 from pathlib import Path
 from typing import Literal
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
+
+from harness.hosts import only_loopback
+
 FACTOR_MAX = 1.5
 # Ejections are near zero if no more than this share of the pauses causes one.
 NEAR_ZERO_PER_PAUSE = 0.02
@@ -45,7 +49,6 @@ REST_S = 15
 # The shortest time from the end of a pause or a restart to the next fault of the same member.
 RECOVERY_S = 1.0
 FIRST_PORT = 7900
-IN_NAMESPACE = "PAUSES_IN_NAMESPACE"
 GONE = ("member_unreachable", "member_down")
 BACK = ("member_up", "member_reachable")
 
@@ -225,14 +228,6 @@ def inject(faults: list[Fault], cluster: Cluster, began: float) -> None:
         act(fault)
 
 
-def enter_namespace() -> None:
-    """Starts the script again in a network namespace of its own."""
-    if IN_NAMESPACE not in os.environ:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, IN_NAMESPACE: "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-
-
 def run_ahead() -> None:
     """Lets this process and its children run before all others, so that only the planned pauses happen."""
     try:
@@ -243,9 +238,8 @@ def run_ahead() -> None:
 
 def measure(options: argparse.Namespace) -> bool:
     faults = plan(options)
-    enter_namespace()
+    only_loopback()
     run_ahead()
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit("stopped"))
     # Opened first, so that a wrong path does not waste the run.
     with options.results.open("w") as results, tempfile.TemporaryDirectory() as folder:
         cluster = Cluster(options.tidings.resolve(), options.tuning, Path(folder))

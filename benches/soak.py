@@ -19,8 +19,12 @@ import statistics
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
-from catalogue import Agent, ask, isolate, wait_until
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
+
+from catalogue import Agent, ask, wait_until
+from harness.hosts import only_loopback
 
 AGENTS = 30
 MEASURED = 5
@@ -93,7 +97,7 @@ def main() -> None:
     parser.add_argument("tidings")
     parser.add_argument("--minutes", type=int, default=60, choices=range(2, 1_441), metavar="2..1440")
     arguments = parser.parse_args()
-    isolate()
+    only_loopback()
     owners: list[Owner] = []
     try:
         heaps = soak(owners, arguments.tidings, arguments.minutes)

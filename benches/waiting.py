@@ -14,7 +14,6 @@ import functools
 import http.client
 import json
 import multiprocessing
-import os
 import re
 import resource
 import select
@@ -27,6 +26,10 @@ import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
+
+from harness.hosts import only_loopback
 
 AGENTS = 16
 CONSUL_SERVERS = 3
@@ -237,10 +240,7 @@ def main() -> None:
     arguments = parser.parse_args()
     if arguments.what == "delay" and not arguments.other:
         parser.error("delay needs Consul as the other program")
-    if "WAITING_ISOLATED" not in os.environ:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "WAITING_ISOLATED": "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    only_loopback()
     if arguments.what == "delay":
         compare_delays(arguments.tidings, arguments.other)
     else:

@@ -7,7 +7,8 @@ import time
 from pathlib import Path
 
 from fleet import Fleet
-from harness.hosts import Network, wait_for
+from harness.hosts import Network
+from harness.waiting import until
 from machine import Machine
 from settings import CHECK_INTERVAL_S, CHECK_TIMEOUT_S, CHECK_URL, SERVER_PORT
 
@@ -56,7 +57,7 @@ class ConsulFleet(Fleet):
         machine.spawn("agent", [self.network.binary, "agent", "-config-file", str(file)])
         # The first servers cannot answer a lookup before all three run.
         path = "/v1/catalog/services" if self.has_leader else "/v1/agent/self"
-        wait_for(f"the agent of {machine.name} is ready", lambda: machine.request("GET", path) is not None)
+        until(f"the agent of {machine.name} is ready", lambda: machine.request("GET", path) is not None)
         if self.has_leader and machine in self.seeds:
             self.wait_for_healthy_servers()
 
@@ -65,7 +66,7 @@ class ConsulFleet(Fleet):
             health = self.seeds[0].request("GET", "/v1/operator/autopilot/health")
             return health is not None and json.loads(health)["FailureTolerance"] > 0
 
-        wait_for("all servers of Consul are healthy", can_lose_one, 60)
+        until("all servers of Consul are healthy", can_lose_one, 60)
 
     def seeds_by_rank(self) -> list[Machine]:
         self.wait_for_healthy_servers()

@@ -6,7 +6,8 @@ import time
 from abc import ABC, abstractmethod
 from pathlib import Path
 
-from harness.hosts import Network, wait_for
+from harness.hosts import Network
+from harness.waiting import until
 from lookups import addresses_in, health_path
 from machine import Machine, script
 from settings import WEB_HOSTS
@@ -52,7 +53,7 @@ class Fleet(ABC):
             health = self.callers.request("GET", health_path(service))
             return health is not None and addresses_in(health) == ips
 
-        wait_for(f"the callers find {service} at {ips}", is_listed, RECOVER_WITHIN_S)
+        until(f"the callers find {service} at {ips}", is_listed, RECOVER_WITHIN_S)
 
     def restart_agent(self, machine: Machine) -> None:
         start = time.time()

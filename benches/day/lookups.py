@@ -5,7 +5,7 @@ import json
 import socket
 import struct
 
-from harness.hosts import DNS_PORT, HTTP_PORT
+from harness.agents import DNS_PORT, HTTP_PORT
 from settings import DNS_TIMEOUT_S
 
 BLOCKING_WAIT_S = 10

@@ -1,15 +1,16 @@
 """A host of the day: its processes, their logs, and its link."""
 
-import http.client
 import os
 import signal
 import subprocess
 import sys
 from collections.abc import Mapping
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 
-from harness.hosts import HTTP_PORT, Host, Network, inside, wait_for
+from harness.agents import HTTP_PORT
+from harness.hosts import Host, Network, inside
+from harness.waiting import until
 from settings import SERVER_PORT
 
 EXIT_WITHIN_S = 30
@@ -62,21 +63,14 @@ class Machine(Host):
         """Starts the server, and waits until it answers."""
         self.pid_file.unlink(missing_ok=True)
         self.spawn("server", [*wrapper, *script("server.py"), str(self.pid_file)], env)
-        wait_for(f"the server of {self.name} answers", lambda: self.request("GET", "/", SERVER_PORT) is not None)
+        until(f"the server of {self.name} answers", lambda: self.request("GET", "/", SERVER_PORT) is not None)
 
     def signal_server(self, how: signal.Signals) -> None:
         """Sends a signal to the server itself, and not to its wrapper."""
         os.kill(int(self.pid_file.read_text()), how)
 
     def request(self, method: str, path: str, port: int = HTTP_PORT) -> str | None:
-        """The body of the answer from this host's loopback; None unless its status is 200."""
-        try:
-            with inside(self.namespace), closing(http.client.HTTPConnection("127.0.0.1", port, timeout=10)) as client:
-                client.request(method, path)
-                response = client.getresponse()
-                return response.read().decode() if response.status == 200 else None
-        except (OSError, http.client.HTTPException):
-            return None
+        return self.http(path, method, port, seconds=10)
 
     def change_address(self, ip: str) -> None:
         """Packets to the old address get no answer from now on."""

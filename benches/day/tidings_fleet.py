@@ -4,7 +4,9 @@ import signal
 from pathlib import Path
 
 from fleet import Fleet
-from harness.hosts import DNS_PORT, GOSSIP_PORT, HTTP_PORT, Network, wait_for, with_port
+from harness.agents import DNS_PORT, GOSSIP_PORT, HTTP_PORT
+from harness.hosts import Network, with_port
+from harness.waiting import until
 from machine import Machine
 from settings import (
     CALL_TIMEOUT_S,
@@ -50,7 +52,7 @@ class TidingsFleet(Fleet):
         if machine is self.db:
             command += ["--service", f"name=db,addr=:{SERVER_PORT},check={CHECK}"]
         machine.spawn("agent", command, self.environment(machine))
-        wait_for(f"the agent of {machine.name} is ready", lambda: machine.request("GET", "/readyz") is not None)
+        until(f"the agent of {machine.name} is ready", lambda: machine.request("GET", "/readyz") is not None)
 
     def seeds_by_rank(self) -> list[Machine]:
         return self.seeds

@@ -29,7 +29,7 @@ CLASSPATH="$kept"
 for jar in curator-{client,framework,recipes,x-discovery} zookeeper{,-jute} guava slf4j-api jackson-{core,databind,annotations}; do
     CLASSPATH+=":/usr/share/java/$jar.jar"
 done
-export CLASSPATH NODE_PATH="$kept/node/node_modules" KEPT="$kept" PYTHONPATH="$here/../conformance"
+export CLASSPATH NODE_PATH="$kept/node/node_modules" KEPT="$kept" PYTHONPATH="$here/..:$here/../conformance"
 cd "$here/zookeeper_nacos"
 [ "$kept/Client.class" -nt Client.java ] || javac -nowarn -d "$kept" Client.java
 (cd go && GO111MODULE=off GOPATH=/usr/share/gocode CGO_ENABLED=0 go build -o "$kept/zookeeper-go")

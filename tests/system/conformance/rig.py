@@ -11,17 +11,18 @@ A table is a file NAME_table.py beside this one, which run.sh finds by its name:
         main(cases, "docs/interfaces/consul.md", {"the name of a case": "why it differs, in the words of that page"})
 """
 
-import http.client
+import contextlib
 import json
 import os
-import signal
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Mapping
 from pathlib import Path
-from typing import Any, NamedTuple
+
+from harness import waiting
+from harness.agents import Answer, Process, ask
+from harness.hosts import only_loopback
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -31,35 +32,7 @@ TIDINGS = 8510
 DNS_OFFSET = 100
 ETCD_PORT = 2379
 
-# Set once the script runs in its own network namespace.
-ISOLATED = "CONFORMANCE_IS_ISOLATED"
-
-
-class Answer(NamedTuple):
-    """An HTTP response. The names of headers are in lower case, and the body is parsed if it is JSON."""
-
-    status: int
-    headers: dict[str, str]
-    body: Any
-
-
-def ask(
-    port: int, path: str, method: str = "GET", body: object = None, headers: Mapping[str, str] | None = None
-) -> Answer:
-    """Sends a request to a port on loopback."""
-    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=20)
-    sent = {"Accept": "application/json", "Content-Type": "application/json", **(headers or {})}
-    try:
-        connection.request(method, path, None if body is None else json.dumps(body), sent)
-        response = connection.getresponse()
-        text = response.read().decode(errors="replace")
-    finally:
-        connection.close()
-    received = {name.lower(): value for name, value in response.getheaders()}
-    try:
-        return Answer(response.status, received, json.loads(text))
-    except ValueError:
-        return Answer(response.status, received, text)
+NOT_YET = (OSError, LookupError, TypeError)
 
 
 def register(port: int, **service: object) -> Answer:
@@ -69,14 +42,9 @@ def register(port: int, **service: object) -> Answer:
 
 def until(condition: Callable[[], object], seconds: float = 30) -> bool:
     """Whether the condition came true in time. A refused connection or a missing field counts as false."""
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
-        try:
-            if condition():
-                return True
-        except (OSError, LookupError, TypeError):
-            pass
-        time.sleep(0.05)
+    with contextlib.suppress(TimeoutError):
+        waiting.until("", condition, seconds, despite=NOT_YET)
+        return True
     return False
 
 
@@ -98,25 +66,21 @@ def run(
     return done.returncode, done.stdout.strip()
 
 
-class Servers:
-    """The processes of one table. Each has its files and its log, NAME.log, in the directory `work`."""
+class Servers(contextlib.ExitStack):
+    """The processes of one table, which end with the context. Their files and logs, NAME.log, are in `work`."""
 
     def __init__(self, program: Path, work: Path) -> None:
+        super().__init__()
         self.program = program
         self.work = work
-        self._started: list[subprocess.Popen[bytes]] = []
 
-    def start(self, name: str, words: list[str], is_ready: Callable[[], object]) -> subprocess.Popen[bytes]:
+    def start(self, name: str, words: list[str], is_ready: Callable[[], object]) -> Process:
         """Starts a process, and waits until it is ready."""
-        log = self.work / f"{name}.log"
-        with log.open("a") as out:
-            process = subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.work)
-        self._started.append(process)
-        if not until(is_ready, 60):
-            sys.exit(f"{name} did not start:\n{log.read_text()}")
+        process = self.enter_context(Process(words, self.work / f"{name}.log", os.environ, self.work))
+        waiting.until(f"{name} has started", is_ready, 60, despite=NOT_YET)
         return process
 
-    def tidings(self, n: int, *more: str) -> subprocess.Popen[bytes]:
+    def tidings(self, n: int, *more: str) -> Process:
         """Starts the agent nN, which joins n1. Its HTTP port also serves etcd and Eureka."""
         words = [str(self.program), "node", "--name", f"n{n}", "--cluster", "demo", "--bind", f"127.0.0.{n}:7900"]
         words += ["--http", f"127.0.0.1:{TIDINGS + n}", "--dns", f"127.0.0.1:{TIDINGS + DNS_OFFSET + n}"]
@@ -125,7 +89,7 @@ class Servers:
             words += ["--join", "127.0.0.1:7900"]
         return self.start(f"tidings{n}", words, lambda: ask(TIDINGS + n, "/readyz").status == 200)
 
-    def consul(self, n: int, **more: object) -> subprocess.Popen[bytes]:
+    def consul(self, n: int, **more: object) -> Process:
         """Starts the Consul agent nN. n1 is the server. `more` are further settings."""
         config = {
             "node_name": f"n{n}",
@@ -143,16 +107,10 @@ class Servers:
         node = f"/v1/catalog/node/n{n}"
         return self.start(f"consul{n}", words, lambda: ask(CONSUL + n, node).body["Node"]["TaggedAddresses"])
 
-    def etcd(self, *more: str) -> subprocess.Popen[bytes]:
+    def etcd(self, *more: str) -> Process:
         """Starts etcd at ETCD_PORT."""
         words = ["etcd", "--data-dir", "etcd", *more]
         return self.start("etcd", words, lambda: ask(ETCD_PORT, "/health").body["health"] == "true")
-
-    def stop(self) -> None:
-        """Ends all processes."""
-        for process in self._started:
-            process.kill()
-            process.wait()
 
 
 class Table:
@@ -191,28 +149,14 @@ class Table:
 
 def main(cases: Callable[[Servers, Table], None], page: str, intended: Mapping[str, str]) -> None:
     """Runs a table, and exits with 1 unless exactly the intended cases differ. Each reason must stand in `page`."""
-    isolate()
+    only_loopback()
     program = Path(os.environ.get("TIDINGS") or ROOT / "target/debug/tidings").resolve()
     for name in list(os.environ):
         if name.lower().endswith("_proxy") or name.startswith(("TIDINGS", "CONSUL_", "ETCD")):
             del os.environ[name]
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))
     table = Table(intended)
-    with tempfile.TemporaryDirectory() as work:
-        servers = Servers(program, Path(work))
-        try:
-            cases(servers, table)
-        finally:
-            servers.stop()
+    with tempfile.TemporaryDirectory() as work, Servers(program, Path(work)) as servers:
+        cases(servers, table)
     faults = table.faults(page)
     print(*(f"FAILED: {fault}" for fault in faults), table.summary(), sep="\n")
     sys.exit(1 if faults else 0)
-
-
-def isolate() -> None:
-    """Starts this script again in a network namespace that has only loopback."""
-    if ISOLATED not in os.environ:
-        os.environ[ISOLATED] = "1"
-        as_root = [] if os.geteuid() == 0 else ["--map-root-user"]
-        os.execvp("unshare", ["unshare", "--net", *as_root, sys.executable, "-B", "-u", *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

@@ -37,6 +37,6 @@ tables=("${@/%/_table.py}")
 status=0
 for table in "${tables[@]##*/}"; do
     echo "== $table"
-    python3 -B "$here/$table" || status=1
+    PYTHONPATH="$here/.." python3 -B "$here/$table" || status=1
 done
 exit $status

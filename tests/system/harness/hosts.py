@@ -1,12 +1,11 @@
-"""Real tidings processes, each on a host of its own: a network namespace behind one router.
+"""Gives a script a network of its own: only loopback, or hosts, each a network namespace behind one router.
 
-A script calls `isolate()` first, and then makes a `Network`. Needs root, Linux, unshare, ip (iproute2) and nft
-(nftables).
+For hosts, a script calls `isolate()` first, and then makes a `Network`. That needs root, Linux, unshare, ip (iproute2)
+and nft (nftables). `only_loopback()` needs neither root nor nft.
 """
 
 import contextlib
 import ctypes
-import http.client
 import json
 import os
 import signal
@@ -15,15 +14,15 @@ import struct
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
+
+from harness.agents import DNS_PORT, GOSSIP_PORT, HTTP_PORT, NO_ANSWER, Agent, ask
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
-ISOLATED = "HOSTS_ARE_ISOLATED"
+ISOLATED, HAS_ONLY_LOOPBACK = "HOSTS_ARE_ISOLATED", "SCRIPT_HAS_ONLY_LOOPBACK"
 ROUTER_V4, ROUTER_V6 = "10.9.255.1", "fe80::1"
-GOSSIP_PORT, HTTP_PORT, DNS_PORT = 7900, 8500, 8600
 
 
 def isolate() -> None:
@@ -33,18 +32,17 @@ def isolate() -> None:
         os.execvpe("unshare", [*unshare, sys.executable, "-uB", *sys.argv], os.environ | {ISOLATED: "1"})
 
 
+def only_loopback() -> None:
+    """Starts the script again in a network namespace that has only loopback. SIGTERM then lets it clean up."""
+    if HAS_ONLY_LOOPBACK not in os.environ:
+        unshare = ["unshare", "--net", *([] if os.geteuid() == 0 else ["--map-root-user"])]
+        os.execvpe("unshare", [*unshare, sys.executable, "-uB", *sys.argv], os.environ | {HAS_ONLY_LOOPBACK: "1"})
+    shell("ip link set lo up")
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(2))
+
+
 def shell(commands: str) -> None:
     subprocess.run(["sh", "-ec", commands], check=True)
-
-
-def wait_for(what: str, is_so: Callable[[], object], seconds: float = 30) -> float:
-    """Returns the seconds until the condition holds. Raises TimeoutError if it does not."""
-    start = time.monotonic()
-    while not is_so():
-        if time.monotonic() - start > seconds:
-            raise TimeoutError(f"not within {seconds} s: {what}")
-        time.sleep(0.05)
-    return time.monotonic() - start
 
 
 def with_port(ip: str, port: int = GOSSIP_PORT) -> str:
@@ -116,11 +114,10 @@ class Host:
 
     def __init__(self, network: Network, ip: str) -> None:
         self.network, self.ip, self.link = network, ip, f"h{len(network.hosts)}"
-        self.process: subprocess.Popen[bytes] | None = None
+        self.process: Agent | None = None
         self.namespace = new_namespace()
         network.hosts.append(self)
         network.callback(os.close, self.namespace)
-        network.callback(self.stop)
         peer = f"eth0 netns /proc/{os.getpid()}/fd/{self.namespace}"
         network.at_router(f"ip link add name {self.link} up type veth peer name {peer}")
         self.shell("ip link set lo up; ip link set eth0 up")
@@ -138,45 +135,32 @@ class Host:
 
     def start(self, name: str, *options: str, env: Mapping[str, str] | None = None) -> "Host":
         """Starts an agent that listens at all addresses. It does not wait for it."""
-        defaults = {
-            "PATH": os.environ["PATH"],
-            "TIDINGS_KEY": self.network.key,
-            "TIDINGS_CLUSTER": "shop",
-            "TIDINGS_BIND": with_port("0.0.0.0"),
-            "TIDINGS_HTTP": with_port("127.0.0.1", HTTP_PORT),
-        }
-        with inside(self.namespace), open(self.network.dir / f"{self.link}.log", "w") as log:
-            self.process = subprocess.Popen(
-                [self.network.binary, "node", "--name", name, *options],
-                env=defaults | dict(env or {}),
-                cwd=self.network.dir,
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                stderr=log,
-            )
+        network = self.network
+        defaults = {"TIDINGS_KEY": network.key, "TIDINGS_CLUSTER": "shop", "TIDINGS_BIND": with_port("0.0.0.0")}
+        log = network.dir / f"{name}-at-{self.ip}.log"
+        with inside(self.namespace):
+            agent = Agent(network.binary, name, *options, log=log, env=defaults | dict(env or {}), cwd=network.dir)
+        self.process = network.enter_context(agent)
         return self
+
+    @property
+    def agent(self) -> Agent:
+        assert self.process, f"no agent was started at {self.ip}"
+        return self.process
 
     def wait_until_ready(self) -> "Host":
-        wait_for(f"{self.ip} is ready", lambda: self.has_ended() or self.http("/readyz") is not None)
-        if self.has_ended():
-            raise ChildProcessError(f"the agent at {self.ip} has ended: {self.log()}")
+        with inside(self.namespace):
+            self.agent.wait_until_ready()
         return self
 
-    def has_ended(self) -> bool:
-        return self.process is None or self.process.poll() is not None
-
-    def stop(self, how: signal.Signals = signal.SIGKILL) -> None:
-        if self.process is not None:
-            self.process.send_signal(how)
-            self.process.wait(30)
+    def stop(self) -> None:
+        """Kills the agent."""
+        self.agent.stop(signal.SIGKILL)
 
     def vanish(self) -> None:
         """Switches the host off: it sends nothing more, not even an error."""
         self.network.at_router(f"ip link set {self.link} down")
         self.stop()
-
-    def log(self) -> str:
-        return (self.network.dir / f"{self.link}.log").read_text()
 
     def cli(self, *words: str) -> str:
         """The output of a command that asks the agent."""
@@ -184,16 +168,12 @@ class Host:
             command = [self.network.binary, *words]
             return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout
 
-    def http(self, path: str) -> str | None:
-        """The body of the agent's answer; None unless its status is 200."""
-        connection = http.client.HTTPConnection("127.0.0.1", HTTP_PORT, timeout=2)
-        try:
-            with inside(self.namespace), contextlib.closing(connection):
-                connection.request("GET", path)
-                response = connection.getresponse()
-                return response.read().decode() if response.status == 200 else None
-        except (OSError, http.client.HTTPException):
-            return None
+    def http(self, path: str, method: str = "GET", port: int = HTTP_PORT, seconds: float = 2) -> str | None:
+        """The body of the answer from this host's loopback; None unless its status is 200."""
+        with inside(self.namespace), contextlib.suppress(*NO_ANSWER):
+            answer = ask(port, path, method, seconds=seconds)
+            return answer.text if answer.status == 200 else None
+        return None
 
     def passing(self, service: str) -> list[str] | None:
         """The addresses that a client of Consul's API gets; None if the lookup fails."""

@@ -18,8 +18,10 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from harness.hosts import HTTP_PORT, Host, Network, inside, isolate, shell, wait_for
-from kubernetes_cluster import API_PORT, ControlPlane, Json
+from harness.agents import HTTP_PORT
+from harness.hosts import Host, Network, inside, isolate, shell
+from harness.waiting import until
+from kubernetes_cluster import API_PORT, START_SECONDS, ControlPlane, Json
 
 MANIFEST = Path(__file__).resolve().parents[3] / "contrib/kubernetes/importer.yaml"
 ACCOUNT = Path("/var/run/secrets/kubernetes.io/serviceaccount")
@@ -82,7 +84,7 @@ class Trial:
 
     def everywhere(self, service: str, addresses: list[str]) -> None:
         for agent in self.agents:
-            wait_for(f"{agent.ip} has {service} at {addresses}", lambda at=agent: at.passing(service) == addresses, 60)
+            until(f"{agent.ip} has {service} at {addresses}", lambda at=agent: at.passing(service) == addresses, 60)
 
     def is_stale(self, agent: Host) -> bool:
         answer = agent.http("/v2/sources")
@@ -96,11 +98,11 @@ class Trial:
 
         def ask() -> None:
             while not done.wait(0.05):
-                for agent in self.agents:
-                    found = agent.passing("web")
+                for host in self.agents:
+                    found = host.passing("web")
                     # No answer in time is the fault of a busy machine.
-                    if found not in (WEB, None) or agent.has_ended() or (not may_be_stale and self.is_stale(agent)):
-                        wrong.append((agent.ip, found, agent.http("/v2/sources")))
+                    if found not in (WEB, None) or host.agent.has_ended() or (not may_be_stale and self.is_stale(host)):
+                        wrong.append((host.ip, found, host.http("/v2/sources")))
 
         asking = threading.Thread(target=ask)
         asking.start()
@@ -131,7 +133,7 @@ class Trial:
         ACCOUNT.mkdir(parents=True)
         (ACCOUNT / "ca.crt").write_bytes(self.kubernetes.authority.read_bytes())
         self.token = self.write_token("first")
-        wait_for("the account may list", lambda: self.kubernetes.status(ALL_SLICES, self.token) == 200)
+        until("the account may list", lambda: self.kubernetes.status(ALL_SLICES, self.token) == 200)
         for path in ["/api/v1/secrets", "/api/v1/pods", "/api/v1/services", SLICES.format("default") + "/kubernetes"]:
             assert self.kubernetes.status(path, self.token) == 403, path
 
@@ -172,7 +174,7 @@ class Trial:
             return [instance["record"] for instance in answer.get("instances", [])]
 
         def becomes(*statuses: str) -> None:
-            wait_for(f"api is {statuses}", lambda: tuple(one["status"]["state"] for one in listed()) == statuses, 120)
+            until(f"api is {statuses}", lambda: tuple(one["status"]["state"] for one in listed()) == statuses, 120)
 
         for ready, status in [("False", "critical"), ("True", "passing")]:
             state = {"phase": "Running", "podIP": "10.80.4.1", "conditions": [{"type": "Ready", "status": ready}]}
@@ -200,7 +202,7 @@ class Trial:
         with self.web_stays(may_be_stale=False):
             self.write_token("second")
             self.kubernetes.kubectl("delete", "secret", "first")
-            wait_for("the old token is refused", lambda: self.kubernetes.status(ALL_SLICES, self.token) == 401)
+            until("the old token is refused", lambda: self.kubernetes.status(ALL_SLICES, self.token) == 401)
             # Longer than a watch, and than the time until imports are stale.
             time.sleep(12)
             self.change()
@@ -208,26 +210,25 @@ class Trial:
     def a_restart_of_the_server_removes_nothing(self) -> None:
         for how in [signal.SIGTERM, signal.SIGKILL]:
             with self.web_stays(may_be_stale=True):
-                self.kubernetes.stop_api_server(how)
-                wait_for("the imports are stale", lambda: all(map(self.is_stale, self.agents)))
+                self.kubernetes.api_server.stop(how, START_SECONDS)
+                until("the imports are stale", lambda: all(map(self.is_stale, self.agents)))
                 self.kubernetes.start_api_server()
                 self.kubernetes.wait_until_ready()
-                wait_for("the imports are fresh", lambda: not any(map(self.is_stale, self.agents)), 60)
+                until("the imports are fresh", lambda: not any(map(self.is_stale, self.agents)), 60)
                 self.change()
 
     def a_silent_server_removes_nothing(self) -> None:
         with self.web_stays(may_be_stale=True):
-            self.kubernetes.api_server.send_signal(signal.SIGSTOP)
-            seconds = wait_for("the imports are stale", lambda: all(map(self.is_stale, self.agents)))
-            self.kubernetes.api_server.send_signal(signal.SIGCONT)
-            wait_for("the imports are fresh", lambda: not any(map(self.is_stale, self.agents)), 60)
+            self.kubernetes.api_server.pause()
+            seconds = until("the imports are stale", lambda: all(map(self.is_stale, self.agents)))
+            self.kubernetes.api_server.resume()
+            until("the imports are fresh", lambda: not any(map(self.is_stale, self.agents)), 60)
             self.change()
         print(f"stale after {seconds:.1f} s")
 
     def the_death_of_either_importer_changes_nothing(self) -> None:
         for number, importer in enumerate(self.importers):
-            assert importer.process
-            environment = Path(f"/proc/{importer.process.pid}/environ").read_text().split("\0")
+            environment = Path(f"/proc/{importer.agent.pid}/environ").read_text().split("\0")
             self.agents.remove(importer)
             with self.web_stays(may_be_stale=True):
                 importer.stop()
@@ -252,9 +253,9 @@ class Trial:
                    f"--kubernetes-token-file={token}", f"--kubernetes-ca={self.kubernetes.authority}"]
         limited = Host(self.network, "10.9.2.1")
         limited.start("limited", *outside, "--kubernetes-namespace=shop", "--kubernetes-default-namespace=shop")
-        wait_for("the namespace is imported", lambda: limited.passing("web") == ["10.80.1.1"])
+        until("the namespace is imported", lambda: limited.passing("web") == ["10.80.1.1"])
         refused = Host(self.network, "10.9.2.2").start("refused", *outside)
-        wait_for("the log names the missing right", lambda: "list and watch endpointslices" in refused.log())
+        until("the log names the missing right", lambda: "list and watch endpointslices" in refused.agent.log())
 
 
 def main() -> None:
@@ -277,11 +278,7 @@ def main() -> None:
             trial.a_role_is_enough_for_one_namespace,
         ]:
             print(f"== {step.__name__.replace('_', ' ')}")
-            try:
-                step()
-            except Exception:
-                print(*(importer.log()[-3000:] for importer in trial.importers if importer.process), sep="\n")
-                raise
+            step()
     # At the end, so that a busy machine does not hide the other results.
     assert trial.slowest_ms <= CHANGE_MS_MAX, f"a change took {trial.slowest_ms:.0f} ms, the limit is {CHANGE_MS_MAX}"
     print("kubernetes_api passed")

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Imports from a real API server of Kubernetes, with its controller of EndpointSlices: see tests/system/kubernetes/kubernetes_api.py.
+# Imports from a real API server of Kubernetes, with its controller of EndpointSlices: see kubernetes_api.py.
 #
-# Usage: tests/system/kubernetes/kubernetes_api.sh [COMMAND]; the command under test is by default TIDINGS, or target/debug/tidings. Needs
-# root. Kubernetes and etcd come from conda-forge with micromamba, unless PATH has them. If that fails the test is
-# skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
+# Usage: tests/system/kubernetes/kubernetes_api.sh [COMMAND]; the command under test is by default TIDINGS, or
+# target/debug/tidings. Needs root. Kubernetes and etcd come from conda-forge with micromamba, unless PATH has them. If
+# that fails the test is skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"

@@ -1,15 +1,16 @@
-"""The control plane of Kubernetes on one host of tests/system/harness/hosts.py: etcd, the API server, and the controller of slices."""
+"""The control plane of Kubernetes on one host of the harness: etcd, the API server, and the controller of slices."""
 
 import contextlib
 import http.client
 import json
 import os
-import signal
 import ssl
 import subprocess
 from typing import Any
 
-from harness.hosts import Host, inside, wait_for
+from harness.agents import Process
+from harness.hosts import Host, inside
+from harness.waiting import until
 
 Json = Any
 API_PORT = 6443
@@ -38,13 +39,9 @@ class ControlPlane:
         self.start_api_server()
         self.wait_until_ready()
 
-    def spawn(self, *command: str) -> "subprocess.Popen[bytes]":
-        with inside(self.host.namespace), open(self.dir / f"{command[0]}.log", "a") as log:
-            environment = {"PATH": os.environ["PATH"]}
-            process = subprocess.Popen(command, cwd=self.dir, env=environment, stdout=log, stderr=log)
-        self.host.network.callback(process.wait)
-        self.host.network.callback(process.kill)
-        return process
+    def spawn(self, *command: str) -> Process:
+        with inside(self.host.namespace):
+            return self.host.network.enter_context(Process(command, self.dir / f"{command[0]}.log", cwd=self.dir))
 
     def start_api_server(self) -> None:
         self.api_server = self.spawn(
@@ -54,16 +51,12 @@ class ControlPlane:
             "--service-cluster-ip-range=10.78.0.0/24", "--disable-admission-plugins=ServiceAccount",
             "--shutdown-watch-termination-grace-period=1s")
 
-    def stop_api_server(self, how: signal.Signals) -> None:
-        self.api_server.send_signal(how)
-        self.api_server.wait(START_SECONDS)
-
-    def start_controller(self) -> "subprocess.Popen[bytes]":
+    def start_controller(self) -> Process:
         return self.spawn("kube-controller-manager", "--kubeconfig=config", "--controllers=endpointslice",
                           "--secure-port=0", "--leader-elect=false")
 
     def wait_until_ready(self) -> None:
-        wait_for("the API server is ready", lambda: self.status("/readyz", self.admin) == 200, START_SECONDS)
+        until("the API server is ready", lambda: self.status("/readyz", self.admin) == 200, START_SECONDS)
 
     def connect(self) -> http.client.HTTPSConnection:
         context = ssl.create_default_context(cafile=self.authority)

@@ -3,8 +3,8 @@
 
     tests/system/network/joining.py BINARY [CASE ...]
 
-Each member has its own network namespace; see tests/system/harness/hosts.py. Needs root, Linux, ip (iproute2) and nft (nftables).
-Takes about three minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
+Each member is on a host of harness/hosts.py. Needs root, Linux, ip (iproute2) and nft (nftables). Takes about three
+minutes, prints a line for each case, and exits with 0 if all pass and with 1 otherwise.
 """
 
 import re
@@ -17,7 +17,9 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
-from harness.hosts import Host, Network, inside, isolate, wait_for, with_port
+from harness.agents import Process
+from harness.hosts import Host, Network, inside, isolate, with_port
+from harness.waiting import until
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "contrib/kubernetes"
 WEB = ["--service", "name=web,addr=:8080"]
@@ -35,13 +37,13 @@ def first_member(network: Network) -> Host:
 
 def wait_for_web(hosts: list[Host], instances: list[Host]) -> float:
     ips = sorted(host.ip for host in instances)
-    return wait_for(f"all find web at {ips}", lambda: all(host.passing("web") == ips for host in hosts), 40)
+    return until(f"all find web at {ips}", lambda: all(host.passing("web") == ips for host in hosts), 40)
 
 
 def expect_no_join(host: Host, seed: Host, reason: str) -> None:
     host.start("joiner", "--join", with_port(seed.ip), "--join-timeout", "6s")
-    wait_for("the start fails", host.has_ended)
-    last_line = host.log().splitlines()[-1]
+    until("the start fails", host.agent.has_ended)
+    last_line = host.agent.log().splitlines()[-1]
     expect("could not join" in last_line and reason in last_line, f"{reason!r} is not in: {last_line}")
 
 
@@ -132,12 +134,10 @@ def manifests(network: Network, node_ip: str, pod_ip: str) -> str:
     pod = Host(network, pod_ip)
     with inside(pod.namespace):
         command = [sys.executable, "-m", "http.server", "--bind", "127.0.0.1", "8080"]
-        server = subprocess.Popen(command, cwd=network.dir, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
-    network.enter_context(server)
-    network.callback(server.kill)
+        network.enter_context(Process(command, network.dir / "web.log", cwd=network.dir))
     start_from_manifest(pod, "sidecar.yaml")
     wait_for_web([node, pod], [pod])
-    wait_for("the node's DNS server names the pod", lambda: pod.dns("web", node_ip) == [pod_ip], 5)
+    until("the node's DNS server names the pod", lambda: pod.dns("web", node_ip) == [pod_ip], 5)
     return "joined, and found over HTTP and DNS"
 
 
@@ -153,7 +153,7 @@ def small_mtu(network: Network) -> str:
     seed, small = first_member(network), Host(network, "10.9.0.2")
     small.shell("ip link set eth0 mtu 1200")
     expect_no_join(small, seed, "answers small UDP datagrams, but not large ones")
-    wait_for("the seed's doctor names the MTU", lambda: "(MTU)" in seed.cli("doctor"))
+    until("the seed's doctor names the MTU", lambda: "(MTU)" in seed.cli("doctor"))
     expect(not re.search(r"^ok +mtu", seed.cli("doctor"), re.MULTILINE), "the seed's doctor says: ok mtu")
     return "named by the joiner and by the seed's doctor"
 

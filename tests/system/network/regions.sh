@@ -1,7 +1,7 @@
 #!/bin/sh
-# Two regions of real agents in network namespaces, under calls through the library, DNS and xDS. Takes about two minutes,
-# and needs root. Usage: tests/system/network/regions.sh [DIR]; DIR keeps the gRPC client. TIDINGS and TIDINGS_CALLER are the agent and
-# the example day-caller, by default from a debug build.
+# Two regions of real agents in network namespaces, under calls through the library, DNS and xDS. Takes about two
+# minutes, and needs root. Usage: tests/system/network/regions.sh [DIR]; DIR keeps the gRPC client. TIDINGS and
+# TIDINGS_CALLER are the agent and the example day-caller, by default from a debug build.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)

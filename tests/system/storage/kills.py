@@ -9,17 +9,21 @@ Needs Linux, ip (iproute2), and the right to make a network namespace, in which 
 
 import contextlib
 import json
-import os
 import random
-import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from harness.agents import HTTP_PORT, Agent
+from harness.hosts import only_loopback
+from harness.waiting import until
 
 KILLS = 100
 KILLS_IN_COMPACTION_MIN = 10
@@ -28,8 +32,10 @@ IDS_OF_CLIENT = 16
 CHANGES_MAX = 100_000
 # Large entries fill the file soon, and make a compaction long enough to be hit.
 PADDING = "x" * 4_000
-ADDRESS = "127.0.0.1:8500"
+ADDRESS = f"127.0.0.1:{HTTP_PORT}"
 PATIENCE_S = 60
+# A compaction is over within milliseconds.
+LOOK_EVERY_S = 0.0002
 
 # By id: the acknowledged version, and that of a request without an answer. None means not registered.
 Allowed = dict[str, list[str | None]]
@@ -49,32 +55,11 @@ def get(path: str) -> Any:
         return ask(connection, "GET", path)
 
 
-def until(what: str, is_so: Callable[[], bool]) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not is_so():
-        if time.monotonic() > end:
-            sys.exit(f"FAILED: waited {PATIENCE_S} s until {what}")
-        time.sleep(0.0002)
-
-
-def is_listening() -> bool:
-    with contextlib.suppress(OSError):
-        return bool(get("/v2/stats"))
-    return False
-
-
 @contextlib.contextmanager
 def agent(program: str, folder: Path) -> Iterator[None]:
-    options = f"node --name a --cluster kills --bind 127.0.0.1:7900 --http {ADDRESS}".split()
-    quiet = subprocess.DEVNULL
-    command = [program, *options, "--data-dir", str(folder)]
-    process = subprocess.Popen(command, env={}, stdin=quiet, stdout=quiet, stderr=quiet)
-    try:
-        until("the agent listens", is_listening)
+    with Agent(program, "a", "--cluster", "kills", "--data-dir", f"{folder}/data", log=folder / "agent.log") as started:
+        started.wait_until("the agent listens", lambda: get("/v2/stats"), PATIENCE_S, LOOK_EVERY_S)
         yield
-    finally:
-        process.kill()
-        process.wait()
 
 
 def change(allowed: Allowed, seed: str) -> int:
@@ -107,13 +92,13 @@ def verify(clients: list[Allowed]) -> None:
 
 def wait_for_compaction(file: Path, temporary: Path) -> None:
     """The temporary file of an earlier kill stays until the next compaction has ended."""
-    until("the file is replaced", lambda: file.exists() and not temporary.exists())
-    until("a compaction begins", temporary.exists)
+    until("the file is replaced", lambda: file.exists() and not temporary.exists(), PATIENCE_S, LOOK_EVERY_S)
+    until("a compaction begins", temporary.exists, PATIENCE_S, LOOK_EVERY_S)
 
 
 def kill_often(program: str, folder: Path) -> None:
     clients: list[Allowed] = [{f"s{client}-{n}": [None] for n in range(IDS_OF_CLIENT)} for client in range(CLIENTS)]
-    file, temporary = folder / "services.jsonl", folder / "services.jsonl.new"
+    file, temporary = folder / "data/services.jsonl", folder / "data/services.jsonl.new"
     draw = random.Random(1)
     acknowledged = 0
     in_compaction = 0
@@ -137,9 +122,6 @@ def kill_often(program: str, folder: Path) -> None:
 if __name__ == "__main__":
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    if "KILLS_ISOLATED" not in os.environ:
-        unshare = ["unshare", "-n" if os.geteuid() == 0 else "-rn"]
-        os.execvpe("unshare", [*unshare, sys.executable, *sys.argv], {**os.environ, "KILLS_ISOLATED": "1"})
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    only_loopback()
     with tempfile.TemporaryDirectory() as data:
         kill_often(sys.argv[1], Path(data))

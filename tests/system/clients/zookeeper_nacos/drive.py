@@ -17,9 +17,10 @@ import threading
 import time
 from pathlib import Path
 
-from rig import ask, isolate, until
+from harness.hosts import only_loopback
+from rig import ask, until
 
-isolate()
+only_loopback()
 # Nacos' client for Python needs an address besides loopback.
 subprocess.run(["ip", "address", "add", "192.0.2.1/32", "dev", "lo"], check=True)
 NAME, KEPT, TOKEN = sys.argv[1], Path(os.environ["KEPT"]), "a-token-for-this-test"

@@ -14,10 +14,11 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import kazoo
+from harness.hosts import only_loopback
 from kazoo.client import KazooClient
 from kazoo.testing import harness
 from original import AGENT, ORIGINAL, start_both
-from rig import ROOT, Servers, isolate
+from rig import ROOT, Servers
 
 PASSED_AT_AN_AGENT_MIN = 53
 FILES = ["test_client.py", "test_watchers.py", "test_party.py"]
@@ -56,14 +57,11 @@ def run(address):
 
 
 if __name__ == "__main__":
-    isolate()
-    with tempfile.TemporaryDirectory() as work:
-        servers = Servers(Path(os.environ.pop("TIDINGS", ROOT / "target/debug/tidings")).resolve(), Path(work))
-        try:
-            start_both(servers)
-            (original, _), (ours, failed) = run(ORIGINAL), run(AGENT)
-        finally:
-            servers.stop()
+    only_loopback()
+    program = Path(os.environ.pop("TIDINGS", ROOT / "target/debug/tidings")).resolve()
+    with tempfile.TemporaryDirectory() as work, Servers(program, Path(work)) as servers:
+        start_both(servers)
+        (original, _), (ours, failed) = run(ORIGINAL), run(AGENT)
     if "--failed" in sys.argv:
         print(*(name + failed.get(name, "") for name in sorted(original - ours)), sep="\n")
     print(f"kazoo's tests: {len(original)} pass at ZooKeeper, and {len(original & ours)} of these at an agent")

@@ -1,16 +1,15 @@
-"""Runs two regions with two gateways each, breaks parts of them, and checks where calls go. See tests/system/network/regions.sh."""
+"""Runs two regions with two gateways each, breaks parts of them, and checks where calls go. See ../regions.sh."""
 
 import json
 import os
-import signal
 import subprocess
 import sys
 import time
 from collections import Counter
-from functools import partial
 from pathlib import Path
 
-from harness.hosts import Host, Network, inside, isolate, shell, wait_for
+from harness.hosts import Host, Network, inside, isolate, shell
+from harness.waiting import until
 
 WAYS = ("library", "dns", "xds")
 NETS = {"eu": "10.9.1", "us": "10.9.2"}
@@ -72,7 +71,7 @@ class Region:
 
     def start_server(self) -> None:
         self.program = self.run(self.server, f"{self.name}.served", [*PROGRAMS, "server"], {})
-        wait_for("the server listens", lambda: curl(self.server, "http://127.0.0.1/probe")[0] == "200")
+        until("the server listens", lambda: curl(self.server, "http://127.0.0.1/probe")[0] == "200")
         services = {"web": 80, "rpc": 50051, "secret": 81}
         flags = [word for name, port in services.items() for word in ("--service", f"name={name},addr=:{port}")]
         self.server.start(f"{self.name}-server", *flags, env=self.env).wait_until_ready()
@@ -89,7 +88,7 @@ class Region:
         return sources[0] if sources else {"state": "", "importers": []}
 
     def wait_for_both_gateways(self) -> None:
-        wait_for("both gateways are live", lambda: sum(one["live"] for one in self.source()["importers"]) == 2)
+        until("both gateways are live", lambda: sum(one["live"] for one in self.source()["importers"]) == 2)
 
     def answers(self) -> list[str | None]:
         paths = (f"/v2/instances?dc={self.other}", f"/v1/health/service/web?dc={self.other}", "/v1/query/web/execute")
@@ -143,8 +142,8 @@ def check_gateways(eu: Region, us: Region) -> None:
             region.start_gateway(gateway)
             region.wait_for_both_gateways()
     for gateway in (*eu.gateways, *us.gateways):
-        stay_at(us, eu, f"{gateway.ip} is paused", 6, partial(gateway.process.send_signal, signal.SIGSTOP))
-        gateway.process.send_signal(signal.SIGCONT)
+        stay_at(us, eu, f"{gateway.ip} is paused", 6, gateway.agent.pause)
+        gateway.agent.resume()
         eu.wait_for_both_gateways()
         us.wait_for_both_gateways()
 
@@ -163,7 +162,7 @@ def check_failover(eu: Region, us: Region) -> None:
 def check_return(eu: Region, us: Region) -> None:
     eu.start_server()
     back = time.time()
-    wait_for("calls return", lambda: {way for _, way in eu.served(back)} == set(WAYS))
+    until("calls return", lambda: {way for _, way in eu.served(back)} == set(WAYS))
     first = min(at for at, _ in eu.served(back)) - back
     verdict(first > 4 and not failed_calls(eu.network, back), f"calls return after {first:.1f} s, and none fails")
 
@@ -171,12 +170,12 @@ def check_return(eu: Region, us: Region) -> None:
 def check_cut(eu: Region, us: Region) -> None:
     began, local = time.time(), eu.reader.passing("web")
     eu.network.drop(f"ip saddr {NETS['us']}.0/24 ip daddr {NETS['eu']}.0/24")
-    took = wait_for("the imports are stale", lambda: eu.source()["state"] == "stale")
+    took = until("the imports are stale", lambda: eu.source()["state"] == "stale")
     verdict(eu.source()["instances"] == 2, f"after a cut, the imports stay, and are stale after {took:.1f} s")
     holds = eu.reader.passing("web") == local and not us.served(began) and not failed_calls(eu.network, began)
     verdict(holds, "the cut changes nothing at home")
     eu.network.at_router("nft flush chain inet router forward")
-    print(f"       live again after {wait_for('the link heals', lambda: eu.source()['state'] == 'live'):.1f} s")
+    print(f"       live again after {until('the link heals', lambda: eu.source()['state'] == 'live'):.1f} s")
 
 
 def main() -> None:
@@ -195,7 +194,7 @@ def main() -> None:
         eu.run(eu.reader, "calls", [os.path.abspath(sys.argv[2]), "300", "0.5", "web=50"], of_library)
         eu.run(eu.reader, "calls", [*PROGRAMS, "dns"], {})
         eu.run(eu.reader, "calls", [*PROGRAMS, "xds"], {"GRPC_XDS_BOOTSTRAP_CONFIG": json.dumps(BOOTSTRAP)})
-        wait_for("all callers run", lambda: {way for _, way in eu.served(0)} == set(WAYS))
+        until("all callers run", lambda: {way for _, way in eu.served(0)} == set(WAYS))
         verdict(not us.served(0), "no call goes abroad at the start")
         stay_at(eu, us, "healthy at home", 5)
         check_tokens(eu, us)
@@ -205,8 +204,7 @@ def main() -> None:
         time.sleep(1)
         check_cut(eu, us)
         if failures:
-            print(*(f"--- {host.ip}\n{host.log()}" for host in network.hosts), sep="\n")
-    sys.exit(1 if failures else 0)
+            sys.exit(1)
 
 
 main()
