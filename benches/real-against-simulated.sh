@@ -6,7 +6,7 @@
 #
 # Takes a quarter of an hour for 20 and 50 members, because each crashed member must first disappear from every view.
 #
-#   PROFILE   the cargo profile of both programs (default bench)
+#   PROFILE   the cargo profile of the simulator and of the benchmark (default bench)
 #   TRIALS    how often each experiment is repeated with real members (default 20)
 #   CRASHES   how often a real member crashes (default 10)
 #   SEEDS     how many clusters are simulated (default 20)
@@ -39,6 +39,7 @@ if [ "${AHEAD:-yes}" = yes ]; then
 fi
 
 cargo build --locked --quiet --profile "$profile" -p tidings-sim
+[ -n "${TIDINGS:-}" ] || cargo build --locked --quiet --release -p tidings-agent
 cargo bench --locked --quiet --profile "$profile" -p tidings-benches --bench cluster --no-run
 
 measure() {
