@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Runs today's program in one cluster with that of each release since f32790b, with a key.
+"""Runs today's program in one cluster with that of each release since 0.1.1, with a key.
 
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
-see that. Today's members also change their tags. Halfway, a member of each version crashes, and each version changes
-the key. At last, a tag and an import cross a member of the release.
+see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
+the key. At last, a tag and an import cross a member of the release, and each version imports a region of the other.
 """
 
 import signal
@@ -14,13 +14,16 @@ from members import FIRST_RELEASE, TODAY, Member, isolate, program_of, releases,
 
 MEMBERS = 4
 TAG_BYTES_MAX = 300
+# The members of 0.1.1 pass tags and imports on, but do not show them.
+BEFORE_TAGS_AND_IMPORTS = "f32790b"
 
 
 class Cluster:
-    def __init__(self, folder: str, program: Path) -> None:
-        self.folder = folder
-        Path(folder).mkdir()
-        Path(folder, "key").write_text(run(program, "keygen"))
+    def __init__(self, commit: str, program: Path) -> None:
+        self.folder = commit
+        self.programs_with_tags = [TODAY] if commit == BEFORE_TAGS_AND_IMPORTS else [TODAY, program]
+        Path(self.folder).mkdir()
+        Path(self.folder, "key").write_text(run(program, "keygen"))
         self.members = [self.start(number, program, is_first=number == 0) for number in range(MEMBERS)]
         self.ids = [member.id() for member in self.members]
         self.weight = 1
@@ -67,13 +70,13 @@ class Cluster:
                 sys.exit(f"FAILED: {member.name} could not read everything: {unread}")
 
     def change_tags(self) -> None:
-        """Today's members set the longest tags. They see those of each other, and all members keep the same view."""
-        tagged = [member for member in self.members if member.program == TODAY]
+        """Members that know tags set the longest ones. They see those of each other, and all keep the same view."""
+        tagged = [member for member in self.members if member.program in self.programs_with_tags]
         before = [generations(member) for member in self.members]
         wanted = {member.name: {"k": f"{member.name}-{self.weight}".ljust(TAG_BYTES_MAX - 2, "x")} for member in tagged}
         for member in tagged:
             member.must("PUT", "/v2/tags", {"tags": wanted[member.name]})
-        until("today's members see all tags", lambda: all(tags(member) == wanted for member in tagged))
+        until("these members see all tags", lambda: all(tags(member) == wanted for member in tagged))
         until("all have the same records", lambda: all(m.get("/v2/agreement")["share"] == 1 for m in self.members))
         until("all views are equal", lambda: len({m.get("/v2/view")["fingerprint"] for m in self.members}) == 1)
         if [generations(member) for member in self.members] != before:
@@ -103,6 +106,14 @@ def generations(member: Member) -> dict[str, str]:
     return {one["member"]: one["generation"] for one in member.get("/v2/members")["members"]}
 
 
+def start_abroad(program: Path) -> Member:
+    return Member(program, 3, "abroad", "--cluster us --datacenter us --export * --service name=web,addr=:80").ready()
+
+
+def has_import(member: Member) -> bool:
+    return member.ask("GET", "/v2/services/web?dc=us")[0] == 200
+
+
 def pass_on_tags(commit: str, released: Path) -> None:
     """The owner of a tag is stopped before another member joins, so only the released member can tell the tag."""
     old = Member(released, 0, "old", "").ready()
@@ -112,6 +123,8 @@ def pass_on_tags(commit: str, released: Path) -> None:
     owner.process.send_signal(signal.SIGSTOP)
     late = Member(TODAY, 2, "late", f"--join {old.gossip}").ready()
     until("the tag has crossed the released member", lambda: tags(late) == {"owner": {"role": "primary"}})
+    if commit != BEFORE_TAGS_AND_IMPORTS and tags(old) != tags(late):
+        sys.exit(f"FAILED: the released member shows the tags {tags(old)}")
     owner.process.send_signal(signal.SIGCONT)
     owner.stop()
     until("the released member reads a leave message with tags", lambda: "owner" not in generations(old))
@@ -122,20 +135,38 @@ def pass_on_tags(commit: str, released: Path) -> None:
 
 def pass_on_imports(commit: str, released: Path) -> None:
     """The gateway is stopped before another member joins, so only the released member can pass the import on."""
-    abroad = Member(TODAY, 3, "abroad", "--cluster us --datacenter us --export * --service name=web,addr=:80").ready()
+    abroad = start_abroad(TODAY)
     old = Member(released, 0, "old", "").ready()
     gateway = Member(TODAY, 1, "gateway", f"--join {old.gossip} --datacenter eu --peer us=http://{abroad.http}").ready()
-    until("the gateway has the import", lambda: gateway.ask("GET", "/v2/services/web?dc=us")[0] == 200)
+    until("the gateway has the import", lambda: has_import(gateway))
     until("the released member has the records", lambda: gateway.get("/v2/agreement")["agreeing"] == 2)
     gateway.process.send_signal(signal.SIGSTOP)
     late = Member(TODAY, 2, "late", f"--join {old.gossip}").ready()
-    until("the import has crossed the released member", lambda: late.ask("GET", "/v2/services/web?dc=us")[0] == 200)
+    until("the import has crossed the released member", lambda: has_import(late))
     if old.get("/v2/view")["instances"] or old.get("/v1/catalog/services"):
-        sys.exit("FAILED: the released member shows an import")
+        sys.exit("FAILED: the released member shows an import among the instances of its own region")
+    if commit != BEFORE_TAGS_AND_IMPORTS:
+        until("the released member shows the import", lambda: has_import(old))
     gateway.process.send_signal(signal.SIGCONT)
     for member in (gateway, late, old, abroad):
         member.stop()
-    print(f"{commit}: an import has crossed a member of the release, which does not show it", flush=True)
+    print(f"{commit}: an import has crossed a member of the release", flush=True)
+
+
+def link_regions(commit: str, released: Path) -> None:
+    """Each version imports a region of the other, and follows its changes."""
+    for exporter, importer in [(released, TODAY), (TODAY, released)]:
+        link_region(start_abroad(exporter), importer)
+    print(f"{commit}: each version has imported a region of the other", flush=True)
+
+
+def link_region(abroad: Member, importer: Path) -> None:
+    gateway = Member(importer, 1, "gateway", f"--datacenter eu --peer us=http://{abroad.http}").ready()
+    until("the gateway has the import", lambda: has_import(gateway))
+    abroad.must("PUT", "/v2/registrations/late", instance("late", 81))
+    until("the gateway has the change", lambda: len(gateway.get("/v2/instances?dc=us")["instances"]) == 2)
+    gateway.stop()
+    abroad.stop()
 
 
 def upgrade_and_roll_back(commit: str, released: Path) -> None:
@@ -162,4 +193,6 @@ if __name__ == "__main__":
         upgrade_and_roll_back(commit, program)
         pass_on_tags(commit, program)
         pass_on_imports(commit, program)
+        if commit != BEFORE_TAGS_AND_IMPORTS:
+            link_regions(commit, program)
     print("the mixed cluster passed")
