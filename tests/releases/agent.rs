@@ -1,12 +1,14 @@
 //! An agent that runs in the copy of a release, and the JSON that it returns.
 
+use std::fs::{self, File};
+use std::path::PathBuf;
 use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::command_line::CommandLine;
+use crate::command_line::{CommandLine, captured};
 use crate::release::Release;
-use crate::support::blocking::eventually;
+use crate::support::blocking::{eventually, poll};
 use crate::support::cluster;
 use crate::support::process::{ANY_PORT, Process};
 use crate::support::request::request;
@@ -20,6 +22,7 @@ pub(crate) struct Agent {
     pub(crate) first_lines: Vec<Value>,
     pub(crate) gossip: String,
     pub(crate) http: String,
+    log: AgentLog,
 }
 
 impl Agent {
@@ -28,16 +31,18 @@ impl Agent {
         let planned = release.plan["members"][name].as_str().expect("the plan has this member");
         let options = planned.replace("--cluster demo", &format!("--cluster {}", cluster()));
         let fixed = format!("--name {name} --bind {ANY_PORT} --http {ANY_PORT} --output jsonl --control stdin");
-        let process =
-            Process::start(tidings.command(&format!("tidings node {fixed} {options} {more}")).stdin(Stdio::piped()));
+        let log = AgentLog(tidings.dir.join(format!("{name}.log")));
+        let mut command = tidings.command(&format!("tidings node {fixed} {options} {more}"));
+        let process = Process::start(command.stdin(Stdio::piped()).stderr(File::create(&log.0).expect("it is made")));
         let first_lines = lines_until(&process, |event| event == "ready");
         let address = |field: &str| first_lines[first_lines.len() - 1][field].as_str().expect("text").to_owned();
-        Self { gossip: address("addr"), http: address("http"), process, first_lines }
+        Self { gossip: address("addr"), http: address("http"), process, first_lines, log }
     }
 
     /// The status and the body of the response.
     pub(crate) fn ask(&self, method: &str, path: &str, body: &Value) -> (u16, String) {
-        request(&self.http, method, path, "", body).expect("a response")
+        let addr = if path.starts_with("/nacos/") { &self.log.nacos_addr() } else { &self.http };
+        request(addr, method, path, "", body).expect("a response")
     }
 
     pub(crate) fn get(&self, path: &str) -> Value {
@@ -48,6 +53,28 @@ impl Agent {
     pub(crate) fn wait_for(&self, name: &str) {
         let is_measured = || !self.get(&format!("/v2/members/{name}/explain"))["rtt_us"].is_null();
         eventually("the members have met", is_measured);
+    }
+}
+
+/// The file with the standard error of an agent. It is printed if the test fails.
+struct AgentLog(PathBuf);
+
+impl AgentLog {
+    /// Only the log names this address, at the level `info`.
+    fn nacos_addr(&self) -> String {
+        poll(|| captured(r"serving Nacos at (\S+)\n", &self.text()).pop().ok_or("Nacos is not served".to_owned()))
+    }
+
+    fn text(&self) -> String {
+        fs::read_to_string(&self.0).unwrap_or_default()
+    }
+}
+
+impl Drop for AgentLog {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprint!("{}", self.text());
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Runs the command lines of a release, and finds a program's commands, flags and variables. The simulator's tests use
 //! this file too.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use regex_lite::Regex;
@@ -10,7 +10,7 @@ use super::release::Facts;
 
 /// A program that runs in the copy of a release.
 pub(crate) struct CommandLine<'a> {
-    pub(crate) program: &'a str,
+    pub(crate) program: PathBuf,
     pub(crate) dir: &'a Path,
 }
 
@@ -24,7 +24,7 @@ pub(crate) struct Finished {
 impl CommandLine<'_> {
     /// The command for a line such as `VARIABLE=VALUE tidings config show`. It gets no other settings.
     pub(crate) fn command(&self, line: &str) -> Command {
-        let mut command = Command::new(self.program);
+        let mut command = Command::new(&self.program);
         command.env_clear().env("NO_COLOR", "1").env("XDG_CONFIG_HOME", self.dir).current_dir(self.dir);
         let mut words = line.split_whitespace();
         // This also takes the name of the program from the words.
@@ -56,7 +56,9 @@ impl CommandLine<'_> {
         let help = self.run(&format!("{command} -h")).text;
         let help = help.split("\nExamples:").next().unwrap_or_default();
         let mut found = Facts::from([format!("commands: {command}")]);
-        found.extend(captured(r"\[env:\s+(\w+)", help).iter().map(|name| format!("variables: {name}")));
+        // The short help leaves rare options out. `public-names.txt` has their flags, but not their variables.
+        let long_help = self.run(&format!("{command} --help")).text;
+        found.extend(captured(r"\[env:\s+(\w+)", &long_help).iter().map(|name| format!("variables: {name}")));
         let flags = captured(r"(?m)^  (?:(-\w), |    )(--[\w-]+)", help);
         found.extend(flags.iter().map(|flag| format!("flags: {command} {flag}")));
         let listed = help.split_once("\nCommands:\n").and_then(|(_, rest)| rest.split("\n\n").next());

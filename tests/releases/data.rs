@@ -1,5 +1,6 @@
 //! What a release stored opens whole: data directories and settings.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
@@ -8,21 +9,28 @@ use serde_json::{Value, json};
 use tidings::NodeId;
 use tidings::registry::SavedView;
 use tidings::store::data_dir::DataDir;
+use tidings_agent::http::etcd::messages::{RangeRequest, RangeResponse};
+use tonic::transport::Channel;
 
 use crate::agent::{Agent, MEMBERS, leaves, list, text};
 use crate::command_line::{CommandLine, captured};
 use crate::release::{Facts, Program, Release, files_below};
+use crate::support::blocking::{block_on, eventually};
 use crate::support::files::root;
+use crate::support::members::soon;
 
 #[test]
 fn what_each_release_stored_opens_whole() {
     for release in Release::all(root()) {
         let copy = release.copy();
-        let tidings = CommandLine { program: env!("CARGO_BIN_EXE_tidings"), dir: copy.path() };
+        let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
         let mut found = saved_views(&release.dir);
         // What the first start has written must open too.
         let (first, second) = (restored(&tidings, &release), restored(&tidings, &release));
         found.extend(first.intersection(&second).cloned());
+        if !release.plan["lookups"].is_null() {
+            found.extend(found_by_clients(&tidings, &release));
+        }
         found.extend(configs(&tidings));
         release.require("data.txt", Program::Agent, &found);
     }
@@ -61,6 +69,31 @@ fn restored(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     found
 }
 
+/// What clients of etcd and Nacos find after a start from the data directories. They get no answer from a member that
+/// has reached no other.
+fn found_by_clients(tidings: &CommandLine<'_>, release: &Release) -> Facts {
+    let alpha = Agent::start(tidings, release, "alpha", "--data-dir alpha");
+    let _beta = Agent::start(tidings, release, "beta", &format!("--data-dir beta --join {}", alpha.gossip));
+    eventually("the view is complete", || alpha.get("/health")["health"] == "true");
+    let mut found = block_on(etcd_keys(&alpha));
+    for path in release.planned("lookups") {
+        let answer = serde_json::from_str(&alpha.ask("GET", path, &Value::Null).1).unwrap_or_default();
+        found.extend(lasting_fields(&answer).map(|field| format!("lookups: {path} {field}")));
+    }
+    found
+}
+
+async fn etcd_keys(agent: &Agent) -> Facts {
+    let channel = Channel::from_shared(format!("http://{}", agent.http)).expect("a URL").connect_lazy();
+    let mut client = tonic::client::Grpc::new(channel);
+    client.ready().await.expect("the channel is new");
+    let all = tonic::Request::new(RangeRequest { key: vec![0], range_end: vec![0], ..RangeRequest::default() });
+    let call = client.unary(all, "/etcdserverpb.KV/Range".parse().expect("a path"), tonic_prost::ProstCodec::default());
+    let answer: RangeResponse = soon(call).await.expect("the keys can be read").into_inner();
+    let text = String::from_utf8_lossy;
+    answer.kvs.iter().map(|kv| format!("etcd keys: {} {} lease {}", text(&kv.key), text(&kv.value), kv.lease)).collect()
+}
+
 /// All keys are one fact, so that a key that was removed cannot return.
 fn keys(name: &str, agent: &Agent) -> impl Iterator<Item = String> {
     let answer = agent.get("/v2/keys");
@@ -72,14 +105,19 @@ fn registrations(name: &str, agent: &Agent) -> Facts {
     let answer = agent.get("/v2/registrations");
     let mut found = Facts::new();
     found.extend(answer["maintenance"]["reason"].as_str().map(|reason| format!("maintenance: {name} {reason}")));
+    let mut kept = Vec::new();
     for one in list(&answer["registrations"]) {
         let id = text(&one["record"]["id"]);
         found.extend(one["maintenance"]["reason"].as_str().map(|reason| format!("maintenance: {name} {id} {reason}")));
         if one["kept"] == true {
+            kept.push(id);
             found.insert(format!("registrations: {name} {id}"));
             found.extend(lasting_fields(&one["record"]).map(|field| format!("record fields: {name} {id} {field}")));
         }
     }
+    // All ids are one fact too, so that a registration that was removed cannot return.
+    kept.sort_unstable();
+    found.insert(format!("all registrations: {name} {}", kept.join(", ")));
     found
 }
 
@@ -103,20 +141,25 @@ fn saved_again(name: &str, agent: &Agent, dir: &Path) -> Facts {
     fields.iter().map(|field| format!("saved fields: {name} {field}")).collect()
 }
 
-/// The fields of all entries of a state file, each with the id of its entry and its value.
+/// The fields of all entries of a state file, each with the id of its entry and its value. In a journal, the last line
+/// about an id holds.
 pub(crate) fn state_file_fields(path: &Path) -> Facts {
-    let mut found = Facts::new();
+    let mut entries = BTreeMap::new();
     for line in fs::read_to_string(path).expect("it is there").lines().skip(1) {
-        let entry = &serde_json::from_str::<Value>(line).expect("JSON")["entry"];
-        found.extend(lasting_fields(entry).map(|field| format!("{} {field}", entry["id"])));
+        let entry = serde_json::from_str::<Value>(line).expect("JSON")["entry"].take();
+        if let Some(id) = entry["removed"].as_str() {
+            entries.remove(id);
+        } else if entry["changes"].is_null() {
+            entries.insert(entry["id"].as_str().unwrap_or(line).to_owned(), entry);
+        }
     }
-    found
+    entries.values().flat_map(|entry| lasting_fields(entry).map(|field| format!("{} {field}", entry["id"]))).collect()
 }
 
 /// Paths with their values, but for those that change while a member runs.
 fn lasting_fields(value: &Value) -> impl Iterator<Item = String> {
-    let is_lasting =
-        |path: &str| ![".registered_at", ".status", ".since_ms", ".level"].iter().any(|it| path.contains(it));
+    let changing = [".registered_at", ".status", ".since_ms", ".level", ".healthy"];
+    let is_lasting = move |path: &str| !changing.iter().any(|it| path.contains(it));
     let shown =
         |(path, leaf): (String, &Value)| format!("{path} {}", leaf.as_str().map_or(leaf.to_string(), str::to_owned));
     leaves(value).into_iter().filter(move |(path, _)| is_lasting(path)).map(shown)

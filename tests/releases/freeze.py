@@ -1,24 +1,40 @@
 #!/usr/bin/env python3
-"""Freezes the commit that is checked out as a release: writes tests/releases/COMMIT with the programs of this commit.
+"""Freezes a commit as a release: freeze.py COMMIT
 
-It takes no arguments. README.md beside this file says what the folder holds.
+It writes tests/releases/COMMIT with the programs and sources of that commit, and with the scripts and tests of this
+checkout. README.md beside this file says what the folder holds.
 """
 
 import hashlib
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
 import time
 from pathlib import Path
+from urllib.parse import urlencode
 
-from members import HERE, ROOT, TARGET, Member, isolate, releases, run, until
+from members import (
+    ENVIRONMENT,
+    HERE,
+    RELEASES_TARGET,
+    ROOT,
+    Member,
+    isolate,
+    programs_of,
+    releases,
+    run,
+    sources_of,
+    until,
+)
 
-TIDINGS, SIMULATOR = TARGET / "debug/tidings", TARGET / "debug/tidings-sim"
+PROGRAMS = ["tidings", "tidings-sim"]
 
-# What people write, and not the programs. It is taken over from the release before.
+# What people write, and not the programs. It is taken over from the release before, and NEXT is laid over it.
 WRITTEN = ["plan.json", "config", "scenarios", "fields.j2", "reason.j2"]
+NEXT = HERE / "next"
 
 GOLDEN = {
     "public-names.txt": "tests/public-names.txt",
@@ -29,6 +45,14 @@ GOLDEN = {
 # Together, these requests use every part of the file of services.
 TTL = {"TTL": "1h", "Status": "passing"}
 REQUESTS: list[tuple[str, str, object]] = [
+    # Above 16 KiB the file is a journal, so all further changes at alpha are appended to it.
+    (
+        "alpha",
+        "/v1/agent/service/register",
+        {"Name": "large", "Port": 7004, "Address": "127.0.0.1", "Check": {**TTL, "Notes": "x" * 16_000}},
+    ),
+    ("alpha", "/v1/agent/service/register", {"Name": "removed", "Port": 7005, "Address": "127.0.0.1"}),
+    ("alpha", "/v1/agent/service/register", {"Name": "anywhere", "Port": 7006, "Address": "0.0.0.0"}),
     (
         "alpha",
         "/v1/agent/service/register",
@@ -71,7 +95,32 @@ REQUESTS: list[tuple[str, str, object]] = [
     ("alpha", "/v1/agent/check/register", {"Name": "added", "ServiceID": "fixed", **TTL}),
     ("alpha", "/v2/registrations/fixed/weight", {"weight": 43}),
     ("alpha", "/v2/registrations/checked/maintenance", {"reason": "disk swap"}),
+    ("alpha", "/v2/registrations/api/weight", {"weight": 5}),
+    ("alpha", "/v1/agent/service/deregister/removed", None),
+    ("alpha", "/v2/checks/service:configured", {"status": "warning"}),
+    ("alpha", "/v2/tags", {"tags": {"role": "primary"}}),
     ("beta", "/v1/agent/check/register", {"Name": "host", **TTL}),
+]
+
+# Each call has the fields of its request, from number 1 on.
+ETCD_CALLS: list[tuple[str, list[int | str]]] = [
+    ("KV/Put", ["/services/lasting/1", '{"Addr": "127.0.0.1:7007", "Metadata": {"team": "shop"}}']),
+    ("Lease/LeaseGrant", [3600, 77]),
+    ("KV/Put", ["/services/leased/1", "127.0.0.1:7008", 77]),
+]
+
+# The `lookups` of the plan find these.
+NACOS_INSTANCES = [
+    {
+        "serviceName": "orders",
+        "namespaceId": "prod",
+        "groupName": "shop",
+        "clusterName": "east",
+        "ephemeral": "false",
+        "weight": "2.5",
+        "metadata": "team=shop",
+    },
+    {"serviceName": "beating", "metadata": "preserved.heart.beat.timeout=3600000"},
 ]
 
 
@@ -83,15 +132,49 @@ def copy(source: Path, to: Path) -> None:
         shutil.copy(source, to)
 
 
-def store_data() -> None:
+def varint(number: int) -> bytes:
+    return bytes([number]) if number < 128 else bytes([number % 128 + 128]) + varint(number // 128)
+
+
+def protobuf_field(number: int, value: int | str) -> bytes:
+    if isinstance(value, int):
+        return varint(number * 8) + varint(value)
+    return varint(number * 8 + 2) + varint(len(value.encode())) + value.encode()
+
+
+def post(url: str, body: bytes, *options: str) -> bytes:
+    """The response with its headers and trailers. Python has no HTTP/2, which gRPC needs."""
+    curl = ["curl", "-q", "--fail", "--no-progress-meter", "--include", "--data-binary", "@-", *options, url]
+    return subprocess.run(curl, input=body, env=ENVIRONMENT, stdout=subprocess.PIPE, check=True, timeout=30).stdout
+
+
+def write_as_etcd_client(member: Member) -> None:
+    grpc = ["--http2-prior-knowledge", "--header", "Content-Type: application/grpc"]
+    for call, fields in ETCD_CALLS:
+        message = b"".join(protobuf_field(number, value) for number, value in enumerate(fields, 1))
+        response = post(f"http://{member.http}/etcdserverpb.{call}", len(message).to_bytes(5, "big") + message, *grpc)
+        if b"grpc-status: 0" not in response:
+            sys.exit(f"FAILED: {call} at {member.name}: {response!r}")
+
+
+def write_as_nacos_client(member: Member) -> None:
+    until("the log names the address of Nacos", lambda: "serving Nacos" in member.log.read_text())
+    [address] = re.findall(r"serving Nacos at (\S+)", member.log.read_text())
+    for instance in NACOS_INSTANCES:
+        post(f"http://{address}/nacos/v1/ns/instance", urlencode({"ip": "127.0.0.1", "port": 1, **instance}).encode())
+
+
+def store_data(tidings: Path) -> None:
     """Writes the data directories of two members, and a recording. Runs in a network namespace."""
-    Path("throwaway.key").write_text(run(TIDINGS, "keygen"))
+    Path("throwaway.key").write_text(run(tidings, "keygen"))
     options = json.loads(Path("plan.json").read_text())["members"]
-    alpha = Member(TIDINGS, 0, "alpha", f"{options['alpha']} --data-dir alpha --record member.rec").ready()
-    beta = Member(TIDINGS, 1, "beta", f"{options['beta']} --data-dir beta --join {alpha.gossip}").ready()
+    alpha = Member(tidings, 0, "alpha", f"{options['alpha']} --data-dir alpha --record member.rec").ready()
+    beta = Member(tidings, 1, "beta", f"{options['beta']} --data-dir beta --join {alpha.gossip}").ready()
     members = {"alpha": alpha, "beta": beta}
     for name, path, body in REQUESTS:
         members[name].must("PUT", path, body)
+    write_as_etcd_client(alpha)
+    write_as_nacos_client(alpha)
     alpha.rotate_key()
     until("both members have saved a view", lambda: all(Path(name, "view.jsonl").exists() for name in members))
     beta.must("PUT", "/v2/maintenance", {"reason": "moving"})
@@ -102,14 +185,17 @@ def store_data() -> None:
         member.log.unlink()
     for key in Path().glob("[0-9]*.key"):
         key.unlink()
+    if '"entry":{"removed":"removed"}' not in Path("alpha/services.jsonl").read_text():
+        sys.exit("FAILED: alpha/services.jsonl has no appended removal; was it compacted?")
 
 
-def store_results() -> None:
+def store_results(simulator: Path) -> None:
     Path("results").mkdir()
-    run(SIMULATOR, "run", "scenarios/plain.toml", "--result", "results/run.json")
+    run(simulator, "run", "scenarios/plain.toml", "--result", "results/run.json")
     grid = ["--grid", "probe_interval=500ms,1s", "--seeds", "2", "--format", "json"]
-    Path("results/sweep.json").write_text(run(SIMULATOR, "sweep", "scenarios/plain.toml", *grid))
-    run(SIMULATOR, "tune", "--nodes", "10", "--out", "results/tune.json")
+    Path("results/sweep.json").write_text(run(simulator, "sweep", "scenarios/plain.toml", *grid))
+    # With pauses, the answer is not the default.
+    run(simulator, "tune", "--nodes", "10", "--pauses", "400ms/100s", "--out", "results/tune.json")
 
 
 def checksum(folder: Path) -> str:
@@ -119,58 +205,64 @@ def checksum(folder: Path) -> str:
     return hashlib.sha256(lines.encode()).hexdigest()
 
 
-def write_lists(commit: str) -> None:
-    """Lets the tests write down what they find today."""
+def write_lists(commit: str, programs: Path) -> None:
+    """Lets today's tests write down what they find with the programs in the folder `programs`."""
     lists = [HERE / commit / name for name in ("data.txt", "surface.txt")]
     for path in lists:
         path.touch()
-    tests = ["cargo", "test", "--locked", "--test", "releases", "each_release", "--", "--test-threads", "1"]
-    subprocess.run(tests, cwd=ROOT, env={**os.environ, "FREEZE_RELEASE": commit}, check=True)
+    tests = ["cargo", "test", "--locked", "--tests", "each_release", "--", "--test-threads", "1"]
+    environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
+    subprocess.run(tests, cwd=ROOT, env=environment, check=True)
     for path in lists:
         path.write_text("".join(sorted(set(path.read_text().splitlines(keepends=True)))))
 
 
-def git(*arguments: str) -> str:
-    return subprocess.run(["git", *arguments], cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout.strip()
+def write_from_sources(commit: str) -> None:
+    with sources_of(commit) as sources:
+        for name, source in GOLDEN.items():
+            copy(sources / source, HERE / commit / name)
+        rust_api = [sys.executable, "-B", str(HERE / "rust_api.py"), str(sources), str(HERE / commit / "rust")]
+        subprocess.run(rust_api, env={**os.environ, "CARGO_TARGET_DIR": str(RELEASES_TARGET)}, check=True)
 
 
-def store(folder: Path) -> None:
+def store(commit: str) -> None:
     isolate()
+    tidings, simulator = programs_of(commit, *PROGRAMS)
     for name in WRITTEN:
         copy(HERE / releases()[-1] / name, Path(name))
-    for name, source in GOLDEN.items():
-        copy(ROOT / source, Path(name))
-    store_data()
-    store_results()
-    shutil.copytree(".", folder)
+    if NEXT.exists():
+        shutil.copytree(NEXT, ".", dirs_exist_ok=True)
+    store_data(tidings)
+    store_results(simulator)
+    shutil.copytree(".", HERE / commit)
 
 
-def freeze() -> None:
-    commit = git("rev-parse", "HEAD")[:7]
+def freeze(revision: str) -> None:
+    resolve = ["git", "rev-parse", "--verify", f"{revision}^{{commit}}"]
+    commit = subprocess.run(resolve, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=True).stdout[:7]
     folder = HERE / commit
     if folder.exists():
         sys.exit(f"{folder} exists, and a release is never written again")
-    if git("status", "--porcelain"):
-        sys.exit("the checkout has changes that are not part of the commit; commit or stash them")
-    # This builds both programs too.
-    subprocess.run(["cargo", "test", "--locked", "--test", "releases", "--no-run"], cwd=ROOT, check=True)
+    # They are built before `store`, which has no network.
+    tidings, _ = programs_of(commit, *PROGRAMS)
     try:
-        subprocess.run([sys.executable, HERE / "freeze.py", "--store", folder], check=True)
-        write_lists(commit)
-        subprocess.run([sys.executable, "-B", HERE / "rust_api.py", ROOT, folder / "rust"], check=True)
-    except (subprocess.CalledProcessError, KeyboardInterrupt):
+        subprocess.run([sys.executable, HERE / "freeze.py", "--store", commit], check=True)
+        write_lists(commit, tidings.parent)
+        write_from_sources(commit)
+    except BaseException:
         shutil.rmtree(folder, ignore_errors=True)
         raise
     with (HERE / "checksums.txt").open("a") as checksums:
         checksums.write(f"{commit} {checksum(folder)}\n")
+    shutil.rmtree(NEXT, ignore_errors=True)
     print(f"{folder} is written; run cargo test, and commit the result")
 
 
 if __name__ == "__main__":
     match sys.argv[1:]:
-        case []:
-            freeze()
-        case ["--store", into]:
-            store(Path(into))
+        case ["--store", commit]:
+            store(commit)
+        case [revision] if not revision.startswith("-"):
+            freeze(revision)
         case _:
             sys.exit(__doc__)

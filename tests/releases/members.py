@@ -9,7 +9,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from http.client import HTTPConnection
 from pathlib import Path
 from typing import Any
@@ -19,6 +20,8 @@ ROOT = HERE.parent.parent
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 TODAY = Path(os.environ.get("TIDINGS", TARGET / "debug/tidings")).resolve()
 FIRST_RELEASE = "948440e"
+# The target directory that all releases share.
+RELEASES_TARGET = TARGET / "releases/target"
 
 # Programs under test get no settings of the user.
 ENVIRONMENT = {"PATH": os.environ["PATH"], "NO_COLOR": "1", "XDG_CONFIG_HOME": "/nonexistent"}
@@ -30,20 +33,32 @@ def releases() -> list[str]:
     return [line.split()[0] for line in (HERE / "checksums.txt").read_text().splitlines()]
 
 
+@contextmanager
+def sources_of(commit: str) -> Iterator[Path]:
+    """A temporary folder with the files of a commit."""
+    with tempfile.TemporaryDirectory() as folder:
+        archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True)
+        # -m gives the files the present time, so that cargo does not take another release for this one.
+        subprocess.run(["tar", "-xm"], cwd=folder, input=archive.stdout, check=True)
+        yield Path(folder)
+
+
+def programs_of(commit: str, *names: str) -> list[Path]:
+    """Builds programs of a release from the history, once. They are all in one folder."""
+    programs = [TARGET / "releases" / commit / name for name in names]
+    if missing := [program for program in programs if not program.exists()]:
+        with sources_of(commit) as sources:
+            build = ["cargo", "build", "--locked", "--target-dir", str(RELEASES_TARGET)]
+            subprocess.run([*build, *(f"--bin={program.name}" for program in missing)], cwd=sources, check=True)
+        for program in missing:
+            program.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(RELEASES_TARGET / "debug" / program.name, program)
+    return programs
+
+
 def program_of(commit: str) -> Path:
-    """Builds `tidings` of a release from the history, once."""
-    built = TARGET / "releases"
-    program = built / commit / "tidings"
-    if not program.exists():
-        with tempfile.TemporaryDirectory() as source:
-            archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True)
-            # -m gives the files the present time, so that cargo does not take another release for this one.
-            subprocess.run(["tar", "-xm"], cwd=source, input=archive.stdout, check=True)
-            build = ["cargo", "build", "--locked", "--bin", "tidings", "--target-dir", str(built / "target")]
-            subprocess.run(build, cwd=source, check=True)
-        program.parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(built / "target/debug/tidings", program)
-    return program
+    """The `tidings` of a release."""
+    return programs_of(commit, "tidings")[0]
 
 
 def isolate() -> None:

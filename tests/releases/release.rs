@@ -11,6 +11,9 @@ use tempfile::TempDir;
 /// The variable that names a release whose lists are to be written, not compared. Only `freeze.py` sets it.
 const FREEZE: &str = "FREEZE_RELEASE";
 
+/// The variable with the folder of that release's own programs.
+const FREEZE_PROGRAMS: &str = "FREEZE_PROGRAMS";
+
 /// Lines such as `flags: tidings node --bind`. The part before the colon is their kind.
 pub(crate) type Facts = BTreeSet<String>;
 
@@ -51,6 +54,14 @@ impl Release {
         all
     }
 
+    /// The program to run: the one that was `built` for the test, or the release's own while it is being frozen.
+    pub(crate) fn program(&self, built: &str) -> PathBuf {
+        if !self.is_being_frozen() {
+            return built.into();
+        }
+        Path::new(&std::env::var_os(FREEZE_PROGRAMS).expect("freeze.py sets both")).join(name_of(Path::new(built)))
+    }
+
     /// A copy that programs may change. Only its owner can read it, as the agent requires of keys.
     pub(crate) fn copy(&self) -> TempDir {
         let copy = tempfile::tempdir().expect("a temporary directory");
@@ -79,7 +90,7 @@ impl Release {
     /// Fails if a fact of a list is not among those `found`. Further facts never fail.
     #[track_caller]
     pub(crate) fn require(&self, list: &str, program: Program, found: &Facts) {
-        if std::env::var(FREEZE).is_ok_and(|commit| commit == self.commit) {
+        if self.is_being_frozen() {
             let mut file = fs::OpenOptions::new().append(true).open(self.dir.join(list)).expect("it is there");
             return found.iter().for_each(|fact| writeln!(file, "{fact}").expect("it is written"));
         }
@@ -91,6 +102,10 @@ impl Release {
             "users of {} rely on these lines of its {list}, which no longer hold:{lost}",
             self.commit
         );
+    }
+
+    fn is_being_frozen(&self) -> bool {
+        std::env::var(FREEZE).is_ok_and(|commit| commit == self.commit)
     }
 }
 

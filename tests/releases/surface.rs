@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::agent::{Agent, leaves, lines_until, list, text};
 use crate::command_line::{CommandLine, captured};
 use crate::release::{Facts, Program, Release};
+use crate::support::blocking::eventually;
 use crate::support::files::root;
 use crate::support::process::ANY_PORT;
 
@@ -17,17 +18,25 @@ const PLANNED_BETA: &str = "127.0.0.1:7901";
 fn the_names_of_each_release_still_work() {
     for release in Release::all(root()) {
         let copy = release.copy();
-        let tidings = CommandLine { program: env!("CARGO_BIN_EXE_tidings"), dir: copy.path() };
-        let options = format!("--data-dir fresh --dns {ANY_PORT} {}", text(&release.plan["options"]));
+        let tidings = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings")), dir: copy.path() };
+        let has_region = release.plan["members"]["abroad"].is_string();
+        let abroad = has_region.then(|| Agent::start(&tidings, &release, "abroad", ""));
+        let peer = abroad.as_ref().map(|abroad| format!("--peer us=http://{}", abroad.http)).unwrap_or_default();
+        let options = format!("--data-dir fresh --dns {ANY_PORT} {peer} {}", text(&release.plan["options"]));
         let mut alpha = Agent::start(&tidings, &release, "alpha", &options);
         let beta = Agent::start(&tidings, &release, "beta", &format!("--join {}", alpha.gossip));
         alpha.wait_for("beta");
+        if has_region {
+            eventually("the region is imported", || alpha.get("/v2/sources")["sources"][0]["instances"] == 1);
+        }
 
         let mut found = tidings.names("tidings", &release.frozen("surface.txt", Program::Agent));
         found.extend(routes(&release, &alpha, &beta));
         found.extend(metrics(&alpha));
         found.extend(calls(&release, &tidings, &alpha));
         found.extend(control(&release, &mut alpha));
+        // A measurement lists stalls only on a busy machine, so they must not be frozen.
+        found.retain(|fact| !fact.contains(".stalls.classes[]"));
         release.require("surface.txt", Program::Agent, &found);
     }
 }

@@ -9,7 +9,7 @@ mod release;
 use std::fs;
 use std::path::Path;
 
-use command_line::CommandLine;
+use command_line::{CommandLine, captured};
 use release::{Facts, Program, Release, files_below};
 use serde_json::Value;
 
@@ -21,13 +21,19 @@ fn releases() -> Vec<Release> {
 fn what_each_release_stored_opens() {
     for release in releases() {
         let copy = release.copy();
-        let sim = CommandLine { program: env!("CARGO_BIN_EXE_tidings-sim"), dir: copy.path() };
+        let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
         let mut found = Facts::new();
         for (folder, command) in [("scenarios", "run"), ("results", "report")] {
             let opens = |file: &String| sim.run(&format!("tidings-sim {command} {folder}/{file}")).code == Some(0);
             let files = files_below(&copy.path().join(folder));
             found.extend(files.into_iter().filter(opens).map(|file| format!("{folder}: {folder}/{file}")));
         }
+        // A result of `tune` also opens if only its keys for older releases are read. Then the page has no flags.
+        sim.run("tidings-sim report results/tune.json --output tune.html");
+        let page = fs::read_to_string(copy.path().join("tune.html")).unwrap_or_default();
+        let advised = captured(r"--tuning (\w+=[\w.]+)", &page);
+        found.extend(advised.iter().map(|setting| format!("results: results/tune.json advises {setting}")));
+
         let replayed = sim.run("tidings-sim replay member.rec");
         // Another build may give other outputs, and ends with 1 then. It must read the whole file.
         let is_whole =
@@ -43,7 +49,7 @@ fn what_each_release_stored_opens() {
 fn the_names_of_each_release_still_work() {
     for release in releases() {
         let copy = release.copy();
-        let sim = CommandLine { program: env!("CARGO_BIN_EXE_tidings-sim"), dir: copy.path() };
+        let sim = CommandLine { program: release.program(env!("CARGO_BIN_EXE_tidings-sim")), dir: copy.path() };
         let mut found = sim.names("tidings-sim", &release.frozen("surface.txt", Program::Simulator));
         let calls = release.planned("calls").filter(|line| Program::of(line) == Program::Simulator);
         found.extend(calls.filter(|line| sim.run(line).code == Some(0)).map(|line| format!("calls: {line}")));
