@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades from 948440e, whose files must be converted and whose members cannot be in today's cluster.
+"""Upgrades from 0.1.0, whose files must be converted and whose members cannot be in today's cluster.
 
 first_release.py [SEED]
 """
@@ -84,7 +84,7 @@ def meet(released: Path, options: str) -> None:
 
 
 def wait_for_warning(member: Member) -> str:
-    until(f"{member.name} names the release", lambda: FIRST_RELEASE in member.log.read_text())
+    until(f"{member.name} names the release", lambda: "the release 0.1.0" in member.log.read_text())
     time.sleep(1)
     return member.log.read_text()
 
