@@ -26,6 +26,7 @@ PRELUDE = {
 # public modules for such prefixes. The first match wins. Items of other crates are written as `_`.
 PUBLIC_MODULES = {
     "core::sync::atomic::": "std::sync::atomic",
+    "std::os::fd::": "std::os::fd",
     "axum::routing::Router": "axum",
     "axum_core::extract::": "axum::extract",
     "axum_core::response::": "axum::response",
@@ -144,6 +145,9 @@ class Workspace:
                 if is_glob:
                     yield from self._below(path, item)
                     continue
+            # A module without items is a page of documentation, and may exist only for rustdoc.
+            if item.kind == "module" and not item.inner["items"]:
+                continue
             yield f"{path}::{name}", item
             if item.kind == "module":
                 yield from self._below(f"{path}::{name}", item)
