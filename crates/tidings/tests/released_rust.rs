@@ -25,8 +25,15 @@ include_releases! {
     embed_f32790b = "../../../tests/releases/f32790b/rust/programs/embed.rs",
     readme_f32790b = "../../../tests/releases/f32790b/rust/programs/readme.rs",
     tonic_f32790b = "../../../tests/releases/f32790b/rust/programs/tonic.rs",
+    library_d5a7355 = "../../../tests/releases/d5a7355/rust/tidings.rs",
+    axum_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/axum.rs",
+    call_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/call.rs",
+    embed_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/embed.rs",
+    readme_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/readme.rs",
+    tonic_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/tonic.rs",
     [only_compiled]
     "../../../tests/releases/f32790b/rust/programs/shop.rs",
+    "../../../tests/releases/d5a7355/rust/programs/shop.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.
