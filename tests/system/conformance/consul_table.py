@@ -281,7 +281,8 @@ def each(part: str, key: str, entries: Any) -> object:
 def reads(table: Table) -> None:
     def read(path: str, part: Callable[[Any], object], note: str = "", agent: int = 2) -> None:
         def probe(base: int) -> object:
-            status, _, body = ask(base + agent, f"/v1/{path}")
+            answer = ask(base + agent, f"/v1/{path}")
+            status, body = answer.status, answer.body
             # Consul 1.7 answers many malformed requests with 500, and later versions with 400.
             return part(body) if status == 200 else "error" if status in (400, 500) else status
 
