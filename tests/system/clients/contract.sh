@@ -1,7 +1,7 @@
 #!/bin/sh
 # Sends an agent valid and invalid requests, made from its OpenAPI document by schemathesis (PyPI). No response may have
-# the status 500, or be one that the document does not describe. Usage: tests/system/clients/contract.sh [DIR]; DIR keeps the
-# installed programs.
+# the status 500, but for an unknown region, or be one that the document does not describe.
+# Usage: tests/system/clients/contract.sh [DIR]; DIR keeps the installed programs.
 #
 # Left out are the requests that stop the agent, and the endless stream of events. It is not checked either that every
 # valid body is accepted, because the document has some rules only in words: the syntax of a filter, for example. A
@@ -46,7 +46,16 @@ cat >schemathesis.toml <<'TOML'
 [checks]
 negative_data_rejection.expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429, 431, "5xx"]
 TOML
-"$kept/schemathesis/bin/schemathesis" run "http://127.0.0.1:$port/v2/openapi.json" --url "http://127.0.0.1:$port" \
+# The one intended 500, which the document describes at the parameter dc. The other checks of that response still count.
+cat >intended.py <<'PY'
+import schemathesis
+
+@schemathesis.hook
+def filter_failure(context, failure, case, response):
+    is_intended = "dc" in (case.query or {}) and b'"code":"unknown_region"' in response.content
+    return not (failure.code == "ST101" and is_intended)
+PY
+SCHEMATHESIS_HOOKS=intended "$kept/schemathesis/bin/schemathesis" run "http://127.0.0.1:$port/v2/openapi.json" --url "http://127.0.0.1:$port" \
     --wait-for-schema 30 --exclude-path /v2/leave --exclude-path /v2/drain --exclude-path /v2/events \
     --checks all --exclude-checks positive_data_acceptance --max-examples "${EXAMPLES:-30}" --seed "${SEED:-1}" \
     --request-timeout 70 --max-response-time 65
