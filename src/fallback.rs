@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tidings::registry::{EventStream, Registry, WeakRegistry};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Event;
 use tidings_core::membership::{Generation, Member, MemberState, NodeId, Peer};
 use tidings_core::records::Instance;
@@ -51,7 +52,8 @@ impl Fallback {
         let saved = registry.saved_view().filter(|_| had_members).map(|saved| saved.reader());
         let readers: Vec<_> = saved.into_iter().chain([fixed_view(fixed)]).collect();
         let services = readers.iter().flat_map(|reader| reader.scoped(LookupScope::all()).services());
-        let names = services.map(|service| (service.name().to_ascii_lowercase(), Arc::clone(service.name()))).collect();
+        let names =
+            services.map(|service| (service.name().to_ascii_lowercase(), Arc::clone(service.name()))).collect_tree();
         let (active, is_active) = watch::channel(true);
         let known = until_known(registry.downgrade(), events);
         tokio::spawn(registry.panics().clone().fatal("waits for other members", async move {
@@ -96,7 +98,7 @@ impl Fallback {
         let own = live.services();
         let Some(sources) = self.sources() else { return own };
         let names = own.iter().map(|service| service.name()).chain(sources.names.iter().map(|(_, name)| name));
-        let names: BTreeSet<_> = names.collect();
+        let names: BTreeSet<_> = names.collect_tree();
         names.into_iter().filter_map(|name| self.find(live, |reader| reader.peek(name))).collect()
     }
 

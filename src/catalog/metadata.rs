@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, PackedInstance, limits};
 
 /// The key with an operator's changes of a leased instance, which move along with it.
@@ -71,7 +72,7 @@ pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
 /// The metadata for a client that has no fields for the zone and the weight. The default weight is left out, so that
 /// the default of the client's framework applies, as for its own instances.
 pub(crate) fn meta_with_fields(instance: &Instance) -> BTreeMap<&str, String> {
-    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.to_owned())).collect();
+    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.to_owned())).collect_tree();
     all.extend(instance.zone.as_deref().map(|zone| ("zone", zone.to_owned())));
     all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| ("weight", instance.weight.to_string())));
     all

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
+use tidings_core::collect::CollectTree as _;
 
 /// Each old name, and the name of the same family today.
 const RENAMED: &[(&str, &str)] = &[
@@ -61,7 +62,8 @@ const RENAMED: &[(&str, &str)] = &[
 
 /// The old name of a family, and the description that it has under this name.
 pub(crate) fn old_family(name: &str) -> Option<(&'static str, &'static str)> {
-    static BY_NEW_NAME: LazyLock<BTreeMap<&str, (&str, String)>> =
-        LazyLock::new(|| RENAMED.iter().map(|(old, new)| (*new, (*old, format!("Deprecated: use {new}.")))).collect());
+    static BY_NEW_NAME: LazyLock<BTreeMap<&str, (&str, String)>> = LazyLock::new(|| {
+        RENAMED.iter().map(|(old, new)| (*new, (*old, format!("Deprecated: use {new}.")))).collect_tree()
+    });
     BY_NEW_NAME.get(name).map(|(old, help)| (*old, help.as_str()))
 }

@@ -15,6 +15,7 @@ use super::record_data::{address_data, is_of_type, member_text};
 use super::service_records::AnswerInstances;
 use super::wire::{AddressRecords, DnsQuery, DnsResponse};
 use super::zone::{DnsDomain, DnsZone};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, Status};
 
@@ -192,7 +193,7 @@ impl QueryContext<'_> {
                 let texts = present.iter().map(|member| self.record(self.node_ttl(), member_text(member)));
                 return LookupResult::Records(texts.collect(), Vec::new());
             }
-            let ips: BTreeSet<_> = present.iter().map(|member| member.peer.addr.ip().to_canonical()).collect();
+            let ips: BTreeSet<_> = present.iter().map(|member| member.peer.addr.ip().to_canonical()).collect_tree();
             return self.addresses(ips, self.node_ttl());
         }
         if let Some(ips) = self.zone.address_tables(self.now).external(lower) {

@@ -25,6 +25,7 @@ use super::zone::DnsZone;
 use crate::connections::{ClientConnection, ClientConnections, max_connections};
 use tidings::host::panics::Panics;
 use tidings::registry::{EventStream, Registry, WeakRegistry};
+use tidings_core::collect::CollectTree as _;
 
 /// Maximum number of open TCP connections; fewer if the process may open fewer file descriptors. At the limit, the
 /// connection that has been idle for longest is closed for a new one.
@@ -390,7 +391,7 @@ async fn rank_zones(zone: Arc<DnsZone>, registry: WeakRegistry, mut closing: wat
         }
         let Some(registry) = registry.upgrade() else { return };
         let Ok(rtts) = registry.rtts().await else { return };
-        let measured: BTreeMap<_, _> = rtts.into_iter().map(|(id, rtt)| (id, rtt.smoothed)).collect();
+        let measured: BTreeMap<_, _> = rtts.into_iter().map(|(id, rtt)| (id, rtt.smoothed)).collect_tree();
         if !measured.is_empty() {
             every = RANK_ZONES_EVERY;
         }

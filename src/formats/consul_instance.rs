@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::consul_original::{ConsulAddress, ConsulOriginal, nearest_name};
 use super::json_body::{BodyError, JsonBody};
 use crate::catalog::metadata::public_meta;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus};
 
 /// Id of the check that a member has while it is in maintenance.
@@ -22,7 +23,7 @@ const META_PROTOCOL: &str = "tidings-protocol";
 
 /// The metadata of an instance, with the fields that Consul lacks.
 pub(crate) fn consul_meta(instance: &Instance) -> BTreeMap<&str, &str> {
-    let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect();
+    let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect_tree();
     for (key, value) in [
         (META_VERSION, &instance.version),
         (META_ZONE, &instance.zone),

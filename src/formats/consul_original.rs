@@ -10,6 +10,7 @@ use http::Uri;
 use serde::{Deserialize, Serialize};
 
 use crate::catalog::metadata::CONSUL_ORIGINAL;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus, limits};
 
 /// What a client has registered, as far as it differs from the record.
@@ -204,5 +205,5 @@ fn nearest_tags(tags: &[impl AsRef<str>]) -> BTreeSet<Arc<str>> {
     let fits = |tag: &&str| (1..=limits::TAG_BYTES_MAX).contains(&tag.len()) && !tag.contains(char::is_control);
     let mut seen = BTreeSet::new();
     let different = tags.iter().map(|tag| tag.as_ref().trim()).filter(fits).filter(|tag| seen.insert(*tag));
-    different.take(limits::TAGS_MAX).map(Arc::from).collect()
+    different.take(limits::TAGS_MAX).map(Arc::from).collect_tree()
 }

@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use serde_json::Value;
 
 use super::json_body::{JsonBody, as_text};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, limits};
 
 /// The words of `health` that take an instance out, and those that only warn. Any other word is passing.
@@ -70,7 +71,7 @@ fn from_endpoints(service: &str, fields: &JsonBody<'_>) -> Option<Instance> {
     let all: Vec<_> = fields.texts("endpoints").ok()?.iter().filter_map(|url| from_address(service, url)).collect();
     let grpc = all.iter().find(|one| matches!(one.protocol.as_deref(), Some("grpc" | "grpcs")));
     let mut instance = grpc.or(all.first())?.clone();
-    instance.ports = all.into_iter().filter_map(|one| Some((one.protocol?, one.address.port))).collect();
+    instance.ports = all.into_iter().filter_map(|one| Some((one.protocol?, one.address.port))).collect_tree();
     Some(instance)
 }
 

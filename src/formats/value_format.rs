@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::dubbo;
 use crate::catalog::metadata::meta_with_fields;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::grammar::parse_word;
 use tidings_core::records::{Endpoint, Instance};
 
@@ -71,7 +72,7 @@ impl FromStr for ValueFormat {
 /// A client of kratos takes only the URL with its own scheme. So an instance without a protocol gets both schemes.
 fn kratos(instance: &Instance, address: &str) -> Value {
     let own = instance.protocol.as_deref().map_or(vec!["grpc", "http"], |protocol| vec![protocol]);
-    let mut ports: BTreeMap<_, _> = own.into_iter().map(|scheme| (scheme, instance.address.port)).collect();
+    let mut ports: BTreeMap<_, _> = own.into_iter().map(|scheme| (scheme, instance.address.port)).collect_tree();
     let named = ["grpc", "grpcs", "http", "https"].map(|scheme| Some((scheme, *instance.ports.get(scheme)?)));
     ports.extend(named.into_iter().flatten());
     let url = |(scheme, port)| format!("{scheme}://{}", Endpoint { port, ..instance.address.clone() });

@@ -17,6 +17,7 @@ use crate::formats::prefixes::PrefixTable;
 use crate::sources::{DATACENTER_DEFAULT, ExportedServices, SourceCounters};
 use tidings::driver::operator::{ShownSetting, TokenRule};
 use tidings::trust::tls::PemError;
+use tidings_core::collect::CollectTree as _;
 
 /// Log target of the HTTP server.
 pub(crate) const HTTP_LOG: &str = "tidings::http";
@@ -304,7 +305,7 @@ impl ReloadableConfig {
     pub(crate) fn set_settings(&self, changed: Vec<ConfigEntry>) {
         self.change(|now| {
             let mut all: BTreeMap<String, ConfigEntry> =
-                changed.into_iter().map(|setting| (setting.key.clone(), setting)).collect();
+                changed.into_iter().map(|setting| (setting.key.clone(), setting)).collect_tree();
             now.settings = now.settings.iter().map(|old| all.remove(&old.key).unwrap_or_else(|| old.clone())).collect();
         });
     }

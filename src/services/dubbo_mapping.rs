@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, SERVICES_LOG, ServiceDefinition};
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::metadata::id_for;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
 use tidings_core::view::{Service, ViewReader};
 
@@ -87,12 +88,13 @@ impl DubboMapping {
     /// The interfaces that have got an application since the last call with this cursor.
     pub(crate) fn grown_since(&self, cursor: &mut usize) -> BTreeSet<MappedName> {
         let pairs = self.pairs();
-        pairs.in_order[std::mem::replace(cursor, pairs.in_order.len())..].iter().cloned().collect()
+        pairs.in_order[std::mem::replace(cursor, pairs.in_order.len())..].iter().cloned().collect_tree()
     }
 
     /// Adds the applications of a list with commas to an interface.
     pub(crate) async fn add(&self, interface: &MappedName, applications: &str) -> Result<(), MappingError> {
-        let mut new: BTreeSet<_> = applications.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
+        let mut new: BTreeSet<_> =
+            applications.split(',').map(str::trim).filter(|name| !name.is_empty()).collect_tree();
         {
             let pairs = self.pairs();
             new.retain(|name| pairs.applications.get(interface).is_none_or(|known| !known.contains(*name)));
@@ -134,7 +136,7 @@ impl DubboMapping {
         record.namespace.clone_from(&application.namespace);
         record.id = id_for(&format!("{}/{}", record.service, application.namespace.as_deref().unwrap_or_default()));
         let known = self.pairs().interfaces.get(application).cloned().unwrap_or_default();
-        record.meta = known.into_iter().chain(new.cloned()).map(|interface| (interface, "".into())).collect();
+        record.meta = known.into_iter().chain(new.cloned()).map(|interface| (interface, "".into())).collect_tree();
         if self.services.instance(&record.id).is_some_and(|local| local.instance.meta == record.meta) {
             return Ok(());
         }

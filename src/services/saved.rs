@@ -16,6 +16,7 @@ use crate::checks::{Check, Level};
 use tidings::store::data_dir::DataDirError;
 use tidings::store::journal::{Journal, JournalEntry, replays_whole};
 use tidings::store::state_file::{StateFile, StateFileContent};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Host, Instance, Key};
 
 /// Maximum size in bytes of the file of registered services, when it is written and when it is read.
@@ -88,7 +89,7 @@ impl SavedWildcards {
         let further = instance.addresses.iter().filter(|(_, address)| address.host.is_wildcard());
         Self {
             address: instance.address.host.is_wildcard(),
-            addresses: further.map(|(tag, _)| Arc::clone(tag)).collect(),
+            addresses: further.map(|(tag, _)| Arc::clone(tag)).collect_tree(),
         }
     }
 

@@ -25,6 +25,7 @@ use crate::catalog::listing::has_cluster_wide_id;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use tidings::driver::name_counters::NameCounters;
 use tidings::store::state_file::StateFileContent;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
@@ -164,7 +165,7 @@ impl LocalServicesState {
             (Some(before), ExistingInstance::KeepChecks) => before.checks.clone(),
             (Some(before), ExistingInstance::KeepClientChecks) => {
                 let of_clients = before.checks.iter().filter(|(_, check)| check.origin == Origin::Client);
-                of_clients.map(|(id, check)| (Arc::clone(id), check.clone())).collect()
+                of_clients.map(|(id, check)| (Arc::clone(id), check.clone())).collect_tree()
             }
             _ => BTreeMap::new(),
         };
@@ -408,7 +409,7 @@ impl LocalServicesState {
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));
         let entry = RegisteredInstance {
-            checks: checks.collect(),
+            checks: checks.collect_tree(),
             stated: wildcards.unwrap_or_default().restore(instance).with_id(id.as_str()),
             origin: Origin::Client,
             external,
@@ -684,7 +685,7 @@ impl LocalServicesState {
         }
         // The checks that are still due have been critical for too long.
         let overdue = self.table.deadlines().due(now);
-        let overdue: BTreeSet<_> = overdue.iter().filter_map(|id| self.table.owners().get(id)?.clone()).collect();
+        let overdue: BTreeSet<_> = overdue.iter().filter_map(|id| self.table.owners().get(id)?.clone()).collect_tree();
         due.deregister = overdue.into_iter().collect();
         due.publish.extend(self.schedule.take_retries(now));
         due.save = self.schedule.take_save(now);

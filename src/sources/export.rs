@@ -7,6 +7,7 @@ use crate::catalog::listing::listed;
 use crate::catalog::metadata::remove_private_meta;
 use crate::fallback::Fallback;
 use tidings::registry::Registry;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::check_name;
 use tidings_core::sources::{self, Import, exported};
 use tidings_core::view::Service;
@@ -36,7 +37,7 @@ impl ExportedServices {
                 return Err(format!("{name:?} is no service; give whole names, or * for all"));
             }
         }
-        Ok(Self(names.iter().map(|name| name.trim().to_owned()).collect()))
+        Ok(Self(names.iter().map(|name| name.trim().to_owned()).collect_tree()))
     }
 
     /// Whether no service is exported.

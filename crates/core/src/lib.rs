@@ -34,6 +34,7 @@
 //! # Ok::<(), tidings_core::effect::InputError>(())
 //! ```
 
+pub mod collect;
 #[doc(hidden)]
 pub mod compat;
 pub mod counters;

@@ -28,6 +28,7 @@ use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{BlockingQuery, QueryString, parse_bool};
 use crate::http::request_json::RequestJson;
 use crate::services::{ExistingInstance, LocalServiceError, Maintenance, Origin};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
 
@@ -66,7 +67,7 @@ struct AgentMember<'a> {
 impl<'a> AgentMember<'a> {
     fn of(http: &HttpState, member: &'a Member) -> Self {
         let (min, max) = member.wire;
-        let mut tags: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect();
+        let mut tags: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect_tree();
         // These win over the member's own tags, because clients of Consul tell servers and datacenters by them.
         tags.extend([
             ("dc", http.datacenter.to_string()),

@@ -16,6 +16,7 @@ use crate::catalog::spellings::Spellings;
 use crate::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
 use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalInstance, LocalServices};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceStatus, Origin};
 use tidings_core::view::scope::LookupScope;
@@ -48,7 +49,7 @@ impl ConsulShapes {
         let family = if ip.is_ipv4() { ["lan_ipv4", "wan_ipv4"] } else { ["lan_ipv6", "wan_ipv6"] };
         let tagged = ["lan", "wan"].into_iter().chain(family).map(|tag| (tag.into(), ip.to_string()));
         let mut meta: BTreeMap<_, _> =
-            member.tags.iter().map(|(key, value)| (Cow::Borrowed(key), value.to_owned())).collect();
+            member.tags.iter().map(|(key, value)| (Cow::Borrowed(key), value.to_owned())).collect_tree();
         meta.insert("tidings-id".into(), member.peer.id.to_string());
         if !member.zone.is_empty() {
             meta.insert("zone".into(), member.zone.to_string());
@@ -58,7 +59,7 @@ impl ConsulShapes {
             node: Cow::Borrowed(&member.name),
             address: ip.to_string(),
             datacenter: Cow::Borrowed(&self.datacenter),
-            tagged_addresses: tagged.collect(),
+            tagged_addresses: tagged.collect_tree(),
             meta,
             create_index: member.peer.epoch().max(1),
             modify_index: member.peer.epoch().max(1),
@@ -77,8 +78,8 @@ impl ConsulShapes {
         };
         let owned = |(key, value): (&String, &String)| (Cow::Owned(key.clone()), value.clone());
         let tagged_addresses = match original.node_addresses.is_empty() {
-            true => ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect(),
-            false => original.node_addresses.iter().map(owned).collect(),
+            true => ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect_tree(),
+            false => original.node_addresses.iter().map(owned).collect_tree(),
         };
         let mut meta = BTreeMap::from([("external-node".into(), "true".to_owned())]);
         meta.extend(original.node_meta.iter().map(owned));
@@ -104,7 +105,7 @@ impl ConsulShapes {
             id: uuid_of_name(&origin.node),
             node: Cow::Borrowed(&origin.node),
             datacenter: Cow::Borrowed(region_of(offered).unwrap_or(&self.datacenter)),
-            tagged_addresses: ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect(),
+            tagged_addresses: ["lan", "wan"].into_iter().map(|tag| (tag.into(), address.clone())).collect_tree(),
             address,
             meta,
             create_index: 1,
@@ -256,7 +257,7 @@ impl ConsulShapes {
         let name_if_external =
             |part: &Arc<Service>| part.packed().any(is_on_external_node).then(|| Arc::clone(part.name()));
         let names = self.summaries.external.within(self.reader.scope(), name_if_external);
-        let names: BTreeSet<_> = names.iter().filter_map(|name| name.as_deref()).collect();
+        let names: BTreeSet<_> = names.iter().filter_map(|name| name.as_deref()).collect_tree();
         names.into_iter().filter_map(|name| self.reader.peek(name)).collect()
     }
 
@@ -288,7 +289,7 @@ impl ConsulShapes {
         };
         let all = services.iter().flat_map(listed).filter(is_external);
         let nodes = all.map(|offered| self.entry(offered).node);
-        let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect();
+        let by_name: BTreeMap<_, _> = nodes.map(|node| (node.node.clone(), node)).collect_tree();
         by_name.into_values().collect()
     }
 }
@@ -334,7 +335,7 @@ fn service_of<'a>(
 }
 
 fn tagged_addresses(instance: &Instance) -> BTreeMap<Cow<'_, str>, ConsulAddress> {
-    instance.addresses.iter().map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress::of(at))).collect()
+    instance.addresses.iter().map(|(tag, at)| (Cow::Borrowed(&**tag), ConsulAddress::of(at))).collect_tree()
 }
 
 /// The metadata of an instance, without what its node shows.

@@ -11,6 +11,7 @@ use crate::formats::consul_original::ConsulOriginal;
 use crate::http::body::{BodyError, JsonBody};
 use crate::http::error_response::ErrorResponse;
 use crate::services::{ExternalNode, Origin, ServiceDefinition};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
 
 /// The host of instances that are registered without an address. It stands for the address of the member.
@@ -95,7 +96,7 @@ pub(super) fn catalog(
 fn node_original(body: JsonBody<'_>) -> ConsulOriginal {
     let map = |name| {
         let pairs = body.map(name).into_iter().flatten();
-        pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+        pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect_tree()
     };
     ConsulOriginal { node_meta: map("nodemeta"), node_addresses: map("taggedaddresses"), ..ConsulOriginal::default() }
 }

@@ -17,6 +17,7 @@ use super::messages::EtcdMember;
 use crate::api::state::HttpState;
 use crate::connections::ClientOrigin;
 use tidings::driver::operator::{MemberSettings, ShownSetting, TokenRule};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 
 /// Maximum number of agents in a list, and of members that are asked at once. A client connects to each agent.
@@ -52,7 +53,7 @@ impl EtcdAgents {
         let client = EtcdClient { agent: http.registry.peer(), listener: self.own, is_local: origin.is_loopback };
         let members = others_by_preference(http, &client);
         let mut asked = self.others.lock().await;
-        let present: BTreeSet<_> = members.iter().map(|one| process_id(one)).collect();
+        let present: BTreeSet<_> = members.iter().map(|one| process_id(one)).collect_tree();
         asked.retain(|id, _| present.contains(id));
         let began = Instant::now();
         // Most members may be programs that embed the library, so it takes several rounds to find the agents.

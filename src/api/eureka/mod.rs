@@ -28,6 +28,7 @@ use crate::catalog::regions::region_named;
 use crate::http::content_negotiation::quality;
 use crate::http::error_response::{ErrorResponse, json, with_type};
 use crate::http::query::QueryString;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 use tidings_core::view::{Service, ServiceInstance};
 
@@ -95,7 +96,7 @@ impl EurekaApi {
             region
         };
         let asked = parameters.values("regions").flat_map(|names| names.split(',')).map(str::trim);
-        asked.filter(|name| !name.is_empty()).filter_map(known).chain([LookupRegion::Home]).collect()
+        asked.filter(|name| !name.is_empty()).filter_map(known).chain([LookupRegion::Home]).collect_tree()
     }
 }
 

@@ -11,6 +11,7 @@ use crate::api::state::HttpState;
 use crate::catalog::metadata::public_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings::driver::unix_ms;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Host, Instance, InstanceStatus};
 use tidings_core::view::ServiceInstance;
 
@@ -171,7 +172,7 @@ impl<'a> EurekaInstance<'a> {
 /// precedence.
 fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMap<&'a str, Cow<'a, str>> {
     let mut all: BTreeMap<&str, Cow<'_, str>> =
-        public_meta(instance).map(|(key, value)| (key, Cow::Borrowed(value))).collect();
+        public_meta(instance).map(|(key, value)| (key, Cow::Borrowed(value))).collect_tree();
     for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
         all.remove(mark);
     }

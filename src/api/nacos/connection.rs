@@ -11,6 +11,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::response::Response;
 use serde_json::{Value, json};
+use tidings_core::collect::CollectTree as _;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, timeout};
 use tonic::Status;
@@ -149,7 +150,7 @@ impl NacosConnection {
     fn topics(&self) -> BTreeSet<Topic> {
         let wishes = self.wishes();
         let services = wishes.subscriptions.keys().map(|query| Topic::Service(Arc::clone(&query.name.service)));
-        services.chain((!wishes.interfaces.is_empty()).then_some(Topic::Any)).collect()
+        services.chain((!wishes.interfaces.is_empty()).then_some(Topic::Any)).collect_tree()
     }
 
     /// The lists of the subscriptions that have changed, or are due again.

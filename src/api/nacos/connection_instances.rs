@@ -11,6 +11,7 @@ use super::name::NacosName;
 use crate::catalog::listing::is_renewed;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, Key};
 
 /// The stream notices a silent client sooner. This time is for an instance that a restarted agent has restored: the
@@ -48,7 +49,7 @@ impl ConnectionInstances {
         instances: Vec<Instance>,
     ) -> Result<(), ErrorResponse> {
         let mut stated = self.stated.lock().await;
-        let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id.clone()).collect();
+        let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id.clone()).collect_tree();
         for instance in instances {
             api.register_in_session(instance.clone()).await?;
             stated.insert(instance.id.clone(), StatedInstance { name: name.clone(), instance, may_return: false });
@@ -102,6 +103,6 @@ impl ConnectionInstances {
     }
 
     fn own_ids(&self, api: &NacosApi) -> BTreeSet<Key> {
-        api.sessions.instance_ids(self.session).into_iter().collect()
+        api.sessions.instance_ids(self.session).into_iter().collect_tree()
     }
 }

@@ -16,6 +16,7 @@ use crate::catalog::metadata::public_meta;
 use crate::formats::dubbo::{DubboRole, is_application, is_provider, provider_parameters};
 use crate::http::error_response::ErrorResponse;
 use tidings::driver::unix_ms;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Clients without a stream ask again after this time, because nothing is pushed over UDP.
@@ -99,11 +100,11 @@ fn is_only_unhealthy(listed: ListedInstance<'_>) -> bool {
 
 fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMap<String, String> {
     if name.dubbo().is_some_and(|dubbo| dubbo.role == DubboRole::Provider) {
-        return provider_parameters(instance).into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
+        return provider_parameters(instance).into_iter().map(|(key, value)| (key.to_owned(), value)).collect_tree();
     }
     let fields = [("version", &instance.version), ("zone", &instance.zone)].into_iter().filter(|_| !is_of_nacos);
     let fields = fields.filter_map(|(key, value)| Some((key, value.as_deref()?)));
-    fields.chain(public_meta(instance)).map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+    fields.chain(public_meta(instance)).map(|(key, value)| (key.to_owned(), value.to_owned())).collect_tree()
 }
 
 pub(super) struct NacosListing {

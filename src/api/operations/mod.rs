@@ -12,6 +12,7 @@ use axum::http::StatusCode;
 use super::state::HttpState;
 use crate::http::error_response::ErrorResponse;
 use tidings::registry::{Drained, Stats};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, NodeId};
 
 /// Every metric by name: of the member, the registered services, the HTTP server and DNS.
@@ -23,7 +24,7 @@ pub(crate) async fn metrics(http: &HttpState) -> Result<BTreeMap<&'static str, u
 /// Every metric by name, for a caller that has already read `stats`, the metrics of the member.
 pub(crate) fn metrics_with(http: &HttpState, stats: &Stats) -> BTreeMap<&'static str, u64> {
     let mut figures: BTreeMap<_, _> =
-        stats.each().chain(http.services.stats().each()).chain(http.stats().each()).collect();
+        stats.each().chain(http.services.stats().each()).chain(http.stats().each()).collect_tree();
     figures.extend(http.dns.iter().flat_map(|dns| dns.read().each()));
     figures
 }

@@ -18,6 +18,7 @@ use crate::compat::json::OldInstanceKeys;
 use crate::http::error_response::versioned;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::driver::unix_ms;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Partition;
 use tidings_core::membership::Member;
 use tidings_core::records::Instance;
@@ -95,7 +96,7 @@ pub(super) fn partition(split: &Partition) -> PartitionJson {
         kept: split.reachable,
         lost_names: SplitNamesJson(split.unreachable_names.clone()),
         kept_names: SplitNamesJson(split.reachable_names.clone()),
-        zones: SplitZonesJson(zones.collect()),
+        zones: SplitZonesJson(zones.collect_tree()),
     }
 }
 

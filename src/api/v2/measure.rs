@@ -20,6 +20,7 @@ use crate::api::state::HttpState;
 use crate::http::error_response::ErrorResponse;
 use crate::http::request_json::RequestJson;
 use tidings::driver::StallSummary;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::detector::STALL_MIN;
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::node::{MEASURED_MEMBERS_MAX, ProbeSeries, Tuning};
@@ -152,7 +153,7 @@ fn tuning_json(tuning: &Tuning) -> BTreeMap<Cow<'static, str>, MeasuredSettingJs
         SettingValue::Span(_) => MeasuredSettingJson::Span(value.to_string()),
         SettingValue::Count(count) => MeasuredSettingJson::Count(count),
     };
-    SETTINGS.iter().map(|setting| (setting.name.into(), value_json(setting.value(tuning)))).collect()
+    SETTINGS.iter().map(|setting| (setting.name.into(), value_json(setting.value(tuning)))).collect_tree()
 }
 
 #[cfg(test)]

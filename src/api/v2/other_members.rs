@@ -14,6 +14,7 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::services::owner::InstanceChange;
 use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::Member;
 use tidings_core::records::Key;
 
@@ -45,7 +46,7 @@ pub(super) async fn change_instance(
 pub(super) async fn stats_of(http: &HttpState, query: &QueryString) -> Result<BTreeMap<String, u64>, ErrorResponse> {
     Ok(match other_member(http, query)? {
         Some(other) => http.registry.stats_of(other.peer.id, has_read_token(http)).await?,
-        None => metrics(http).await?.into_iter().map(|(name, value)| (name.to_owned(), value)).collect(),
+        None => metrics(http).await?.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_tree(),
     })
 }
 

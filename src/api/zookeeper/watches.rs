@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use tidings_core::collect::CollectTree as _;
 use tokio::sync::Notify;
 
 use super::layout::split_path;
@@ -138,7 +139,7 @@ impl WatchTable {
 
     fn recursive_watchers(&self, path: &str) -> BTreeSet<WatcherId> {
         let upwards = std::iter::successors(Some(path), |path| Some(split_path(path)?.0));
-        upwards.flat_map(|path| self.watchers_of(path, WatchKind::Recursive)).collect()
+        upwards.flat_map(|path| self.watchers_of(path, WatchKind::Recursive)).collect_tree()
     }
 
     fn watchers_of(&self, path: &str, kind: WatchKind) -> impl Iterator<Item = WatcherId> + use<'_> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use tidings_agent::compat::json::OldInstanceKeys;
+use tidings_core::collect::CollectTree as _;
 
 use super::super::exit::{CliFailure, Exit};
 use super::super::output::Output;
@@ -74,7 +75,7 @@ fn differences(a: &Value, b: &Value) -> Vec<Value> {
                 None => found.push(json!({ "what": what, "name": name, "a": "known", "b": "unknown" })),
                 Some(right) => {
                     let fields = flat(left).into_iter().chain(flat(right)).map(|(field, _)| field);
-                    let fields: std::collections::BTreeSet<String> = fields.collect();
+                    let fields: std::collections::BTreeSet<String> = fields.collect_tree();
                     for field in fields.into_iter().filter(|field| left.pointer(field) != right.pointer(field)) {
                         let of =
                             |value: &Value| value.pointer(&field).map_or_else(String::new, |value| text(value, ""));

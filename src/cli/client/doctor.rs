@@ -17,6 +17,7 @@ use tidings_agent::v2::{
     AgentJson, AgreementJson, InstanceJson, KeysJson, MemberJson, MembersJson, RttsJson, ServiceSummaryJson,
     ServicesJson, StatsJson, ViewJson,
 };
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
 use tokio::time::Instant;
 
@@ -417,7 +418,8 @@ fn about_addresses(report: &mut DoctorReport, view: &ViewJson) {
     let machine = |member: &MemberJson| member.addr.ip().to_canonical();
     let own = view.members.iter().find(|member| member.is_self).map(machine);
     let is_remote = |member: &&MemberJson| !machine(member).is_loopback() && Some(machine(member)) != own;
-    let remote: BTreeSet<&String> = view.members.iter().filter(is_remote).map(|member| &member.member_id).collect();
+    let remote: BTreeSet<&String> =
+        view.members.iter().filter(is_remote).map(|member| &member.member_id).collect_tree();
     let is_out_of_reach =
         |one: &&InstanceJson| remote.contains(&one.member_id) && is_loopback(&one.record.address.host.to_string());
     let shown = |one: &InstanceJson| format!("{} of {}", one.record.id.as_str(), one.member);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use hyper::Method;
 use serde_json::{Value, json};
 use tidings_agent::v2::{KeyJson, KeyRequestJson, KeysJson};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{read_text, read_text_file};
 
 use super::super::exit::{CliFailure, Exit};
@@ -158,10 +159,11 @@ fn json_lines(answer: &Answer<KeysJson>) -> Vec<Value> {
 /// Returns a notice that names the members that lack a key or did not answer. `None` if all members have the same keys.
 pub(super) fn missing_keys_notice(all: &KeysJson) -> Option<String> {
     let rows = by_member(all);
-    let held: BTreeSet<_> = rows.iter().filter_map(|row| Some((&row.member, &row.key.as_ref()?.fingerprint))).collect();
-    let fingerprints: BTreeSet<_> = held.iter().map(|(_, fingerprint)| *fingerprint).collect();
+    let held: BTreeSet<_> =
+        rows.iter().filter_map(|row| Some((&row.member, &row.key.as_ref()?.fingerprint))).collect_tree();
+    let fingerprints: BTreeSet<_> = held.iter().map(|(_, fingerprint)| *fingerprint).collect_tree();
     let lacks_one = |member: &&String| fingerprints.iter().any(|key| !held.contains(&(*member, *key)));
-    let lacking: BTreeSet<_> = rows.iter().map(|row| &row.member).filter(lacks_one).collect();
+    let lacking: BTreeSet<_> = rows.iter().map(|row| &row.member).filter(lacks_one).collect_tree();
     (!lacking.is_empty()).then(|| format!("not every member has every key: {}", joined(lacking, ", ")))
 }
 

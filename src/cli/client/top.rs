@@ -12,6 +12,7 @@ use ratatui::style::{Color, Style, Stylize as _};
 use ratatui::text::Line;
 use ratatui::widgets::{Block, Cell, Row, Table, TableState};
 use tidings_agent::v2::{AgentJson, InstancesJson, MembersJson, ServicesJson};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
@@ -211,7 +212,7 @@ impl TopScreen {
         let filter = TextFilter::new(&self.filter);
         let member_rows = SelectedRows::of(&all.members.members, |member| filter.selects_member(member));
         let service_rows = SelectedRows::of(&all.services.services, |service| filter.selects_service(service));
-        let zones: BTreeMap<_, _> = all.members.members.iter().map(|one| (&one.member_id, &*one.zone)).collect();
+        let zones: BTreeMap<_, _> = all.members.members.iter().map(|one| (&one.member_id, &*one.zone)).collect_tree();
         let instance_rows = SelectedRows::of(&all.instances.instances, |instance| {
             filter.selects_instance(instance, zones.get(&instance.member_id).copied())
         });

@@ -8,6 +8,7 @@ use std::time::Duration;
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Key, MemberTags};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, timeout};
@@ -254,7 +255,7 @@ fn load_valid(before: &Values) -> Result<(Cli, MemberSettings), CliFailure> {
 
 fn differing(before: &Values, after: &Values) -> BTreeSet<String> {
     let names = before.keys().chain(after.keys());
-    names.filter(|name| before.get(*name) != after.get(*name)).cloned().collect()
+    names.filter(|name| before.get(*name) != after.get(*name)).cloned().collect_tree()
 }
 
 fn configured_instances(args: &NodeArgs) -> BTreeMap<Key, ServiceDefinition> {

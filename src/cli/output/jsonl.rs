@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use tidings::registry::{Drained, Explanation, StoryStep};
 use tidings_agent::services::LocalCheck;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
 use tidings_core::records::{Instance, Key, MemberTags};
@@ -333,7 +334,8 @@ pub(crate) fn checks(checks: &[Arc<LocalCheck>]) -> String {
 
 /// Formats the answer to the command `stats`.
 pub(crate) fn stats<'a>(each: impl Iterator<Item = (&'a str, u64)>) -> String {
-    EventLine { stats: Some(each.map(|(name, n)| (name.to_owned(), n)).collect()), ..EventLine::new("stats") }.text()
+    EventLine { stats: Some(each.map(|(name, n)| (name.to_owned(), n)).collect_tree()), ..EventLine::new("stats") }
+        .text()
 }
 
 /// Formats the estimate of how soon crashes are detected and what an idle member sends.

@@ -25,6 +25,7 @@ use self::index::{SessionIndex, SessionInstance};
 use super::owner::{Asker, ChangeError};
 use super::{Lease, LocalServiceError, LocalServices};
 use crate::catalog::changes::{Changes, Topic};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
 /// Maximum number of sessions of one protocol at one agent.
@@ -94,7 +95,7 @@ impl Sessions {
     ) -> Arc<Self> {
         let saved = services.instances().into_iter().filter_map(|local| terms_of(&local.instance));
         let table = SessionTable {
-            here: saved.map(|terms| (terms.id, LocalSession::new(terms.ttl))).collect(),
+            here: saved.map(|terms| (terms.id, LocalSession::new(terms.ttl))).collect_tree(),
             index: SessionIndex::new(Arc::clone(changes), services.registry(), terms_of),
         };
         let panics = services.registry().panics().clone();

@@ -12,6 +12,7 @@ use crate::formats::consul_original::{ConsulAddress, ConsulOriginal};
 use crate::formats::json_body::{BodyError, JsonBody};
 use crate::sources::mirror::MirrorEntry;
 use crate::sources::other_registry::gets_calls_elsewhere;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::sources::Import;
 
@@ -151,7 +152,8 @@ fn definition(instance: &Instance) -> Value {
     let weights = original.weights(instance);
     let mut meta: Vec<_> = consul_meta(instance).into_iter().filter(|(key, value)| fits_consul(key, value)).collect();
     meta.truncate(CONSUL_META_MAX);
-    let addresses: BTreeMap<_, _> = instance.addresses.iter().map(|(tag, at)| (tag, ConsulAddress::of(at))).collect();
+    let addresses: BTreeMap<_, _> =
+        instance.addresses.iter().map(|(tag, at)| (tag, ConsulAddress::of(at))).collect_tree();
     let address = original.address.clone().unwrap_or_else(|| ConsulAddress::of(&instance.address));
     json!({
         "Name": original.name(instance),

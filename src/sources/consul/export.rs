@@ -20,6 +20,7 @@ use crate::sources::client::SourceError;
 use crate::sources::other_registry::{ChangedNames, registered_here};
 use crate::sources::twins::TwinKey;
 use tidings::driver::unix_ms;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::InstanceStatus;
 
 /// The most instances that are exported to Consul. Each takes a request every ten seconds.
@@ -197,7 +198,7 @@ impl ConsulExport<'_> {
         let own_node = self.own_entry().map(|own| own.node);
         let elsewhere =
             self.in_catalog(name).into_iter().filter(|(node, _)| own_node.as_ref().is_some_and(|own| own != node));
-        let elsewhere: BTreeSet<_> = elsewhere.map(|(_, id)| id).collect();
+        let elsewhere: BTreeSet<_> = elsewhere.map(|(_, id)| id).collect_tree();
         let wanted = self.wanted(name);
         let mut remaining = BTreeSet::new();
         for id in ids {
@@ -229,7 +230,7 @@ impl ConsulExport<'_> {
     fn in_catalog(&self, name: &str) -> BTreeSet<(Arc<str>, String)> {
         let mirror = self.source.mirror();
         let own = mirror.exported(name).map(|(_, one)| one).filter(|one| one.cluster == *self.source.own.name);
-        own.map(|one| (Arc::clone(&one.node), one.id.clone())).collect()
+        own.map(|one| (Arc::clone(&one.node), one.id.clone())).collect_tree()
     }
 
     async fn write(&mut self, name: &Arc<str>, id: &str, service: &ServiceToExport) -> Result<(), SourceError> {

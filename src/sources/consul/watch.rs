@@ -18,6 +18,7 @@ use crate::sources::client::SourceError;
 use crate::sources::feed::{Feed, rejection};
 use crate::sources::mirror::MirrorEntries;
 use crate::sources::other_registry::require_room;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::sources::Rejections;
 
 /// The most services of a Consul.
@@ -160,7 +161,7 @@ async fn query_names(consul: ConsulClient<'_>, index: u64) -> Result<NamesAnswer
     pause_unless_first(index).await;
     let (index, services) =
         consul.query::<BTreeMap<String, IgnoredAny>>("/v1/catalog/services", index, NAMES_WAIT).await?;
-    Ok(NamesAnswer { index, names: services.map(|all| all.into_keys().filter(|name| name != CONSUL).collect()) })
+    Ok(NamesAnswer { index, names: services.map(|all| all.into_keys().filter(|name| name != CONSUL).collect_tree()) })
 }
 
 impl ServiceQuery {

@@ -12,6 +12,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};
+use tidings_core::collect::CollectTree as _;
 use tokio::time::{Instant, sleep};
 
 use super::EtcdSource;
@@ -208,7 +209,7 @@ impl EtcdExport<'_> {
     fn operations(&self, name: &str, before: &Keys, wanted: &Keys, is_repair: bool) -> Vec<Value> {
         let mirror = self.source.registry.mirror();
         let there: BTreeMap<_, _> =
-            mirror.exported(name).filter(|(_, one)| self.own_leases.contains(&one.lease)).collect();
+            mirror.exported(name).filter(|(_, one)| self.own_leases.contains(&one.lease)).collect_tree();
         let needs_put = |(key, value): &(&String, &String)| {
             let lease_there = there.get(key).filter(|one| one.value == **value).map(|one| one.lease);
             // A key is taken over from another lease only once, because its exporter may still run.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceStatus};
 use tidings_core::sources::Import;
 
@@ -48,7 +49,7 @@ pub(super) fn merge<'a>(candidates: impl Iterator<Item = &'a Candidate>) -> Vec<
     unique.sort_by(|a, b| a.precedence().cmp(&b.precedence()));
     unique.dedup_by_key(|candidate| candidate.import.instance.id.clone());
     let (ipv6, others): (Vec<_>, Vec<_>) = unique.into_iter().partition(|candidate| candidate.is_ipv6());
-    let pods: BTreeMap<_, _> = others.iter().enumerate().filter_map(|(at, one)| Some((one.pod()?, at))).collect();
+    let pods: BTreeMap<_, _> = others.iter().enumerate().filter_map(|(at, one)| Some((one.pod()?, at))).collect_tree();
     let mut imports: Vec<_> = others.iter().map(|candidate| candidate.import.clone()).collect();
     for candidate in ipv6 {
         match candidate.pod().and_then(|pod| pods.get(&pod)) {
@@ -108,7 +109,7 @@ fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<Instanc
     };
     let mut instance = Instance::on_port(service, port).map_err(|error| error.to_string())?;
     instance.protocol = filled(protocol);
-    instance.ports = ports.into_iter().filter_map(|(name, (port, _))| Some((filled(Some(name))?, port))).collect();
+    instance.ports = ports.into_iter().filter_map(|(name, (port, _))| Some((filled(Some(name))?, port))).collect_tree();
     instance.namespace = (meta.namespace != default_namespace).then(|| meta.namespace.as_str().into());
     Ok(instance)
 }

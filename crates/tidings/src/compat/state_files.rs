@@ -15,6 +15,7 @@ use std::path::Path;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
+use tidings_core::collect::CollectTree as _;
 use xxhash_rust::xxh3::xxh3_64;
 use zeroize::Zeroizing;
 
@@ -225,7 +226,7 @@ fn service_entries(content: &str) -> serde_json::Result<Vec<EntryText>> {
     }
     let old: OldOffers = serde_json::from_str(content)?;
     let with_id = |offer: OldOffer| (offer.instance["id"].as_str().unwrap_or_default().to_owned(), offer);
-    let mut by_id: BTreeMap<String, OldOffer> = old.instances.into_iter().map(with_id).collect();
+    let mut by_id: BTreeMap<String, OldOffer> = old.instances.into_iter().map(with_id).collect_tree();
     let of_member = Some((String::new(), old.member_checks)).filter(|(_, checks)| !checks.is_empty());
     for (id, checks) in old.further_checks.into_iter().chain(of_member) {
         by_id.entry(id).or_default().checks.extend(checks);

@@ -31,6 +31,7 @@ use crate::store::recorder::Recorder;
 use crate::trust::keys::Keyring;
 use crate::trust::rotate::{KeyChange, KeysError, KeysStatus, Rotation};
 use crate::trust::seal::{OpenError, Opened, Seal};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{
     DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, Report, StreamFailure, StreamReply, StreamRequest,
@@ -449,7 +450,7 @@ impl EffectRunner {
     /// Returns the addresses of other members, if any member has changed since the last call.
     pub(super) fn take_members(&mut self) -> Option<MemberAddresses> {
         let addresses =
-            || MemberAddresses { known: self.node.known_addrs(), sought: self.node.sought_addrs().collect() };
+            || MemberAddresses { known: self.node.known_addrs(), sought: self.node.sought_addrs().collect_tree() };
         self.events.take_members_changed().then(addresses)
     }
 
@@ -521,7 +522,7 @@ impl EffectRunner {
     }
 
     pub(super) fn rtts(&self) -> BTreeMap<NodeId, Rtt> {
-        self.node.rtts().collect()
+        self.node.rtts().collect_tree()
     }
 
     pub(super) fn stats(&self) -> Stats {

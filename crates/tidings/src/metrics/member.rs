@@ -7,6 +7,7 @@ use super::services;
 use super::table::{LIMITS_HIT, MEMBER_COUNTERS};
 use super::text::{MetricFamily, MetricKind, MetricsPage};
 use crate::registry::{Registry, Stats, Status};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::histogram::{BOUNDS_US, Histogram};
 use tidings_core::membership::{MemberState, join, roster};
 use tidings_core::records::rumors;
@@ -58,7 +59,7 @@ pub fn write_member(page: &mut MetricsPage, registry: &Registry, cluster: &str, 
     identity(page, registry, cluster);
     members(page, registry);
     services::write(page, registry, added.left_out);
-    let figures: BTreeMap<_, _> = stats.each().collect();
+    let figures: BTreeMap<_, _> = stats.each().collect_tree();
     MEMBER_COUNTERS.iter().for_each(|shown| shown.write(page, &figures));
     LIMITS_HIT.write(page, &figures);
     for (limit, count) in added.limits_hit {

@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::target::Target;
 use crate::NODE_LOG;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
 use tidings_core::view::{Status, ViewReader};
 
@@ -120,7 +121,7 @@ impl Schedule {
         // A member that is cut off suspects no other, so its view still lists them as reachable.
         let reachable = members.iter().filter(|member| member.state == MemberState::Reachable && !view.is_isolated());
         let is_seed = |addr: &SocketAddr| seeds.binary_search(addr).is_ok();
-        let occupied = reachable.map(|member| member.peer.addr).filter(is_seed).collect();
+        let occupied = reachable.map(|member| member.peer.addr).filter(is_seed).collect_tree();
         if self.occupied.difference(&occupied).any(is_seed) {
             self.lost_at = Instant::now();
         }

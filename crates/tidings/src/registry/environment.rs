@@ -16,6 +16,7 @@ use crate::NODE_LOG;
 use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable};
 use crate::host::random::salt;
 use crate::trust::key_file::{read_key_file, shown_path};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
 use tidings_core::records::check_name;
 use tidings_core::sources::parse_failover_order;
@@ -129,7 +130,7 @@ impl Variables<'_> {
         let explicit = self.read("TIDINGS_TUNING", parse)?.unwrap_or_default();
         explicit.warnings.iter().for_each(|warning| tracing::warn!(target: NODE_LOG, "{warning}"));
         let variable = if explicit.values.is_empty() { "TIDINGS_DETECT_WITHIN" } else { "TIDINGS_TUNING" };
-        let single = explicit.values.iter().map(|(setting, value)| (setting.name, *value)).collect();
+        let single = explicit.values.iter().map(|(setting, value)| (setting.name, *value)).collect_tree();
         let choice = ProtocolChoice::from_environment(ProtocolLayer { profile, detect_within, single });
         choice.resolve().map_err(|error| refused(variable, error))?;
         Ok(choice)

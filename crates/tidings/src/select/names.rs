@@ -12,6 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::discovery::{Discovery, InMemory};
 use crate::net::target::Target;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceError, Key, check_name};
 use tidings_core::view::ViewReader;
 
@@ -79,7 +80,9 @@ async fn resolve(service: Arc<str>, target: Target, every: Duration, found: InMe
     let mut known = BTreeSet::new();
     loop {
         match timeout(RESOLVE_TIME_MAX, target.resolve()).await {
-            Ok(Ok(addrs)) if !addrs.is_empty() => offer(&service, &addrs.into_iter().collect(), &mut known, &found),
+            Ok(Ok(addrs)) if !addrs.is_empty() => {
+                offer(&service, &addrs.into_iter().collect_tree(), &mut known, &found);
+            }
             Ok(Ok(_)) | Ok(Err(_)) | Err(_) => {
                 failures.fetch_add(1, Relaxed);
                 tracing::debug!(target: "tidings", %target, "the name has no address; its last addresses are kept");

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Kwargs, Serde, Value};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, UndefinedBehavior, context};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{TextFileError, read_text_file};
 use tidings_core::view::scope::LookupScope;
 
@@ -149,7 +150,8 @@ fn add_functions(environment: &mut Environment<'static>, scene: &Arc<TemplateDat
     });
     let of = Arc::clone(scene);
     environment.add_function("zones", move || {
-        let zones: std::collections::BTreeSet<&str> = of.members.iter().map(|member| member.zone.as_str()).collect();
+        let zones: std::collections::BTreeSet<&str> =
+            of.members.iter().map(|member| member.zone.as_str()).collect_tree();
         zones.into_iter().filter(|zone| !zone.is_empty()).map(Value::from).collect::<Value>()
     });
     environment.add_function("env", |name: String, more: Kwargs| {

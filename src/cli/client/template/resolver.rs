@@ -5,6 +5,7 @@ use std::net::{IpAddr, ToSocketAddrs as _};
 use std::time::Duration;
 
 use tidings_agent::v2::ViewJson;
+use tidings_core::collect::CollectTree as _;
 use tokio::task::{JoinHandle, spawn_blocking};
 use tokio::time::{Instant, timeout_at};
 
@@ -30,7 +31,7 @@ impl HostResolver {
     /// Returns the addresses of all host names in the view. The lookups run side by side.
     pub(super) async fn resolve(&mut self, view: &ViewJson) -> ResolvedHosts {
         let hosts = view.instances.iter().map(|instance| instance.record.address.host.to_string());
-        let names: BTreeSet<String> = hosts.filter(|host| host.parse::<IpAddr>().is_err()).collect();
+        let names: BTreeSet<String> = hosts.filter(|host| host.parse::<IpAddr>().is_err()).collect_tree();
         self.names.retain(|name, _| names.contains(name));
         for name in names {
             self.names.entry(name.clone()).or_default().start_if_due(name);
@@ -38,7 +39,7 @@ impl HostResolver {
         for lookup in self.names.values_mut() {
             lookup.wait().await;
         }
-        self.names.iter().map(|(name, lookup)| (name.clone(), lookup.addresses.clone())).collect()
+        self.names.iter().map(|(name, lookup)| (name.clone(), lookup.addresses.clone())).collect_tree()
     }
 }
 
@@ -57,7 +58,7 @@ impl NameLookup {
             return;
         }
         let wait = if self.started.replace(now).is_none() { FIRST_WAIT_MAX } else { REFRESH_WAIT_MAX };
-        let look_up = move || (name, 0).to_socket_addrs().into_iter().flatten().map(|found| found.ip()).collect();
+        let look_up = move || (name, 0).to_socket_addrs().into_iter().flatten().map(|found| found.ip()).collect_tree();
         self.running = Some((spawn_blocking(look_up), now + wait));
     }
 

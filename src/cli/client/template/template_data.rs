@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::Serialize;
 use tidings_agent::compat::json::OldInstanceKeys;
 use tidings_agent::v2::{AgentJson, InstanceJson, MemberJson, ViewJson};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Endpoint;
 use tidings_core::view::scope::LookupScope;
 
@@ -86,7 +87,7 @@ impl TemplateData {
     pub(super) fn of(agent: &AgentJson, view: &ViewJson) -> Self {
         let mut members: Vec<TemplateMember> = view.members.iter().map(member).collect();
         members.sort();
-        let zones: BTreeMap<&str, &str> = members.iter().map(|one| (one.id.as_str(), one.zone.as_str())).collect();
+        let zones: BTreeMap<&str, &str> = members.iter().map(|one| (one.id.as_str(), one.zone.as_str())).collect_tree();
         let mut instances: Vec<TemplateInstance> =
             view.instances.iter().filter_map(|listed| instance(listed, &zones)).collect();
         instances.sort();
@@ -132,7 +133,7 @@ impl TemplateData {
         scope: &LookupScope,
     ) -> impl Iterator<Item = &TemplateInstance> {
         let has_healthy: BTreeSet<&String> =
-            self.within(service, scope).filter(|one| one.healthy).map(|one| &one.service).collect();
+            self.within(service, scope).filter(|one| one.healthy).map(|one| &one.service).collect_tree();
         let by_old_rule =
             move |one: &TemplateInstance| one.healthy || (one.kept && !has_healthy.contains(&one.service));
         self.within(service, scope).filter(move |one| one.gets_calls.unwrap_or_else(|| by_old_rule(one)))
@@ -194,9 +195,11 @@ fn instance(listed: &InstanceJson, zones: &BTreeMap<&str, &str>) -> Option<Templ
         version: text(&record.version),
         protocol: text(&record.protocol),
         tags: record.tags.iter().map(ToString::to_string).collect(),
-        meta: record.meta.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect(),
-        ports: record.ports.iter().map(|(name, port)| (name.to_string(), *port)).collect(),
-        addresses: addresses.filter_map(|(tag, address)| Some((tag.to_string(), valid_address(address)?))).collect(),
+        meta: record.meta.iter().map(|(key, value)| (key.to_string(), value.to_string())).collect_tree(),
+        ports: record.ports.iter().map(|(name, port)| (name.to_string(), *port)).collect_tree(),
+        addresses: addresses
+            .filter_map(|(tag, address)| Some((tag.to_string(), valid_address(address)?)))
+            .collect_tree(),
     })
 }
 

@@ -12,6 +12,7 @@ use super::{ChangedInstance, MemberSettings, OperatorChange, OperatorSubject, Sh
 use super::{OwnerRefusal, OwnerRefusalKind};
 use crate::counter::AtomicCounter;
 use crate::driver::stats::DriverStats;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::node::Config;
 use tidings_core::records::Key;
 use tidings_core::settings::SETTINGS;
@@ -71,7 +72,7 @@ impl OperatorDesk {
             value: Some(value).filter(|value| !value.is_empty()),
             origin: None,
         });
-        let settings = MemberSettings { protocol: protocol.collect(), settings: shown.into() };
+        let settings = MemberSettings { protocol: protocol.collect_tree(), settings: shown.into() };
         Self {
             accepts_changes,
             parts: Mutex::new(DeskParts { settings, ..DeskParts::default() }),
@@ -140,7 +141,7 @@ impl OperatorDesk {
 
     pub(super) fn with_added_stats(&self, own: impl Iterator<Item = (&'static str, u64)>) -> BTreeMap<String, u64> {
         let readers = self.parts().stats.clone();
-        own.chain(readers.iter().flat_map(|read| read())).map(|(name, value)| (name.to_owned(), value)).collect()
+        own.chain(readers.iter().flat_map(|read| read())).map(|(name, value)| (name.to_owned(), value)).collect_tree()
     }
 
     pub(crate) fn count(&self, stats: &mut DriverStats) {
