@@ -14,9 +14,7 @@ use std::time::Duration;
 use tidings_core::effect::{InputError, Warning};
 use tidings_core::membership::Peer;
 use tidings_core::time::Time;
-use tidings_core::wire::{
-    DatagramKind, HEADER_BYTES, Header, WIRE_NEWEST, WIRE_OLDEST, cluster_tag, encode_hello, encode_key_refusal,
-};
+use tidings_core::wire::{DatagramKind, HEADER_BYTES, Header, WIRE_NEWEST, WIRE_OLDEST, cluster_tag, encode_hello};
 
 use crate::host::random::random;
 use crate::trust::keys::Keyring;
@@ -25,6 +23,10 @@ use crate::trust::seal::{Plaintext, Seal};
 /// The length of a sealed Hello of that release, and of its answer: the header, a section of 43 bytes, and the tag of
 /// the cipher.
 const OLD_HELLO_BYTES: usize = HEADER_BYTES + 43 + 16;
+
+/// What follows the header when that release refuses a key. It ends with its wire versions, 1 to 1, so 0.1.1 sends the
+/// same bytes, and later releases do not.
+const OLD_KEY_REFUSAL: [u8; 6] = [7, 3, 0, 2, 1, 1];
 
 /// How long it is remembered that an address was asked, or belongs to an old member.
 const REMEMBER_FOR: Duration = Duration::from_secs(60);
@@ -68,7 +70,7 @@ impl OldMembers {
         let (header, body) = Header::read(datagram).ok().filter(|(header, _)| header.cluster == self.tag)?;
         let is_old = match header.kind {
             DatagramKind::Hello | DatagramKind::HelloBack => header.key != 0 && datagram.len() == OLD_HELLO_BYTES,
-            DatagramKind::Refusal if *body == encode_key_refusal(self.tag, me)[HEADER_BYTES..] => {
+            DatagramKind::Refusal if *body == OLD_KEY_REFUSAL => {
                 return self.on_key_refusal(now, from, me, ring?);
             }
             DatagramKind::Gossip | DatagramKind::Refusal => false,
@@ -125,6 +127,7 @@ fn warning(from: SocketAddr) -> Warning {
 #[cfg(test)]
 mod tests {
     use tidings_core::membership::{Generation, NodeId};
+    use tidings_core::wire::encode_key_refusal;
 
     use super::*;
     use crate::trust::keys::ClusterKey;
@@ -152,6 +155,13 @@ mod tests {
         data_encoding::HEXLOWER.decode(hex.as_bytes()).expect("it is hexadecimal")
     }
 
+    /// Today's refusal ends with the newest wire version.
+    fn refusal_of_wire_version_1() -> Vec<u8> {
+        let mut refusal = encode_key_refusal(cluster_tag("demo"), &me());
+        *refusal.last_mut().expect("it has a body") = 1;
+        refusal
+    }
+
     #[test]
     fn a_hello_of_the_old_release_names_that_release_and_not_the_key() {
         let found = inspect(&mut OldMembers::new("demo".into()), 2, &bytes(SEALED_HELLO));
@@ -177,7 +187,7 @@ mod tests {
     #[test]
     fn a_refusal_is_reported_only_if_its_sender_refuses_the_old_seal_too() {
         let mut members = OldMembers::new("demo".into());
-        let refusal = encode_key_refusal(cluster_tag("demo"), &me());
+        let refusal = refusal_of_wire_version_1();
         for port in [2, 3] {
             let Some(OldMemberAction::Ask(mut hello)) = inspect(&mut members, port, &refusal) else {
                 panic!("no Hello")
@@ -195,7 +205,7 @@ mod tests {
     #[test]
     fn forged_refusals_cause_a_limited_number_of_hellos() {
         let mut members = OldMembers::new("demo".into());
-        let refusal = encode_key_refusal(cluster_tag("demo"), &me());
+        let refusal = refusal_of_wire_version_1();
         let asked = (0..1_000).filter(|port| inspect(&mut members, *port, &refusal).is_some()).count();
         assert_eq!(asked, ADDRESSES_MAX);
     }
