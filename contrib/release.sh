@@ -45,7 +45,7 @@ gcc -c -O2 -x c -o "$built/names.o" - <<'C'
 #include <nss.h>
 __attribute__((constructor)) static void names(void) { __nss_configure_lookup("hosts", "files dns"); }
 C
-# One at a time: together, the agent would get the features that the simulator needs of their common dependencies.
+# One at a time, as `cargo install` builds them.
 for package in tidings-agent tidings-sim; do
     RUSTFLAGS="-C target-feature=+crt-static -C link-arg=$built/names.o" \
         cargo build --locked --profile dist --target "$TARGET" --package "$package" --bins

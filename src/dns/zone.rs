@@ -48,7 +48,7 @@ pub(super) struct DnsDomain {
 
 impl DnsDomain {
     fn new(domain: &str, datacenter: &str) -> Self {
-        let whole = |text: String| Name::from_ascii(text).expect("a domain is checked when the plan is made");
+        let whole = |text: String| Name::from_ascii(text).expect("a domain is checked when the settings are read");
         Self {
             name: whole(format!("{domain}.")),
             server: whole(format!("ns.{domain}.")),

@@ -131,7 +131,9 @@ pub async fn run(nodes: u64, print: impl AsyncFn(String)) -> Result<(), DemoErro
         actor.registry.leave().await.map_err(|e| failed("leave", e))?;
     }
     let seconds = stage.begin.elapsed().as_secs_f64();
-    stage.say(&format!("done in {seconds:.1} s. No server was involved. Next: tidings node --help")).await;
+    stage
+        .say(&format!("done in {seconds:.1} s. No server was involved. Next: the guide docs/guides/first-cluster.md"))
+        .await;
     Ok(())
 }
 

@@ -9,6 +9,7 @@ use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HOST, HeaderValue
 use hyper::{Method, Request, Response, StatusCode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use tidings::host::machine::variable;
 use tidings_agent::connector::{self, ClientStream, ClientTls, ConnectError, ResponseBody, ResponseBodyError};
 use tidings_agent::v2::ErrorJson;
 use tidings_core::grammar::{parse_word, with_default_port};
@@ -128,12 +129,12 @@ impl AgentClient {
     /// # Errors
     /// The token cannot be read, or contains characters that are not allowed.
     pub(super) fn of(args: &ApiArgs) -> Result<Self, CliFailure> {
-        let token = match (&args.token_file, std::env::var(TOKEN_VARIABLE)) {
-            (Some(path), _) => Some(
+        let token = match &args.token_file {
+            Some(path) => Some(
                 read_text_file(path, TOKEN_FILE_BYTES_MAX)
                     .map_err(|error| CliFailure::new(Exit::Failed, format!("token file {path:?}: {error}")))?,
             ),
-            (None, token) => token.ok().filter(|token| !token.trim().is_empty()),
+            None => variable(TOKEN_VARIABLE).map(|token| token.to_string_lossy().into_owned()),
         };
         let token = token.map(|token| {
             let mut value = HeaderValue::from_str(&format!("Bearer {}", token.trim())).map_err(|_| {
@@ -272,7 +273,10 @@ impl AgentClient {
     async fn connect(&self) -> Result<Box<dyn ClientStream>, CliFailure> {
         let address = &self.address;
         let tls = address.is_tls.then(|| connector::verifying_config(self.ca.as_deref(), None)).transpose();
-        let tls = tls.map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
+        let tls = tls.map_err(|error| {
+            let option = if self.ca.is_some() { "--ca: " } else { "" };
+            CliFailure::new(Exit::Failed, format!("{option}{}", chain(&error)))
+        })?;
         let stream = connector::connect(&address.host, address.port, tls.as_ref().map(ClientTls::http1)).await;
         stream.map_err(|error| match error {
             ConnectError::Tcp(error) => {

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde_json::{Value, json};
+use tidings::host::machine::variable;
 use tidings_agent::v2::{KeyJson, KeyRequestJson, KeysJson};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::text_file::{read_text, read_text_file};
@@ -88,7 +89,7 @@ fn read(file: Option<PathBuf>) -> Result<String, CliFailure> {
     let key = match file {
         Some(path) if path.as_os_str() == "-" => read_text(std::io::stdin(), KEY_BYTES_MAX),
         Some(path) => read_text_file(&path, KEY_BYTES_MAX),
-        None => Ok(std::env::var(KEY_VARIABLE).unwrap_or_default()),
+        None => Ok(variable(KEY_VARIABLE).unwrap_or_default().to_string_lossy().into_owned()),
     };
     // The path is not shown: it may be a key that was given in its place.
     let key = key.map_err(|error| CliFailure::new(Exit::Failed, format!("the key file: {error}")))?;

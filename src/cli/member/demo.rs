@@ -1,7 +1,10 @@
 //! `tidings demo`: runs the demo of the package `tidings-demo`, until it ends or is interrupted.
 
+use std::error::Error as _;
+
 use tidings::host::signals::Signals;
-use tidings_demo::{NODES, NODES_MAX, NODES_MIN};
+use tidings::registry::StartError;
+use tidings_demo::{DemoError, NODES, NODES_MAX, NODES_MIN};
 
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::output::Output;
@@ -13,7 +16,8 @@ use crate::cli::output::Output;
 #[derive(Debug, clap::Args)]
 pub(crate) struct DemoArgs {
     /// The number of members at the start
-    #[arg(long, env = "TIDINGS_NODES", default_value_t = NODES, value_parser = clap::value_parser!(u64).range(NODES_MIN..=NODES_MAX))]
+    #[arg(long, env = "TIDINGS_NODES", default_value_t = NODES)]
+    #[arg(value_parser = clap::value_parser!(u64).range(NODES_MIN..=NODES_MAX))]
     nodes: u64,
 }
 
@@ -23,8 +27,15 @@ pub(crate) async fn run(args: DemoArgs, output: &Output) -> Result<(), CliFailur
     // If the reader of standard output has gone, the last branch ends the demo.
     let print = async |line| _ = output.line(line).await;
     tokio::select! {
-        result = tidings_demo::run(args.nodes, print) => result.map_err(|error| CliFailure::caused(Exit::Failed, &error)),
+        result = tidings_demo::run(args.nodes, print) => result.map_err(|error| failure(&error)),
         _ = signals.next() => Ok(()),
         () = output.closed() => Ok(()),
     }
+}
+
+/// A member that does not join in time gives the same exit code as `tidings node` does.
+fn failure(error: &DemoError) -> CliFailure {
+    let is_timeout =
+        matches!(error.source().and_then(|cause| cause.downcast_ref()), Some(StartError::NotJoined { .. }));
+    CliFailure::caused(if is_timeout { Exit::Timeout } else { Exit::Failed }, error)
 }

@@ -231,7 +231,7 @@ impl InMemory {
             instance.id = Instance::default_id(&instance.service, NAME, instance.address.port);
         }
         let id = instance.id.clone();
-        self.inside().offer(Arc::new(instance));
+        self.inside().add(Arc::new(instance));
         Ok(id)
     }
 
@@ -240,7 +240,7 @@ impl InMemory {
         let mut inside = self.inside();
         let Some(instance) = inside.instances.get(id) else { return false };
         let instance = Instance::clone(instance).with_status(status);
-        inside.offer(Arc::new(instance));
+        inside.add(Arc::new(instance));
         true
     }
 
@@ -261,7 +261,7 @@ impl InMemory {
 }
 
 impl InMemoryState {
-    fn offer(&mut self, instance: Arc<Instance>) {
+    fn add(&mut self, instance: Arc<Instance>) {
         self.instances.insert(instance.id.clone(), Arc::clone(&instance));
         self.view.apply(&Event::ServiceUp { owner: LOCAL, instance });
         self.view.publish();

@@ -81,7 +81,7 @@ async fn resolve(service: Arc<str>, target: Target, every: Duration, found: InMe
     loop {
         match timeout(RESOLVE_TIME_MAX, target.resolve()).await {
             Ok(Ok(addrs)) if !addrs.is_empty() => {
-                offer(&service, &addrs.into_iter().collect_tree(), &mut known, &found);
+                apply_addresses(&service, &addrs.into_iter().collect_tree(), &mut known, &found);
             }
             Ok(Ok(_)) | Ok(Err(_)) | Err(_) => {
                 failures.fetch_add(1, Relaxed);
@@ -92,7 +92,7 @@ async fn resolve(service: Arc<str>, target: Target, every: Duration, found: InMe
     }
 }
 
-fn offer(service: &Arc<str>, now: &BTreeSet<SocketAddr>, known: &mut BTreeSet<SocketAddr>, found: &InMemory) {
+fn apply_addresses(service: &Arc<str>, now: &BTreeSet<SocketAddr>, known: &mut BTreeSet<SocketAddr>, found: &InMemory) {
     let id = |addr: &SocketAddr| Key::from(addr.to_string().as_str());
     for addr in now.difference(known) {
         let Ok(instance) = Instance::new(Arc::clone(service), *addr) else { continue };
