@@ -2,6 +2,8 @@
 //! passed.
 
 mod huge_pages;
+#[cfg(test)]
+mod reference;
 mod tune_command;
 
 use std::fs;

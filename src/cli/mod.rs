@@ -7,6 +7,16 @@ mod import;
 mod keys;
 mod member;
 mod output;
+#[cfg(all(
+    test,
+    unix,
+    feature = "etcd",
+    feature = "eureka",
+    feature = "nacos",
+    feature = "xds",
+    feature = "zookeeper"
+))]
+mod reference;
 mod settings;
 
 use std::ffi::OsString;

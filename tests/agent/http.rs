@@ -624,41 +624,6 @@ async fn metrics_are_served_in_both_text_formats() {
     assert_eq!((consul.status, value(&consul.text(), "tidings_cluster_size")), (200, 2.0));
 }
 
-/// `docs/reference/metrics.md` and `/metrics` must list the same families, with the same types and help texts. Only
-/// `/metrics` has deprecated names.
-#[cfg(target_os = "linux")]
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn docs_and_metrics_page_list_the_same_families() {
-    let a = agent("a", &[]).await;
-    let page = a.send("GET", "/metrics", &[("accept", OPEN_METRICS)], "").await.text();
-    let told = |word: &str| -> BTreeMap<String, String> {
-        let lines = page.lines().filter_map(|line| line.strip_prefix(&format!("# {word} ")));
-        lines.map(|line| line.split_once(' ').expect("a name")).map(|(name, text)| (name.into(), text.into())).collect()
-    };
-    let kinds = told("TYPE");
-    let row = |(name, help): (&String, &String)| {
-        let series = match kinds[name].as_str() {
-            "counter" => format!("`{name}_total`"),
-            "info" => format!("`{name}_info`"),
-            "gauge" if !name.ends_with("_total") && !name.ends_with("_info") => format!("`{name}`"),
-            kind => format!("`{name}`, a {kind}"),
-        };
-        format!("| {series} | {help} |")
-    };
-    let shown: std::collections::BTreeSet<String> =
-        told("HELP").iter().filter(|(_, help)| !help.starts_with("Deprecated: ")).map(row).collect();
-    let text = include_str!("../../docs/reference/metrics.md");
-    let written = text.lines().filter(|line| line.starts_with("| `")).map(str::to_owned).collect();
-    let lines = |rows: Vec<&String>| rows.into_iter().map(|row| format!("\n{row}")).collect::<String>();
-    assert!(shown.len() > 150, "{}", shown.len());
-    assert_eq!(lines(shown.difference(&written).collect()), "", "docs/reference/metrics.md lacks these");
-    assert_eq!(
-        lines(written.difference(&shown).collect()),
-        "",
-        "docs/reference/metrics.md has these, and /metrics lacks them"
-    );
-}
-
 /// The picker runs in the process that serves `/metrics`, as in a program that embeds the library.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn picks_are_counted_by_service_algorithm_and_instance() {

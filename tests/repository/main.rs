@@ -3,6 +3,9 @@
 #[path = "../support/mod.rs"]
 pub mod support;
 
+#[path = "../support/page.rs"]
+mod page;
+
 mod docs;
 mod public_names;
 mod tidy;

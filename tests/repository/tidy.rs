@@ -327,7 +327,7 @@ fn every_markdown_file_has_one_title() {
     none("every Markdown file has one title", breaches);
 }
 
-/// Compares with `docs/reference/metrics.md` only. A test in `tests/agent/http.rs` compares that file with `/metrics`.
+/// Compares with `docs/reference/metrics.md` only. Another test generates that file from `/metrics`.
 #[test]
 fn alerts_and_the_dashboard_use_documented_metrics() {
     let docs = fs::read_to_string(root().join("docs/reference/metrics.md")).expect("it is there");

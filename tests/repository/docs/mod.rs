@@ -2,7 +2,10 @@
 //! inline code. Commands that ask an agent are also run.
 #![cfg(unix)]
 
+mod http_api;
 mod inline_names;
+mod metrics;
+mod rust_links;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -72,14 +75,18 @@ fn without_dots(path: &Path) -> String {
 fn anchors(file: &File) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for (_, text) in prose(file).filter(|(_, text)| text.starts_with('#')) {
-        let title = text.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
-        let anchor: String = title.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect();
+        let anchor = anchor(text.trim_start_matches('#').trim());
         // GitHub numbers the headings with the same text, from the second one on.
         let numbered = (1..).map(|number| format!("{anchor}-{number}"));
         let free = std::iter::once(anchor.clone()).chain(numbered).find(|anchor| !found.contains(anchor));
         found.extend(free);
     }
     found
+}
+
+/// The anchor of the first heading with this title.
+fn anchor(title: &str) -> String {
+    title.to_lowercase().replace(' ', "-").chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
 }
 
 #[test]
@@ -100,32 +107,6 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
         shown.contains("README.md") && shown.contains("docs/interfaces/library.md"),
         "only {shown:?} show examples"
     );
-}
-
-/// rustdoc compiles `docs/interfaces/library.md`, and refuses a link to an item that does not exist. So a name must be
-/// a link.
-#[test]
-fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
-    let is_rust = |code: &str| {
-        let is_word = code.chars().all(|c| c.is_alphanumeric() || c == '_');
-        let is_type = is_word && code.starts_with(char::is_uppercase) && code.contains(char::is_lowercase);
-        is_type || code.ends_with("()") || (code.contains("::") && code != "::")
-    };
-    let (mut breaches, mut links) = (Vec::new(), 0);
-    for file in files("docs", "library.md") {
-        for (line, text) in prose(&file) {
-            let parts: Vec<&str> = text.split('`').collect();
-            for pair in parts.chunks_exact(2) {
-                let (before, code) = (pair[0], pair[1]);
-                links += usize::from(before.ends_with('['));
-                if !before.ends_with('[') && is_rust(code) {
-                    breaches.push(file.breach(line, format!("write [`{code}`]")));
-                }
-            }
-        }
-    }
-    assert!(links > 30, "found only {links} links: this test looks in the wrong place");
-    none("every Rust name in docs/interfaces/library.md is a link", breaches);
 }
 
 /// A command of a code block, with all its lines.
