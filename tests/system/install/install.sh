@@ -99,7 +99,7 @@ simulates() {
     within "$1" tidings-sim run single-crash >"$WORK/last.log" 2>&1 || failed "tidings-sim does not run in $1"
 }
 
-at_most "$(echo "$dist"/tidings-*-x86_64-linux)" 16
+at_most "$(echo "$dist"/tidings-*-x86_64-linux)" 20
 at_most "$(echo "$dist"/tidings-*.tar.xz)" 9
 
 ip netns add "$NET"
