@@ -43,6 +43,7 @@ pub mod effect;
 pub mod grammar;
 pub mod histogram;
 mod id_map;
+pub mod journal;
 pub mod membership;
 mod message;
 pub mod name_counters;

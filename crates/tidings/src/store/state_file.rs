@@ -16,16 +16,14 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use serde::Serialize;
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use xxhash_rust::xxh3::xxh3_64;
+pub use tidings_core::journal::line::StateFileContent;
+use tidings_core::journal::line::{self, FORMAT, StateFileHeader, entry, lines};
 use zeroize::Zeroizing;
 
 use super::data_dir::{DataDirError, io_error};
 use crate::NODE_LOG;
-
-/// The format of a file that is written whole. Only a [journal](super::journal) may have a newer one.
-pub(crate) const FORMAT: u64 = 1;
 
 /// The most bytes that a line takes in addition to its entry.
 pub(crate) const LINE_OVERHEAD_BYTES: u64 = r#"{"checksum":18446744073709551615,"entry":}"#.len() as u64 + 1;
@@ -40,24 +38,6 @@ pub struct StateFile {
     pub name: &'static str,
     /// Size limit in bytes. A larger file is not written, and read only up to the limit.
     pub bytes_max: u64,
-}
-
-/// What could be read of a file.
-#[derive(Debug)]
-pub struct StateFileContent<T> {
-    /// The entries that could be read.
-    pub entries: Vec<T>,
-    /// How many entries are damaged or missing. A damaged header counts as one, because it contains the number of
-    /// entries.
-    pub lost: u64,
-}
-
-/// The entry in the first line of each file.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct StateFileHeader {
-    pub(crate) format: u64,
-    /// How many entries follow. If there are fewer, the file was cut off.
-    pub(crate) entries: u64,
 }
 
 impl StateFile {
@@ -174,13 +154,13 @@ pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), DataDi
     Ok(())
 }
 
-pub(crate) fn text_of(entry: &impl Serialize) -> EntryText {
+fn text_of(entry: &impl Serialize) -> EntryText {
     Zeroizing::new(serde_json::to_string(entry).expect("entries have only text as keys"))
 }
 
-/// Formats an entry as a line of a file, with its checksum and a line end.
-pub(crate) fn line(entry: &str) -> Zeroizing<String> {
-    Zeroizing::new(format!("{{\"checksum\":{},\"entry\":{entry}}}\n", xxh3_64(entry.as_bytes())))
+/// Like [`line::with_checksum`], for an entry that may contain keys.
+fn line(entry: &str) -> Zeroizing<String> {
+    Zeroizing::new(line::with_checksum(entry))
 }
 
 /// Parses the bytes of a file. The error is the format number of a newer version.
@@ -202,19 +182,6 @@ fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<StateFileContent<T>, u64> 
     }
     let missing = header.map_or(1, |header| header.entries.saturating_sub(entries.len() as u64));
     Ok(StateFileContent { entries, lost: missing.max(damaged) })
-}
-
-pub(crate) fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
-    bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty())
-}
-
-pub(crate) fn entry<T: DeserializeOwned>(line: &[u8]) -> Option<T> {
-    // The line is parsed by hand, because the checksum covers the raw bytes of the entry, which a JSON parser does not
-    // return.
-    let line = str::from_utf8(line).ok()?.strip_prefix("{\"checksum\":")?.strip_suffix('}')?;
-    let (checksum, entry) = line.split_once(",\"entry\":")?;
-    let is_whole = checksum.parse() == Ok(xxh3_64(entry.as_bytes()));
-    is_whole.then(|| serde_json::from_str(entry).ok()).flatten()
 }
 
 /// Keeps a file under a second name, so that the next write does not destroy it. `why` becomes part of that name, such
@@ -280,6 +247,7 @@ pub fn reads_whole<T: DeserializeOwned>(bytes: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use serde::Deserialize;
 
     use super::*;
 
