@@ -100,6 +100,11 @@ class Answer(NamedTuple):
     headers: dict[str, str]
     text: str
 
+    @staticmethod
+    def read(response: http.client.HTTPResponse) -> "Answer":
+        headers = {name.lower(): value for name, value in response.getheaders()}
+        return Answer(response.status, headers, response.read().decode(errors="replace"))
+
     @property
     def body(self) -> Any:
         """The text, parsed if it is JSON."""
@@ -121,6 +126,4 @@ def ask(
     sent = {"Accept": "application/json", "Content-Type": "application/json", **(headers or {})}
     with contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=seconds)) as connection:
         connection.request(method, path, None if body is None else json.dumps(body), sent)
-        response = connection.getresponse()
-        received = {name.lower(): value for name, value in response.getheaders()}
-        return Answer(response.status, received, response.read().decode(errors="replace"))
+        return Answer.read(connection.getresponse())

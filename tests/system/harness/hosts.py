@@ -103,6 +103,11 @@ class Network(contextlib.ExitStack):
         """The router drops the packets that match this expression of nft."""
         self.at_router(f"nft add rule inet router forward {match} drop")
 
+    def drop_only(self, matches: list[str]) -> None:
+        """Replaces all rules of `drop`, in one step."""
+        rules = "".join(f"; add rule inet router forward {match} drop" for match in matches)
+        self.at_router(f"nft 'flush chain inet router forward{rules}'")
+
     def set_names(self, names: Mapping[str, list[str]]) -> None:
         """Sets the addresses that the resolver of every host returns for these names."""
         lines = [f"{ip} {name}\n" for name, ips in names.items() for ip in ips]
