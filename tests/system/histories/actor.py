@@ -1,0 +1,229 @@
+"""The program and the operator of one instance. They make one request at a time, and record it for the model."""
+
+import contextlib
+import random
+import threading
+from typing import NamedTuple
+
+import model
+import views
+from clients import KINDS, V2, NodeExists
+from harness.endpoint import Failed
+from plan import TTL_S
+from timeline import SPREAD_S
+
+ACTIONS = ["register"] * 4 + ["deregister"] * 3 + ["weight", "maint_on", "maint_on", "maint_off"]
+RENEW_EVERY_S = 1.5
+
+
+class Step(NamedTuple):
+    at: float
+    action: str
+    agent: object
+
+
+class Actor:
+    def __init__(self, kind, number, cluster, plan, timeline):
+        self.kind, self.name, self.cluster, self.plan, self.timeline = kind, f"{kind}{number}", cluster, plan, timeline
+        self.draw = random.Random(f"{plan.seed}/{self.name}")
+        self.client = KINDS[kind](self.name, 10000 + 1000 * list(KINDS).index(kind) + number, self.draw)
+        if self.client.needs_server:
+            cluster.listen(self.client.port)
+        self.agent = self.draw.choice(cluster.agents)
+        self.member = "*" if self.client.moves else self.agent.name
+        self.can_move = self.client.moves and not self.client.is_on_loopback and not plan.clients_stay
+        # The other clients wait for the end of a long pause, so their leases run out.
+        self.avoids_silent_agents = plan.is_long and number % 2 == 0 and not plan.clients_stay
+        self.steps, self.finished = self._draw_steps(), threading.Event()
+        self.writes, self.crashes = [], []
+        self.is_wanted = self.must_register = self.has_open_request = self.has_lapsed = False
+        self.renewed_at, self.renewed_by = 0, None
+
+    def run(self, ending):
+        renew_at = RENEW_EVERY_S
+        while not ending.is_set():
+            if self.steps and self.steps[0].at <= self.timeline.now():
+                self._take(self.steps.pop(0))
+            elif renew_at <= self.timeline.now():
+                self._keep_registered()
+                renew_at = self.timeline.now() + RENEW_EVERY_S
+            else:
+                self.timeline.sleep_until(min([renew_at] + [step.at for step in self.steps]))
+            if not self.steps:
+                self.finished.set()
+
+    def allowed(self):
+        """The states that a list may show now."""
+        for crash in self.crashes:
+            # An agent that ends at that moment may miss the end of the connection.
+            outages = self.timeline.outages_during(crash.start, crash.end + SPREAD_S)
+            crash.is_certain &= not any(one.agent is crash.agent and one.kind != "cut" for one in outages)
+        writes = list(self.writes)
+        states = model.states_in_order(writes)
+        may_run_out = not self.is_wanted
+        if self._may_be_reordered():
+            states = model.states_in_any_causal_order(writes, self.timeline)
+            # An earlier value can win with an earlier lease, which the client no longer renews.
+            may_run_out |= any(state.version != self.client.version for state in states)
+        if self.client.has_lease and may_run_out:
+            states.add(model.ABSENT)
+        return {state.visible() for state in states}
+
+    def _may_be_reordered(self):
+        # An instance of /v2 or of Consul's agent has only one writer.
+        return self.plan.has_wrong_clocks and not isinstance(self.client, V2)
+
+    def _draw_steps(self):
+        of_lease = ["crash" if self.client.is_on_loopback else "move"] * 3 * self.client.has_lease
+        actions = [*ACTIONS, *of_lease, *self.client.more_actions]
+        steps, at, end = [], self.draw.uniform(0, 2), self.draw.uniform(0.3, 1) * self.plan.seconds
+        while at < end:
+            action, agent = self.draw.choice(actions) if steps else "register", self.draw.choice(self.cluster.agents)
+            steps.append(Step(at, action, self.agent if self.plan.clients_stay else agent))
+            at += self.draw.expovariate(1 / self.plan.gap_s)
+        return steps
+
+    def _take(self, step):
+        agent, client = self._responsive(step.agent), self.client
+        if step.action == "register":
+            # A program on loopback stays with its agent, but its successor may start on any host.
+            if self.can_move or (client.is_on_loopback and not self.is_wanted):
+                self.agent = agent
+            client.version += 1
+            self._register()
+        elif not any(state.version for state in model.states_in_order(self.writes)):
+            return
+        elif step.action == "deregister":
+            self.is_wanted = False
+            self._deregister(self.agent if client.is_on_loopback else agent)
+        elif step.action == "drain":
+            with contextlib.suppress(Failed), self._write("drain", agent, model.removal):
+                agent.operate("POST", client.id, "/drain", {"timeout_ms": 500}, self.member)
+        elif not self.is_wanted:
+            return
+        elif step.action == "move":
+            self.agent = agent
+            self._keep_registered()
+        elif step.action == "crash":
+            self._crash()
+        else:
+            with contextlib.suppress(Failed):
+                self._operate(step.action, agent)
+
+    def _register(self, may_delete=True):
+        self.is_wanted = self.must_register = True
+        version = self.client.version
+        try:
+            with self._write(f"register v{version}", self.agent, None, ("version", version)) as write:
+                try:
+                    self.client.register(self._endpoint(self.agent))
+                finally:
+                    write.effect = model.registration(version, self._may_have_run_out())
+        except NodeExists:
+            # Curator does the same.
+            if may_delete and self._deregister(self.agent):
+                self._register(may_delete=False)
+        except Failed:
+            return
+        else:
+            self.must_register = self.has_lapsed = False
+            self.renewed_at = write.start
+
+    def _may_have_run_out(self):
+        now = self.timeline.now()
+        # An agent that was away for a whole TTL has missed the renewals at the others, and they have missed its own.
+        outages = [one for one in self.timeline.outages_during(now, now) if one.kind in ("cut", "pause")]
+        is_divided = any(now - one.start > TTL_S - RENEW_EVERY_S for one in outages)
+        return self.has_lapsed or now - self.renewed_at > TTL_S or is_divided
+
+    def _deregister(self, agent):
+        with contextlib.suppress(Failed), self._write("deregister", agent, model.removal) as write:
+            self.client.deregister(self._endpoint(agent))
+        return write.is_certain
+
+    def _operate(self, action, agent):
+        # The record of a lease that has ended still takes changes.
+        is_loose, instance = self._may_be_reordered() or bool(self.crashes), self.client.id
+        if action == "weight":
+            weight = self.draw.randint(2, 99)
+            with self._write(f"weight {weight}", agent, model.change(is_loose, weight=weight), ("weight", weight)):
+                agent.set_weight(instance, weight, self.member)
+        elif action == "override":
+            with self._write(action, agent, model.change(is_loose, override=True)):
+                agent.eureka_override(instance)
+        else:
+            with self._write(action, agent, model.change(is_loose, maintenance=action == "maint_on")):
+                agent.set_maintenance(instance, action == "maint_on", self.member)
+
+    def _crash(self):
+        # A lease of etcd ends with its connection only after two renewals over it.
+        is_bound = False
+        with contextlib.suppress(Failed):
+            is_bound = self._renew() and self._renew()
+        with self._write("crash", self.agent, model.end_of_lease(self.client.version)) as write:
+            self.client.crash()
+        write.is_certain, self.is_wanted = is_bound, False
+        self.crashes.append(write)
+
+    def _keep_registered(self):
+        """Acts as a real client: it registers again if the lease is gone, and takes the next agent after an error."""
+        if not self.client.has_lease or not self.is_wanted:
+            return
+        if self.can_move:
+            self.agent = self._responsive(self.agent)
+        with contextlib.suppress(Failed):
+            if not self._renew():
+                self._register()
+            if not self.must_register:
+                return
+        if self.can_move:
+            self.agent = self.cluster.after(self.agent)
+
+    def _renew(self):
+        if self.must_register:
+            return False
+        start, action = self.timeline.now(), f"renew at {self.agent}"
+        before, self.renewed_by = self.renewed_by, None
+        try:
+            is_renewed = self.client.renew(self._endpoint(self.agent))
+        except Failed as failure:
+            self.timeline.note(start, self.name, action, f"failed: {failure}")
+            raise
+        if not is_renewed or before is not self.agent:
+            self.timeline.note(start, self.name, action, "ok" if is_renewed else "gone")
+        if is_renewed:
+            self.has_lapsed |= self.timeline.now() - self.renewed_at > TTL_S
+            self.renewed_at, self.renewed_by = start, self.agent
+        return is_renewed
+
+    @contextlib.contextmanager
+    def _write(self, action, agent, effect, mark=None):
+        """Records the request that is made within the context."""
+        write = model.Write(agent, effect, mark, self._listed_at(agent), self.timeline.now())
+        result, was_sent = "ok", True
+        try:
+            yield write
+            write.is_certain = True
+        except Failed as failure:
+            result, was_sent = f"failed: {failure}", failure.was_sent
+            self.has_open_request |= failure.may_still_arrive
+            raise
+        finally:
+            write.end = self.timeline.now()
+            if was_sent:
+                self.writes.append(write)
+            listed = f" (which listed {write.listed})" if write.listed.version else ""
+            self.timeline.note(write.start, self.name, f"{action} at {agent}{listed}", result)
+
+    def _listed_at(self, agent):
+        if self._may_be_reordered():
+            with contextlib.suppress(Failed):
+                instances = agent.get(f"/v2/services/{self.client.service}?healthy=false")["instances"]
+                return next(map(views.state_of, views.at_port(instances, self.client.port)), model.ABSENT)
+        return model.ABSENT
+
+    def _responsive(self, agent):
+        return self.cluster.after(agent) if self.avoids_silent_agents and not agent.is_live() else agent
+
+    def _endpoint(self, agent):
+        return agent.loopback if self.client.is_on_loopback else agent
