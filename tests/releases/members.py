@@ -92,9 +92,9 @@ def until(what: str, is_so: Callable[[], object]) -> None:
 class Member:
     """An agent in the cluster `demo`, with the ports 7900 and 8500 plus its number."""
 
-    def __init__(self, program: Path, number: int, name: str, options: str) -> None:
+    def __init__(self, program: Path, number: int, name: str, options: str, http_ip: str = "127.0.0.1") -> None:
         self.program, self.name = program, name
-        self.gossip, self.http = f"127.0.0.1:{7900 + number}", f"127.0.0.1:{8500 + number}"
+        self.gossip, self.http = f"127.0.0.1:{7900 + number}", f"{http_ip}:{8500 + number}"
         self.log = Path(f"{name}.log")
         arguments = f"node --name {name} --bind {self.gossip} --http {self.http} --output jsonl {options}".split()
         with self.log.open("w") as log:

@@ -3,14 +3,19 @@
 
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
 see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
-the key. At last, a tag and an import cross a member of the release, and each version imports a region of the other.
+the key. Then a tag and an import cross a member of the release, and each version imports a region of the other.
+At last, clients of other registries move between the versions: see moves.py.
 """
 
+import argparse
 import signal
 import sys
 from pathlib import Path
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
+
 from members import FIRST_RELEASE, TODAY, Member, isolate, program_of, releases, run, until
+from moves import move_clients
 
 MEMBERS = 4
 TAG_BYTES_MAX = 300
@@ -186,13 +191,27 @@ def upgrade_and_roll_back(commit: str, released: Path) -> None:
         member.stop()
 
 
-if __name__ == "__main__":
-    programs = {commit: program_of(commit) for commit in releases() if commit != FIRST_RELEASE}
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    commits = [commit for commit in releases() if commit != FIRST_RELEASE]
+    parser.add_argument("--release", choices=commits, help="only this release")
+    parser.add_argument("--only-moves", action="store_true", help="only the clients that move")
+    options = parser.parse_args()
+    programs = {commit: program_of(commit) for commit in commits if options.release in (None, commit)}
     isolate()
+    failed = []
     for commit, program in programs.items():
-        upgrade_and_roll_back(commit, program)
-        pass_on_tags(commit, program)
-        pass_on_imports(commit, program)
-        if commit != BEFORE_TAGS_AND_IMPORTS:
-            link_regions(commit, program)
+        if not options.only_moves:
+            upgrade_and_roll_back(commit, program)
+            pass_on_tags(commit, program)
+            pass_on_imports(commit, program)
+            if commit != BEFORE_TAGS_AND_IMPORTS:
+                link_regions(commit, program)
+        failed += move_clients(commit, program)
+    if failed:
+        sys.exit(f"FAILED: {len(failed)} checks with clients that move")
     print("the mixed cluster passed")
+
+
+if __name__ == "__main__":
+    main()
