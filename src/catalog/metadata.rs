@@ -4,39 +4,31 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use tidings_core::collect::CollectTree as _;
-use tidings_core::records::{Instance, PackedInstance, limits};
-
-/// The key with an operator's changes of a leased instance, which move along with it.
-pub(crate) const OPERATOR_CHANGES: &str = "tidings-operator";
-
-/// The key that says when and where a client has registered an instance that another agent has taken over since.
-pub(crate) const TAKEN_OVER: &str = "tidings-taken-over";
-
-/// The key that marks an instance that can move, and whose agent requires a token for changes.
-pub(crate) const GUARDED: &str = "tidings-guarded";
+use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA, GUARDED, HOLDER_ONLY, OPERATOR_CHANGES, RANK};
+pub(crate) use tidings_core::ledger::metadata::{NACOS, ZOOKEEPER};
+use tidings_core::records::{Instance, limits};
 
 /// The key with the parts of a registration through Consul's API that the record cannot hold.
 pub(crate) const CONSUL_ORIGINAL: &str = "tidings-consul";
 
-/// The keys with the session and the version, the path, and the data of a ZooKeeper node.
-pub(crate) const ZOOKEEPER: &str = "tidings-zookeeper";
+/// The keys with the path and the data of a ZooKeeper node.
 pub(crate) const ZOOKEEPER_PATH: &str = "tidings-zookeeper-path";
 pub(crate) const ZOOKEEPER_DATA: &str = "tidings-zookeeper-data";
 
-/// The keys with the details of a registration through Nacos' API, and with a weight that is a fraction.
-pub(crate) const NACOS: &str = "tidings-nacos";
+/// The key with a weight of Nacos that is a fraction.
 pub(crate) const NACOS_WEIGHT: &str = "tidings-nacos-weight";
 
 /// The key with the value that an import has in etcd. It is the only private one that an import keeps.
 pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 
 /// The keys of private metadata. Members of 0.1.1 write and read the first three.
-const PRIVATE_KEYS: [&str; 13] = [
+const PRIVATE_KEYS: [&str; 14] = [
     "tidings-etcd-value",
-    "tidings-etcd-lease",
-    "tidings-eureka",
+    ETCD_LEASE,
+    EUREKA,
     OPERATOR_CHANGES,
-    TAKEN_OVER,
+    RANK,
+    HOLDER_ONLY,
     GUARDED,
     CONSUL_ORIGINAL,
     ZOOKEEPER,
@@ -47,8 +39,19 @@ const PRIVATE_KEYS: [&str; 13] = [
     IMPORTED_ETCD_VALUE,
 ];
 
-/// The private keys that mark an instance whose id is meant for the whole cluster, each with its own set of ids.
-const ID_SPACES: [&str; 4] = ["tidings-etcd-lease", "tidings-eureka", ZOOKEEPER, NACOS];
+/// The keys that decide which write of a shared instance counts. No client may set them.
+pub(crate) const RULE_KEYS: [&str; 10] = [
+    ETCD_LEASE,
+    EUREKA,
+    ZOOKEEPER,
+    ZOOKEEPER_PATH,
+    NACOS,
+    RANK,
+    OPERATOR_CHANGES,
+    GUARDED,
+    HOLDER_ONLY,
+    Instance::LEASE_EXPIRED,
+];
 
 /// The metadata that clients see.
 pub(crate) fn public_meta(instance: &Instance) -> impl Iterator<Item = (&str, &str)> {
@@ -101,16 +104,6 @@ pub(crate) fn remove_private_meta(instance: &mut Instance) {
     instance
         .meta
         .retain(|key, _| **key == *IMPORTED_ETCD_VALUE || (!is_private(key) && **key != *Instance::LEASE_EXPIRED));
-}
-
-/// The set of ids in which the id of this instance is unique. `None` if it is unique only within its member.
-pub(crate) fn id_space(instance: &Instance) -> Option<&'static str> {
-    ID_SPACES.into_iter().find(|key| instance.meta.contains_key(*key))
-}
-
-/// Whether the instance has an [`id_space`].
-pub(crate) fn has_id_space(instance: &PackedInstance) -> bool {
-    ID_SPACES.into_iter().any(|key| instance.has_meta(key))
 }
 
 fn is_private(key: &str) -> bool {

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::etcd_layout::KeyParts;
 use super::stored_value;
+use tidings_core::ledger::metadata::ETCD_LEASE as LEASE;
 use tidings_core::records::Instance;
 #[cfg(feature = "etcd")]
 use tidings_core::records::InstanceStatus;
@@ -13,9 +14,6 @@ const ETCD_VALUE_BYTES_MAX: usize = 15 * 1024;
 
 /// The metadata key with the value as the client wrote it.
 const VALUE: &str = "tidings-etcd-value";
-/// The metadata key with the lease: its id in hexadecimal, a slash, and its TTL in seconds.
-const LEASE: &str = "tidings-etcd-lease";
-
 /// The lease of a key that lasts until it is deleted.
 pub(crate) const NO_LEASE: i64 = 0;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::error::LocalServiceError;
 use super::external_node;
 use super::service_definition::{ExistingInstance, ServiceDefinition};
+use super::shared::registration::check_no_rule_keys;
 use super::state::LocalServicesState;
 use tidings_core::effect::InputError;
 use tidings_core::records::Instance;
@@ -27,7 +28,13 @@ pub fn check_definitions(all: &[ServiceDefinition], member: &str) -> Result<(), 
 }
 
 /// Gives the instance its default id and the metadata of its external node, and checks it.
-pub(super) fn complete(
+pub(super) fn complete(definition: ServiceDefinition, member: &str) -> Result<ServiceDefinition, LocalServiceError> {
+    check_no_rule_keys(&definition.instance)?;
+    complete_with_private_keys(definition, member)
+}
+
+/// Like [`complete`], for an instance that a protocol has given its private metadata.
+pub(super) fn complete_with_private_keys(
     mut definition: ServiceDefinition,
     member: &str,
 ) -> Result<ServiceDefinition, LocalServiceError> {
@@ -39,10 +46,16 @@ pub(super) fn complete(
     if instance.id.is_member() {
         instance.id = Instance::default_id(&instance.service, member, instance.address.port);
     }
+    check_size(instance)?;
+    Ok(definition)
+}
+
+/// Checks each part of an instance, and its whole record. The member does that too, but only after the instance was
+/// saved, or the earlier instances of a batch were published.
+pub(super) fn check_size(instance: &Instance) -> Result<(), LocalServiceError> {
     instance.check()?;
-    // The member checks this too, but only after it has published the earlier instances of a batch.
     if let Err(WireError::TooLarge { bytes, limit, .. }) = encode_instance(instance) {
         return Err(LocalServiceError::Refused(InputError::RecordTooLarge { bytes, limit }));
     }
-    Ok(definition)
+    Ok(())
 }

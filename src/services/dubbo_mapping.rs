@@ -12,6 +12,7 @@ use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::metadata::id_for;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
+use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
 /// Maximum number of pairs of an interface and an application.
@@ -56,7 +57,7 @@ impl DubboMapping {
     pub(crate) fn start(services: LocalServices, changes: &Arc<Changes>) -> Arc<Self> {
         let panics = services.registry().panics().clone();
         let mapping = Arc::new(Self {
-            reader: services.shared.reader(),
+            reader: services.registry().reader().scoped(LookupScope::all()),
             services,
             changes: Arc::clone(changes),
             pairs: Mutex::default(),

@@ -118,6 +118,32 @@ pub enum LocalServiceError {
         /// The name of the other agent.
         owner: String,
     },
+    /// The instance is registered at an agent that takes no changes from other members.
+    #[error("instance {id} is registered at {owner}, whose setting remote_changes is false; ask at that agent")]
+    HolderOnly {
+        /// The id of the instance.
+        id: Key,
+        /// The name of the other agent.
+        owner: String,
+    },
+    /// The metadata has a key that only agents may set.
+    #[error("the metadata key {key:?} is set only by agents; leave it out")]
+    PrivateMetadata {
+        /// The key.
+        key: &'static str,
+    },
+    /// The agent has not seen the writes at other agents yet.
+    #[error("the agent has not joined its cluster yet; try again")]
+    Joining,
+    /// The agent is draining, so the write might not reach the other agents.
+    #[error("the agent is leaving its cluster; try again at another agent")]
+    Leaving,
+    /// The cluster could not keep the removal of a further instance without a lease.
+    #[error("the cluster keeps {limit} removals of the last 7 days, which is the limit; register with a lease")]
+    TooManyRemovals {
+        /// The number of removals.
+        limit: usize,
+    },
 }
 
 /// Why several instances were not registered together.
@@ -160,15 +186,18 @@ impl LocalServiceError {
             | Self::MetadataTooLarge { .. }
             | Self::IdRepeated { .. }
             | Self::Reserved { .. }
+            | Self::PrivateMetadata { .. }
             | Self::Refused(InputError::RecordTooLarge { .. }) => OwnerRefusalKind::Invalid,
             Self::UnknownInstance { .. } | Self::UnknownCheck { .. } => OwnerRefusalKind::NoSuchInstance,
-            Self::IdInUse { .. }
-            | Self::CheckIdInUse { .. }
-            | Self::Refused(InputError::Draining | InputError::HasLeft) => OwnerRefusalKind::Conflict,
-            Self::TooMany { .. } | Self::Refused(_) | Self::MemberStopped(_) | Self::Stopped => {
-                OwnerRefusalKind::Unavailable
-            }
-            Self::GuardedElsewhere { .. } => OwnerRefusalKind::Forbidden,
+            Self::IdInUse { .. } | Self::CheckIdInUse { .. } => OwnerRefusalKind::Conflict,
+            Self::TooMany { .. }
+            | Self::TooManyRemovals { .. }
+            | Self::Joining
+            | Self::Leaving
+            | Self::Refused(_)
+            | Self::MemberStopped(_)
+            | Self::Stopped => OwnerRefusalKind::Unavailable,
+            Self::GuardedElsewhere { .. } | Self::HolderOnly { .. } => OwnerRefusalKind::Forbidden,
             Self::NotSaved(_) | Self::SavedFileUnreadable(_) => OwnerRefusalKind::Failed,
         }
     }
@@ -177,7 +206,10 @@ impl LocalServiceError {
     pub(super) fn is_shutdown(&self) -> bool {
         matches!(
             self,
-            Self::Refused(InputError::Draining | InputError::HasLeft) | Self::MemberStopped(_) | Self::Stopped
+            Self::Refused(InputError::Draining | InputError::HasLeft)
+                | Self::Leaving
+                | Self::MemberStopped(_)
+                | Self::Stopped
         )
     }
 

@@ -5,16 +5,17 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::error::LocalServiceError;
+use tidings_core::ledger::metadata;
 use tidings_core::records::{Instance, Key};
 
 /// Metadata key with the name of the external node. Only external instances have it.
-pub const EXTERNAL_NODE: &str = "tidings-external-node";
+pub const EXTERNAL_NODE: &str = metadata::EXTERNAL_NODE;
 
 /// Metadata key with the address of the external node.
 pub const EXTERNAL_ADDRESS: &str = "tidings-external-address";
 
 /// Metadata key with the id of the instance on the external node.
-pub const EXTERNAL_ID: &str = "tidings-external-id";
+pub const EXTERNAL_ID: &str = metadata::EXTERNAL_ID;
 
 /// A node that cannot run a member, such as a database appliance, a load balancer or a service of another company. An
 /// agent on another host registers its instances and runs their checks. While this agent is unreachable, the instances

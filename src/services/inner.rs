@@ -19,17 +19,18 @@ use super::maintenance::Maintenance;
 use super::registered_instance::RegisteredInstance;
 use super::saver::{SaveScope, ServicesSaver, UnsavedChanges};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
-use super::session::Sessions;
-use super::session::copies::{Succession, can_move};
-use super::session::ended::EndedRegistrations;
 use super::session::lease;
+use super::shared::duties::follow_ledger;
+use super::shared::registration::keep_rule_keys;
 use super::state::LocalServicesState;
+use super::stats::LocalServiceStats;
 use super::{SERVICES_LOG, external_node};
 use crate::checks::{Check, CheckOutcome};
 use tidings::driver::stats::STALL;
 use tidings::driver::{MemberClock, unix_ms};
 use tidings::registry::{DrainedInstance, Registration, Registry, Story};
 use tidings::store::data_dir::DataDirError;
+use tidings_core::ledger::{FieldChange, Ledger, SharedId};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view;
@@ -68,11 +69,6 @@ pub(super) struct LocalServicesInner {
     pub(super) saver: Option<ServicesSaver>,
     /// Ensures that the log warns only once that there is no data directory.
     pub(super) loss_warning: Once,
-    /// The sessions of each protocol that has them.
-    pub(super) sessions: Mutex<Vec<Weak<Sessions>>>,
-    pub(super) ended: Mutex<EndedRegistrations>,
-    /// Starts the task that withdraws instances that have moved to another agent.
-    pub(super) copies_followed: Once,
     /// The runtime on which all checks and operations run.
     pub(super) runtime: Handle,
 }
@@ -84,6 +80,10 @@ pub(super) struct MemberRegistrations(Mutex<BTreeMap<Key, Registration>>);
 impl MemberRegistrations {
     fn all(&mut self) -> &mut BTreeMap<Key, Registration> {
         self.0.get_mut().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn has(&self, id: &Key) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).contains_key(id)
     }
 
     fn insert(&self, guard: Registration) {
@@ -98,11 +98,11 @@ impl LocalServicesInner {
     /// See [`LocalServices::start`](super::LocalServices::start).
     pub(super) async fn start(registry: Registry, data_dir: Option<PathBuf>) -> Result<Arc<Self>, LocalServiceError> {
         let mut state = LocalServicesState::default();
-        let saver = match data_dir {
+        let opened = match data_dir {
             Some(dir) => Some(ServicesSaver::open(dir, &mut state, registry.clock().now()).await?),
             None => None,
         };
-        let ids: Vec<Key> = state.ids().collect();
+        let (saver, statements) = opened.unzip();
         let shared = Arc::new_cyclic(|me| Self {
             me: Weak::clone(me),
             clock: registry.clock(),
@@ -113,9 +113,6 @@ impl LocalServicesInner {
             runs: Mutex::default(),
             saver,
             loss_warning: Once::new(),
-            sessions: Mutex::default(),
-            ended: Mutex::default(),
-            copies_followed: Once::new(),
             changes: watch::Sender::new(0),
             wake: Arc::default(),
             runtime: Handle::current(),
@@ -129,12 +126,13 @@ impl LocalServicesInner {
                 state.local(&Key::from(id), Ipv4Addr::LOCALHOST.into(), clock.now()).map(|local| local.checks.clone());
             failed_checks(own.into_iter().flatten().chain(state.member_checks(clock.now())), unix_ms())
         });
+        shared.restore_shared(statements);
+        let ids: Vec<Key> = shared.state().ids().collect();
         // The log names each instance that the member refused. The others are published.
         let _ = shared.publish_or_retry(&ids).await;
         shared.update_check_tasks();
-        if ids.iter().any(|id| shared.state().registered(id).is_some_and(RegisteredInstance::can_move)) {
-            shared.follow_copies();
-        }
+        let following = follow_ledger(Arc::downgrade(&shared), shared.registry.ledger_news());
+        tokio::spawn(shared.registry.panics().clone().fatal("applies statements to this agent's copies", following));
         let keep_time = run_due_work(Arc::downgrade(&shared), Arc::clone(&shared.wake));
         tokio::spawn(shared.registry.panics().clone().fatal("keeps time for health checks", keep_time));
         Ok(shared)
@@ -146,7 +144,7 @@ impl LocalServicesInner {
 
     /// Changes the registrations. Then starts and ends check tasks to match, notifies the receivers of `changes`, and
     /// wakes the task that handles expired checks, retries and saving, because one of these may now be due sooner.
-    fn change<T>(&self, change: impl FnOnce(&mut LocalServicesState) -> T) -> T {
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut LocalServicesState) -> T) -> T {
         let mut state = self.state();
         let result = change(&mut state);
         state.revision += 1;
@@ -174,13 +172,28 @@ impl LocalServicesInner {
     async fn save_scope(&self, scope: SaveScope) -> Result<(), LocalServiceError> {
         let Some(saver) = &self.saver else { return Ok(()) };
         let wanted = self.state().save_revision;
+        let mut is_too_late = false;
         let take = |saved| {
             let is_needed = saved < wanted || scope == SaveScope::InstancesAndLevels;
             // A member that has stopped saves nothing, because another member may have locked the data directory since.
-            (is_needed && !self.has_stopped())
-                .then(|| UnsavedChanges::take(&mut self.state(), scope, self.registry.peer().addr.ip()))
+            is_too_late = is_needed && self.has_stopped();
+            (is_needed && !is_too_late).then(|| UnsavedChanges::take(&mut self.state(), scope, &self.registry))
         };
-        saver.save(take).await?.map_or(Ok(()), |written| self.note_save(written))
+        match saver.save(take).await? {
+            Some(written) => self.note_save(written),
+            None if is_too_late => Err(LocalServiceError::Stopped),
+            None => Ok(()),
+        }
+    }
+
+    pub(super) fn save_soon(&self) {
+        self.state().save_soon(self.clock.now());
+        self.wake.notify_one();
+    }
+
+    pub(super) fn stats(&self) -> LocalServiceStats {
+        let statements = self.registry.with_ledger(|ledger| ledger.statements_len()) as u64;
+        LocalServiceStats { statements, ..self.state().stats() }
     }
 
     pub(super) async fn close_files(&self) {
@@ -228,6 +241,20 @@ impl LocalServicesInner {
         }
     }
 
+    /// Publishes an instance. Many that are new can wait for the member together.
+    pub(super) async fn publish_beside_others(&self, id: &Key) -> Result<(), LocalServiceError> {
+        let guards = self.registrations.read().await;
+        let new = (!guards.has(id)).then(|| self.state().effective_instance(id)).flatten();
+        if let Some(instance) = new {
+            match self.publish_new(&guards, instance).await {
+                Err(LocalServiceError::IdInUse { .. }) => {}
+                result => return result,
+            }
+        }
+        drop(guards);
+        self.publish(&mut *self.registrations.write().await, id).await
+    }
+
     async fn publish_new(&self, guards: &MemberRegistrations, instance: Instance) -> Result<(), LocalServiceError> {
         let guard = self.registry.register_for_agent(instance).await?;
         self.state().was_registered(guard.id(), guard.instance().registered_at);
@@ -239,7 +266,7 @@ impl LocalServicesInner {
     ///
     /// # Errors
     /// The first change that the member refuses for good.
-    async fn publish_or_retry(&self, ids: &[Key]) -> Result<(), LocalServiceError> {
+    pub(super) async fn publish_or_retry(&self, ids: &[Key]) -> Result<(), LocalServiceError> {
         if ids.is_empty() {
             return Ok(());
         }
@@ -248,7 +275,11 @@ impl LocalServicesInner {
     }
 
     /// Publishes instances, for a caller that has locked the registrations. Failures are tried again later.
-    async fn publish_locked(&self, guards: &mut MemberRegistrations, ids: &[Key]) -> Result<(), LocalServiceError> {
+    pub(super) async fn publish_locked(
+        &self,
+        guards: &mut MemberRegistrations,
+        ids: &[Key],
+    ) -> Result<(), LocalServiceError> {
         let mut refused = Ok(());
         for id in ids {
             match self.publish(guards, id).await {
@@ -297,7 +328,7 @@ impl LocalServicesInner {
             return Ok(false);
         }
         let guards = self.registrations.read().await;
-        let definitions = self.with_successions(definitions.to_vec())?;
+        let definitions = definitions.to_vec();
         let now = self.clock.now();
         let replaced =
             match self.change(|state| state.register_all(definitions, ExistingInstance::Refuse, now, unix_ms())) {
@@ -321,7 +352,6 @@ impl LocalServicesInner {
     ) -> Result<(), BatchError> {
         let now = self.clock.now();
         let mut guards = self.registrations.write().await;
-        let definitions = self.with_successions(definitions)?;
         let replaced = self.change(|state| state.register_all(definitions, existing, now, unix_ms()))?;
         for (index, id) in ids.iter().enumerate() {
             if let Err(error) = self.publish(&mut guards, id).await {
@@ -332,19 +362,6 @@ impl LocalServicesInner {
             }
         }
         Ok(())
-    }
-
-    /// Ranks each instance that can move among its earlier copies.
-    fn with_successions(
-        &self,
-        definitions: Vec<ServiceDefinition>,
-    ) -> Result<Vec<(ServiceDefinition, Option<Succession>)>, BatchError> {
-        let rank = |(index, definition): (usize, ServiceDefinition)| {
-            let can_move = can_move(&definition.instance, definition.checks.iter());
-            let succession = can_move.then(|| self.succession(&definition.instance, unix_ms())).transpose();
-            Ok((definition, succession.map_err(|error| BatchError::at(index, error))?))
-        };
-        definitions.into_iter().enumerate().map(rank).collect()
     }
 
     /// Completes and checks each definition. No two may have the same id.
@@ -378,7 +395,11 @@ impl LocalServicesInner {
         if !self.state().registered(id).is_some_and(is_such) {
             return Err(LocalServiceError::unknown(id));
         }
-        self.note_withdrawal(&local.instance);
+        if SharedId::of(&local.instance).is_some() {
+            let rank = self.write(id, Ledger::next_rank)?;
+            drop(guards);
+            return self.remove_own(&local.instance, rank).await.map(|()| local);
+        }
         self.withdraw(&mut guards, id).await?;
         drop(guards);
         self.save().await?;
@@ -406,6 +427,9 @@ impl LocalServicesInner {
 
     pub(super) async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
         let began = self.clock.now();
+        // The removal of a shared instance ranks before all that is registered during the drain.
+        let removal =
+            self.shared_copy(id).map(|copy| self.write(id, Ledger::next_rank).map(|rank| (copy, rank))).transpose()?;
         let drained = {
             let mut guards = self.registrations.write().await;
             let set = self.change(|state| state.set_draining(id, true));
@@ -422,8 +446,12 @@ impl LocalServicesInner {
             self.registry.wait_until_confirmed(id, timeout).await.map_err(LocalServiceError::MemberStopped)?;
         // If the instance was withdrawn during the drain, nothing is left to do. If its id was registered again, the
         // new instance stays.
-        match self.deregister_if(id, |entry| entry.serial == drained).await {
-            Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => {}
+        let removed = match removal {
+            Some((copy, rank)) => self.remove_own(&copy, rank).await,
+            None => self.deregister_if(id, |entry| entry.serial == drained).await.map(drop),
+        };
+        match removed {
+            Ok(()) | Err(LocalServiceError::UnknownInstance { .. }) => {}
             Err(error) => return Err(error),
         }
         drained_instance.took = self.clock.now().since(began);
@@ -435,6 +463,20 @@ impl LocalServicesInner {
         id: &Key,
         change: impl FnOnce(&mut Instance),
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
+        self.restate(id, |instance| {
+            let (stated, published) = (instance.clone(), self.require_instance(id)?);
+            change(instance);
+            keep_rule_keys(&stated, &published.instance, instance)
+        })
+        .await
+    }
+
+    /// Like [`update`](Self::update), but private metadata may change too.
+    pub(super) async fn restate(
+        &self,
+        id: &Key,
+        change: impl FnOnce(&mut Instance) -> Result<(), LocalServiceError>,
+    ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let mut guards = self.registrations.write().await;
         let before = self
             .state()
@@ -442,15 +484,21 @@ impl LocalServicesInner {
             .map(|entry| entry.stated.clone())
             .ok_or_else(|| LocalServiceError::unknown(id))?;
         let mut after = before.clone();
-        change(&mut after);
+        change(&mut after)?;
         if after.id != *id {
             return Err(LocalServiceError::IdChanged { before: id.clone(), after: after.id });
         }
         after.check()?;
-        if self.state().registered(id).is_some_and(RegisteredInstance::can_move) {
+        if self.state().registered(id).is_some_and(RegisteredInstance::needs_room) {
             lease::check_room(&after)?;
         }
         external_node::check_reserved_keys_unchanged(&before, &after)?;
+        if let Some(shared_id) = SharedId::of(&before) {
+            self.edit_copy(&shared_id, &before, after)?;
+            drop(guards);
+            self.save_and_publish(id).await?;
+            return self.require_instance(id);
+        }
         self.change(|state| state.replace_statement(after));
         if let Err(error) = self.publish(&mut guards, id).await {
             self.change(|state| state.replace_statement(before));
@@ -462,6 +510,9 @@ impl LocalServicesInner {
     }
 
     pub(super) async fn set_weight(&self, id: &Key, weight: u32) -> Result<(), LocalServiceError> {
+        if let Some(copy) = self.shared_copy(id) {
+            return self.state_change(copy, FieldChange::Weight(weight), self.own_asker()).await.map(drop);
+        }
         // The weight is remembered before the update, so that the update also saves that it was set at run time.
         let before = self.change(|state| state.set_weight(id, weight));
         let result = self.update(id, |instance| instance.weight = weight).await;
@@ -477,6 +528,10 @@ impl LocalServicesInner {
         id: Option<&Key>,
         maintenance: Option<Maintenance>,
     ) -> Result<(), LocalServiceError> {
+        if let Some(copy) = id.and_then(|id| self.shared_copy(id)) {
+            let change = FieldChange::Maintenance(maintenance.map(Into::into));
+            return self.state_change(copy, change, self.own_asker()).await.map(drop);
+        }
         if let Some(maintenance) = &maintenance {
             maintenance.check()?;
         }
@@ -557,7 +612,7 @@ impl LocalServicesInner {
         let _ = self.publish_or_retry(&ids).await;
     }
 
-    fn require_instance(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {
+    pub(super) fn require_instance(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {
         self.local_instance(&self.state(), id).ok_or_else(|| LocalServiceError::unknown(id))
     }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::deadlines::DeadlineIndex;
+use tidings_core::ledger::AppliedMaintenance;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus, Key};
 
 /// Maintenance mode, set by hand on one instance or on all instances of a member. Instances in maintenance get no
@@ -39,6 +40,18 @@ impl Maintenance {
         let any = std::net::SocketAddr::from(([127, 0, 0, 1], 0));
         let instance = Instance::new("any", any)?;
         instance.with_status(InstanceStatus::Maintenance(Arc::clone(&self.reason))).check()
+    }
+}
+
+impl From<AppliedMaintenance> for Maintenance {
+    fn from(AppliedMaintenance { reason, until_ms }: AppliedMaintenance) -> Self {
+        Self { reason, until_ms }
+    }
+}
+
+impl From<Maintenance> for AppliedMaintenance {
+    fn from(Maintenance { reason, until_ms }: Maintenance) -> Self {
+        Self { reason, until_ms }
     }
 }
 

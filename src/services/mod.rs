@@ -51,6 +51,11 @@ mod service_definition;
     allow(dead_code, reason = "those APIs use most of it")
 )]
 pub(crate) mod session;
+#[cfg_attr(
+    not(all(feature = "etcd", feature = "eureka", feature = "nacos", feature = "zookeeper")),
+    allow(dead_code, reason = "those APIs use most of it")
+)]
+mod shared;
 mod state;
 mod stats;
 
@@ -79,6 +84,7 @@ pub use self::saved::SERVICES_BYTES_MAX;
 pub use self::saved::can_decode;
 pub use self::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 pub use self::session::lease::{LEASED_META_BYTES_MAX, Lease};
+use self::shared::registration::{CopyCause, check_no_rule_keys};
 pub use self::stats::LocalServiceStats;
 
 /// Maximum number of instances registered at one agent. A member has at most 20,000 records, with those of recent
@@ -143,6 +149,11 @@ impl LocalServices {
         definition: ServiceDefinition,
         existing: ExistingInstance,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
+        if definition.external.is_some() && definition.origin == Origin::Client {
+            check_no_rule_keys(&definition.instance)?;
+            let key = self.add_copy(definition, existing, CopyCause::Registration).await?;
+            return self.shared.require_instance(&key);
+        }
         let registered = self.register_all(vec![definition], existing).await;
         registered.map(|mut one| one.remove(0)).map_err(|refused| refused.error)
     }
@@ -154,11 +165,8 @@ impl LocalServices {
         existing: ExistingInstance,
     ) -> Result<Vec<Arc<LocalInstance>>, BatchError> {
         let services: Vec<_> = definitions.iter().map(|definition| Arc::clone(&definition.instance.service)).collect();
-        if definitions.iter().any(|definition| definition.origin == Origin::Client) && self.shared.saver.is_none() {
-            self.shared.loss_warning.call_once(|| {
-                tracing::warn!(target: SERVICES_LOG, "services that are registered over HTTP or by command are lost at a \
-                    restart: this agent has no data directory; give it one with --data-dir");
-            });
+        if definitions.iter().any(|definition| definition.origin == Origin::Client) {
+            self.warn_without_data_dir();
         }
         let result =
             self.run_to_completion(|shared| async move { Ok(shared.register_all(definitions, existing).await) });
@@ -344,7 +352,7 @@ impl LocalServices {
 
     /// Counters since the start, and current numbers.
     pub fn stats(&self) -> LocalServiceStats {
-        self.shared.state().stats()
+        self.shared.stats()
     }
 
     /// Check results since the start, by service and level. Checks of the member are counted under the service "". The
@@ -352,6 +360,31 @@ impl LocalServices {
     pub(crate) fn results(&self) -> (NamedCounts<&'static str>, u64) {
         let state = self.shared.state();
         (state.results.each(), state.results.left_out())
+    }
+
+    /// Registers a copy of a shared instance, and returns its key.
+    async fn add_copy(
+        &self,
+        definition: ServiceDefinition,
+        existing: ExistingInstance,
+        cause: CopyCause,
+    ) -> Result<Key, LocalServiceError> {
+        self.warn_without_data_dir();
+        let service = Arc::clone(&definition.instance.service);
+        let result =
+            self.run_to_completion(|shared| async move { shared.add_copy(definition, existing, cause).await }).await;
+        let is_offered = matches!(result, Ok(_) | Err(LocalServiceError::NotSaved(_)));
+        self.registry().service_counters().note_registration(&service, is_offered);
+        result
+    }
+
+    fn warn_without_data_dir(&self) {
+        if self.shared.saver.is_none() {
+            self.shared.loss_warning.call_once(|| {
+                tracing::warn!(target: SERVICES_LOG, "services that are registered over HTTP or by command are lost at a \
+                    restart: this agent has no data directory; give it one with --data-dir");
+            });
+        }
     }
 
     /// Runs an operation to its end, even if the caller stops waiting for it.

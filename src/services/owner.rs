@@ -5,10 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{LocalServiceError, LocalServices, Maintenance};
+use crate::compat::holders;
 use tidings::driver::operator::{
     ChangedInstance, CopyWithdrawal, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
 };
 use tidings::driver::unix_ms;
+use tidings_core::ledger::SharedId;
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
 
@@ -80,7 +82,7 @@ impl LocalServices {
         let desk = self.registry().operator_desk();
         // The member must not keep the services alive, because they keep the member alive.
         let weak = Arc::downgrade(&self.shared);
-        desk.add_stats(move || weak.upgrade().map_or_else(Vec::new, |all| all.state().stats().each().collect()));
+        desk.add_stats(move || weak.upgrade().map_or_else(Vec::new, |all| all.stats().each().collect()));
         let weak = Arc::downgrade(&self.shared);
         desk.serve_changes(move |id, change| {
             let services = weak.upgrade().map(|shared| Self { shared });
@@ -99,16 +101,13 @@ impl LocalServices {
         match change {
             InstanceChange::Weight(weight) => self.set_weight(id, weight).await?,
             InstanceChange::Maintenance(maintenance) => self.set_maintenance(id, maintenance).await?,
-            InstanceChange::Edit(edit) => drop(self.update(id, |instance| edit.apply(instance)).await?),
+            InstanceChange::Edit(edit) => self.edit(id.clone(), edit).await?,
             InstanceChange::WithdrawCopy(which) => {
                 let record = record()?;
                 if !which.applies_to(&record) {
                     return Err(LocalServiceError::unknown(id));
-                } else if which.closes_session {
-                    self.close_session_of(&record).await?;
-                } else {
-                    self.deregister(id).await?;
                 }
+                self.withdraw_copy(&record, which).await?;
                 return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
@@ -119,6 +118,21 @@ impl LocalServices {
             }
         }
         record().map(ChangedInstance::published)
+    }
+
+    async fn edit(&self, id: Key, edit: InstanceEdit) -> Result<(), LocalServiceError> {
+        let apply = |instance: &mut Instance| {
+            edit.apply(instance);
+            Ok(())
+        };
+        self.run_to_completion(|shared| async move { shared.restate(&id, apply).await.map(drop) }).await
+    }
+
+    /// Only agents of 0.1.2 ask for this.
+    async fn withdraw_copy(&self, copy: &Instance, which: CopyWithdrawal) -> Result<(), LocalServiceError> {
+        let Some(id) = SharedId::of(copy) else { return self.deregister(&copy.id).await.map(drop) };
+        self.shared.write(&copy.id, |ledger| holders::state_withdrawal(ledger, id, copy, which))?;
+        self.run_to_completion(|shared| async move { shared.commit().await }).await
     }
 }
 

@@ -7,9 +7,9 @@ use super::check_state::CheckState;
 use super::external_node::ExternalNode;
 use super::maintenance::Maintenance;
 use super::service_definition::Origin;
-use super::session::copies::can_move;
 use crate::checks::Level;
 use crate::formats::consul_original::ConsulOriginal;
+use tidings_core::ledger::IdSpace;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::time::Time;
 
@@ -47,8 +47,13 @@ impl RegisteredInstance {
         self.has_started |= self.health_checks().next().is_some() && self.worst_level(members) != Level::Critical;
     }
 
-    pub(super) fn can_move(&self) -> bool {
-        can_move(&self.stated, self.checks.values().map(|state| &*state.check))
+    pub(super) fn is_shared(&self) -> bool {
+        IdSpace::of(&self.stated).is_some()
+    }
+
+    /// Whether its record must keep room for the metadata of a lease or a move.
+    pub(super) fn needs_room(&self) -> bool {
+        (self.is_shared() && self.external.is_none()) || self.checks.values().any(|state| state.check.is_lease)
     }
 
     pub(super) fn is_lease_expired(&self) -> bool {

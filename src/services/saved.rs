@@ -17,12 +17,19 @@ use tidings::store::data_dir::DataDirError;
 use tidings::store::journal::{Journal, JournalEntry, replays_whole};
 use tidings::store::state_file::{StateFile, StateFileContent};
 use tidings_core::collect::CollectTree as _;
+use tidings_core::ledger::{SavedStatement, WeightOverride};
 use tidings_core::records::{Host, Instance, Key};
 
 /// Maximum size in bytes of the file of registered services, when it is written and when it is read.
 pub const SERVICES_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
-const SERVICES: StateFile = StateFile { name: "services.jsonl", bytes_max: SERVICES_BYTES_MAX };
+pub(super) const SERVICES: StateFile = StateFile { name: "services.jsonl", bytes_max: SERVICES_BYTES_MAX };
+
+/// The statements about shared instances. Earlier releases do not read this file, and do without it.
+pub(super) const STATEMENTS: StateFile = StateFile { name: "statements.jsonl", bytes_max: SERVICES_BYTES_MAX };
+
+/// The entries that are not published, because they may have been removed while the agent was away.
+pub(super) const WITHHELD: StateFile = StateFile { name: "withheld.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
 /// An entry of the file: everything saved about one instance, or about the member. It is one entry, so that damage to
 /// the file never restores an instance without the check or maintenance that keeps calls away from it.
@@ -115,27 +122,21 @@ pub(super) struct SavedCheck {
     pub(super) since_ms: u64,
 }
 
-/// A weight set at run time. It is saved, because the configuration states its own weight again at every start, and a
-/// client at every registration.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-pub(super) struct WeightOverride {
-    #[serde(default)]
-    pub(super) weight: u32,
-    /// The registered weight when `weight` was set. Once a registration states another weight, that one applies.
-    pub(super) instead_of: u32,
-}
-
-/// Reads the file of registered services in `dir`. `now` is the time in seconds since the Unix epoch.
-pub(super) fn open(dir: &Path, now: u64) -> Result<(Journal, StateFileContent<SavedInstance>), DataDirError> {
-    let mut journal = Journal::new(SERVICES, dir);
+/// Reads a journal in `dir`. `now` is the time in seconds since the Unix epoch.
+pub(super) fn open<T: JournalEntry>(
+    file: StateFile,
+    dir: &Path,
+    now: u64,
+) -> Result<(Journal, StateFileContent<T>), DataDirError> {
+    let mut journal = Journal::new(file, dir);
     let found = journal.recover(now)?;
     Ok((journal, found))
 }
 
-/// Whether `bytes` are an undamaged file of registered services that this version can read. For fuzzing.
+/// Whether `bytes` are an undamaged file of registered services or of statements that this version can read. For fuzzing.
 #[doc(hidden)]
 pub fn can_decode(bytes: &[u8]) -> bool {
-    replays_whole::<SavedInstance>(bytes)
+    replays_whole::<SavedInstance>(bytes) || replays_whole::<SavedStatement>(bytes)
 }
 
 #[cfg(test)]
@@ -201,7 +202,7 @@ mod tests {
         lines[1..].reverse();
         assert_eq!(fs::read_to_string(&path).expect("it is there"), lines.concat());
         fs::write(path, golden).expect("it is written");
-        let (_, mut found) = open(dir.path(), 1).expect("it is read");
+        let (_, mut found) = open::<SavedInstance>(SERVICES, dir.path(), 1).expect("it is read");
         found.entries.reverse();
         assert_eq!((found.entries, found.lost), (kept(), 0));
     }

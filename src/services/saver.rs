@@ -1,6 +1,5 @@
 //! Writes the changes of the registered services to the data directory. Changes that wait together share one write.
 
-use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,12 +8,15 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::error::LocalServiceError;
-use super::saved::{self, SavedInstance};
+use super::saved::{self, SERVICES, STATEMENTS, SavedInstance, WITHHELD};
 use super::saved_levels::{self, SavedLevel};
 use super::state::LocalServicesState;
+use tidings::Registry;
 use tidings::driver::unix_ms;
 use tidings::store::data_dir::DataDirError;
-use tidings::store::journal::Journal;
+use tidings::store::journal::{Journal, JournalEntry};
+use tidings::store::state_file::{StateFile, StateFileContent};
+use tidings_core::ledger::{Ledger, SavedStatement};
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
@@ -38,6 +40,8 @@ pub(super) struct SavedFiles {
     revision: u64,
     services: Journal,
     levels: Journal,
+    statements: Journal,
+    withheld: Journal,
 }
 
 /// What a save writes.
@@ -53,35 +57,42 @@ pub(super) enum SaveScope {
 pub(super) struct UnsavedChanges {
     revision: u64,
     instances: Vec<(Key, Option<SavedInstance>)>,
+    statements: Vec<(String, Option<SavedStatement>)>,
+    withheld: Vec<SavedInstance>,
     levels: Option<Vec<(Arc<str>, Option<SavedLevel>)>>,
 }
 
 impl UnsavedChanges {
-    /// `member` is the present address of the member.
-    pub(super) fn take(state: &mut LocalServicesState, scope: SaveScope, member: IpAddr) -> Self {
+    pub(super) fn take(state: &mut LocalServicesState, scope: SaveScope, registry: &Registry) -> Self {
         Self {
             revision: state.save_revision,
-            instances: state.take_unsaved_instances(member),
+            instances: state.take_unsaved_instances(registry.peer().addr.ip()),
+            statements: registry.with_ledger(Ledger::take_unsaved),
+            withheld: state.take_unsaved_withheld(),
             levels: (scope == SaveScope::InstancesAndLevels).then(|| state.take_unsaved_levels()),
         }
     }
 }
 
 impl ServicesSaver {
-    /// Reads the files in `dir`, and gives their content to `state`.
+    /// Reads the files in `dir`, and gives the instances to `state`. Also returns the statements.
     pub(super) async fn open(
         dir: PathBuf,
         state: &mut LocalServicesState,
         now: Time,
-    ) -> Result<Self, LocalServiceError> {
+    ) -> Result<(Self, Vec<SavedStatement>), LocalServiceError> {
         let unix_s = unix_ms() / 1_000;
+        let (services, mut found) = read(SERVICES, &dir, unix_s).await?;
+        let (statements, stated) = read(STATEMENTS, &dir, unix_s).await?;
+        let (withheld, kept) = read::<SavedInstance>(WITHHELD, &dir, unix_s).await?;
         let path = dir.clone();
-        let (services, (levels, found_levels)) =
-            blocking(move || (saved::open(&path, unix_s), saved_levels::open(&path, unix_s))).await?;
-        let (services, found) = services.map_err(LocalServiceError::SavedFileUnreadable)?;
+        let (levels, found_levels) = blocking(move || saved_levels::open(&path, unix_s)).await?;
+        found.lost += stated.lost + kept.lost;
         state.restore(found, now);
         state.restore_levels(found_levels);
-        Ok(Self { dir, saved: Arc::new(Mutex::new(SavedFiles { revision: 0, services, levels })) })
+        state.count_withheld(kept.entries.len());
+        let files = SavedFiles { revision: 0, services, levels, statements, withheld };
+        Ok((Self { dir, saved: Arc::new(Mutex::new(files)) }, stated.entries))
     }
 
     /// Waits for the write before, and then writes what `take` returns. That function gets the revision that is durable
@@ -112,13 +123,27 @@ impl ServicesSaver {
 
 impl SavedFiles {
     fn write(&mut self, changes: UnsavedChanges) -> Result<(), DataDirError> {
-        // Both journals get their changes first, because the state no longer has them if a commit fails.
+        // All journals get their changes first, because the state no longer has them if a commit fails.
         changes.instances.iter().for_each(|(id, entry)| self.services.set(id.as_str(), entry.as_ref()));
         changes.levels.iter().flatten().for_each(|(id, entry)| self.levels.set(id, entry.as_ref()));
+        changes.statements.iter().for_each(|(key, entry)| self.statements.set(key, entry.as_ref()));
+        changes.withheld.iter().for_each(|entry| self.withheld.set(entry.key(), Some(entry)));
+        // The services come last. After a crash in between, a start derives their changes from the other two files.
+        self.withheld.commit()?;
+        self.statements.commit()?;
         self.services.commit()?;
         self.revision = changes.revision;
         if changes.levels.is_some() { self.levels.commit() } else { Ok(()) }
     }
+}
+
+async fn read<T: JournalEntry + Send + 'static>(
+    file: StateFile,
+    dir: &Path,
+    unix_s: u64,
+) -> Result<(Journal, StateFileContent<T>), LocalServiceError> {
+    let dir = dir.to_owned();
+    blocking(move || saved::open(file, &dir, unix_s)).await?.map_err(LocalServiceError::SavedFileUnreadable)
 }
 
 fn hangs(dir: &Path, waited: Duration) -> DataDirError {

@@ -35,5 +35,9 @@ crate::counters::counters! {
         entries_lost: "agent_entries_lost" => Gauge,
         /// Registered services that a restart loses, because the agent has no data directory.
         lost_at_restart: "agent_lost_at_restart" => Gauge,
+        /// Removals and operators' changes of shared instances that the agent keeps.
+        statements: "agent_statements" => Gauge,
+        /// Saved instances that are not published, because the agent was away for longer than removals are kept.
+        withheld: "agent_withheld" => Gauge,
     }
 }

@@ -97,6 +97,11 @@ const COMPAT_CALLERS: &[&str] = &[
     "crates/tidings/src/store/data_dir.rs",
     "crates/tidings/src/driver/effect_runner.rs",
     "crates/tidings/src/store/saved_view.rs",
+    // Copies of shared instances at old agents.
+    "src/services/owner.rs",
+    "src/services/session/mod.rs",
+    "src/services/shared/duties.rs",
+    "src/services/shared/statements.rs",
     // Old recordings, results, and names of scenarios and experiments.
     "crates/core/src/recording.rs",
     "sim/src/experiment/mod.rs",

@@ -44,6 +44,7 @@ pub mod grammar;
 pub mod histogram;
 mod id_map;
 pub mod journal;
+pub mod ledger;
 pub mod membership;
 mod message;
 pub mod name_counters;

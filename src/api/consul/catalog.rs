@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
+use axum::http::StatusCode;
 use axum::response::Response;
 use serde::Serialize;
 use serde_json::Value;
@@ -26,6 +27,7 @@ use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
+use tidings_core::ledger::{Removal, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
@@ -200,16 +202,24 @@ pub(super) async fn deregister(
     if let Some(check) = body.text("checkid")? {
         let removed = match check_on(&http, node, check) {
             Some(id) => http.services.remove_check(&id).await,
-            None => Ok(()),
+            None => return check_no_other_holder(&http, node, check).map(|()| query.local(&true)),
         };
         return match removed {
             Ok(()) | Err(LocalServiceError::UnknownCheck { .. }) => Ok(query.local(&true)),
             Err(error) => Err(error.into()),
         };
     }
+    let service_id = body.text("serviceid")?;
+    if *node != **http.registry.name() {
+        // At an agent, the id begins with the name of the node. Clients may name the instance by that id too.
+        let short_id = service_id.and_then(|id| id.strip_prefix(node)?.strip_prefix('/'));
+        let ids = [service_id].into_iter().chain(short_id.map(Some));
+        let removals = ids.map(|id| Removal::Prefix(SharedId::prefix_of_node(node, id))).collect();
+        http.services.remove(removals, http.asker()).await?;
+    }
     let mut outcome = Ok(());
     let mut failed_owner = None;
-    for (owner, id) in removable(&http, node, body.text("serviceid")?) {
+    for (owner, id) in removable(&http, node, service_id) {
         // An owner that does not answer is waited for once, and must not keep the instances of other owners registered.
         if failed_owner != Some(owner)
             && let Err(error) = http.services.change_at(owner, &id, InstanceChange::Deregister, http.asker()).await
@@ -223,7 +233,17 @@ pub(super) async fn deregister(
     Ok(query.local(&true))
 }
 
-/// The instances on a node that a client may remove, each with its owner. `id` selects one instance.
+/// Only the agent that runs a check knows of it. Another one must not say that the check is gone.
+fn check_no_other_holder(http: &HttpState, node: &str, check: &str) -> Result<(), ErrorResponse> {
+    let on_node = http.services.current_with_prefix(&SharedId::prefix_of_node(node, None));
+    let Some(copy) = on_node.iter().find(|copy| copy.holder != http.registry.id()) else { return Ok(()) };
+    let holder = http.services.member_name(copy.holder);
+    let text = format!("this agent has no check {check:?}; remove it at {holder}, which checks services of {node:?}");
+    Err(ErrorResponse::new(StatusCode::CONFLICT, text))
+}
+
+/// The instances on a node that belong to one member, each with that owner: those of this agent's own node, of a
+/// configuration, and of earlier releases. `id` selects one instance.
 fn removable(http: &HttpState, node: &str, id: Option<&str>) -> BTreeSet<(NodeId, Key)> {
     let own = http.registry.id();
     let is_meant = |external: &ExternalNode| {
@@ -233,14 +253,15 @@ fn removable(http: &HttpState, node: &str, id: Option<&str>) -> BTreeSet<(NodeId
     let mut found = BTreeSet::new();
     for local in http.services.instances() {
         let is_wanted = match &local.external {
-            Some(external) => is_meant(external),
+            Some(external) => is_meant(external) && SharedId::of(&local.instance).is_none(),
             // A request to remove this agent's whole node removes nothing. The agent leaves by `/v1/agent/leave`.
             None => node.eq_ignore_ascii_case(http.registry.name()) && id == Some(local.instance.id.as_str()),
         };
         found.extend(is_wanted.then(|| (own, local.instance.id.clone())));
     }
-    for service in services_with(&http.reader, |one| one.instance.has_meta(EXTERNAL_NODE)) {
-        let present = service.all().iter().filter(|one| one.is_present);
+    for service in services_with(&http.reader, |one| !one.instance.is_shared() && one.instance.has_meta(EXTERNAL_NODE))
+    {
+        let present = service.all().iter().filter(|one| one.is_present && SharedId::of(&one.instance).is_none());
         let meant = present.filter(|one| ExternalNode::of(&one.instance).as_ref().is_some_and(is_meant));
         found.extend(meant.map(|one| (one.member.peer.id, one.instance.id.clone())));
     }

@@ -10,7 +10,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::ConsulSummaries;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::{ListedInstance, listed, services_with, with_replaced};
+use crate::catalog::listing::{ListedInstance, listed, services_with};
 use crate::catalog::regions::region_of;
 use crate::catalog::spellings::Spellings;
 use crate::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
@@ -264,7 +264,7 @@ impl ConsulShapes {
     /// The instances of this agent's own node, whether registered over HTTP, by the configuration or by the program.
     pub(super) fn own_entries<'a>(&'a self, services: &'a [Arc<Service>]) -> impl Iterator<Item = ServiceEntry<'a>> {
         let own = self.own_id();
-        let all = services.iter().flat_map(with_replaced);
+        let all = services.iter().flat_map(listed);
         all.filter(move |offered| offered.member.peer.id == own && !offered.instance.meta.contains_key(EXTERNAL_NODE))
             .map(|offered| self.entry(offered))
     }

@@ -13,11 +13,12 @@ use super::messages::{
     ResponseOp, TxnRequest, TxnResponse,
 };
 use super::{EtcdApi, lease, needs_consensus, not_joined};
-use crate::catalog::listing::listed;
+use crate::catalog::listing::has_lost_its_lease;
 use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::services::LocalServiceError;
+use tidings_core::ledger::{IdSpace, Removal, Retention, SharedId};
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum number of operations in a transaction, as in etcd.
@@ -130,30 +131,51 @@ pub(super) async fn delete_range(
     }
     let mut prev_kvs: Vec<_> =
         api.keyspace.read().range(&range).filter(|key| !key.is_generated).map(|key| key.kv.clone()).collect();
-    api.http.services.withdraw_everywhere(instances, api.http.asker()).await.map_err(ErrorResponse::from)?;
-    let deleted = prev_kvs.len() as i64;
+    api.http
+        .services
+        .remove(removals(api, request, &instances), api.http.asker())
+        .await
+        .map_err(ErrorResponse::from)?;
+    // A key of a stopped agent is in no list, but it has existed until now.
+    let deleted = prev_kvs.len().max(instances.iter().filter(|one| !has_lost_its_lease(one)).count()) as i64;
     prev_kvs.retain(|_| request.prev_kv);
     Ok(DeleteRangeResponse { header: api.keyspace.read().header(), deleted, prev_kvs })
 }
 
-/// The keyspace lacks the instances that are expired or in maintenance. They must not come back either.
+/// The keyspace lacks the instances that are expired, in maintenance, or at a stopped agent. They must go too.
 fn instances_to_delete(api: &EtcdApi, request: &DeleteRangeRequest) -> Vec<Arc<Instance>> {
-    let reader = &api.http.reader;
-    let services = if request.range_end.is_empty() {
-        str::from_utf8(&request.key)
-            .ok()
-            .and_then(service_of)
-            .and_then(|name| reader.service(name))
-            .into_iter()
-            .collect()
-    } else {
-        reader.services()
+    let prefix = match (str::from_utf8(&request.key), request.range_end.is_empty()) {
+        (Ok(key), true) => SharedId::prefix_of_name(IdSpace::Etcd, key),
+        _ => SharedId::prefix(IdSpace::Etcd, deleted_prefix(request).unwrap_or_default()),
     };
     let range = KeyRange::new(&request.key, &request.range_end);
-    let is_meant =
-        |instance: &Instance| EtcdEntry::of(instance).is_some_and(|entry| range.contains(entry.key.as_bytes()));
-    let meant = services.iter().flat_map(listed).filter(|one| is_meant(&one.instance));
-    meant.map(|one| Arc::clone(&one.instance)).collect()
+    let mut copies = api.http.services.current_with_prefix(&prefix);
+    copies.retain(|copy| range.contains(copy.instance.id().as_str().as_bytes()));
+    copies.iter().map(|copy| copy.instance.unpack()).collect()
+}
+
+/// The deletion of a key or a prefix also ends what this agent has not seen. Another range ends the `known` keys.
+fn removals(api: &EtcdApi, request: &DeleteRangeRequest, known: &[Arc<Instance>]) -> Vec<Removal> {
+    if let Some(prefix) = deleted_prefix(request) {
+        return vec![Removal::Prefix(SharedId::prefix(IdSpace::Etcd, prefix))];
+    }
+    let key = str::from_utf8(&request.key).ok().filter(|key| request.range_end.is_empty() && service_of(key).is_some());
+    let unseen = key
+        .filter(|_| known.is_empty())
+        .map(|key| SharedId::new(IdSpace::Etcd, key, api.http.apis.prefixes.namespace_of(key).as_deref(), None));
+    let ids = known.iter().filter_map(|instance| SharedId::of(instance)).chain(unseen);
+    ids.map(|id| Removal::Id(id, Retention::Lasting)).collect()
+}
+
+/// The prefix, if the range is that of all keys which begin with one.
+fn deleted_prefix(request: &DeleteRangeRequest) -> Option<&str> {
+    match (&request.key[..], &request.range_end[..]) {
+        ([] | [0], [0]) => Some(""),
+        ([start @ .., last], [same @ .., next]) if start == same && last.checked_add(1) == Some(*next) => {
+            str::from_utf8(&request.key).ok().filter(|prefix| !prefix.contains(char::is_control))
+        }
+        _ => None,
+    }
 }
 
 /// Checks all operations of a transaction, and then runs one after the other.

@@ -6,6 +6,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tonic::Status;
 
 use super::messages::{IdMessage, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest};
@@ -13,11 +14,11 @@ use super::{EtcdApi, not_joined};
 use crate::api::state::HttpState;
 use crate::checks::CHECK_SPAN_MAX;
 use crate::connections::ClientOrigin;
-use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, stated_status};
+use crate::formats::etcd_entry::stated_status;
 use crate::http::error_response::ErrorResponse;
 use crate::http::grpc::{GrpcStream, limited};
 use crate::services::session::{Renewal, SESSIONS_MAX, SessionError, SessionTerms, Sessions};
-use tidings_core::records::Instance;
+use tidings_core::ledger::IdSpace;
 
 /// A shorter TTL is raised to this, as etcd does with its default settings.
 const TTL_MIN_S: i64 = 2;
@@ -29,11 +30,7 @@ const ID_MARK_MASK: i64 = 0b1111 << 60;
 const ID_TTL_MASK: i64 = (1 << 22) - 1;
 
 pub(super) fn start_sessions(http: &HttpState) -> Arc<Sessions> {
-    let terms_of = |instance: &Instance| {
-        let entry = EtcdEntry::of(instance).filter(|entry| entry.lease != NO_LEASE)?;
-        Some(SessionTerms { id: entry.lease, ttl: Duration::from_secs(entry.ttl_s.into()) })
-    };
-    Sessions::start(http.services.clone(), &http.changes, terms_of, stated_status, http.apis.deregister_after)
+    Sessions::start(http.services.clone(), IdSpace::Etcd, stated_status, http.apis.deregister_after)
 }
 
 pub(super) fn grant(api: &EtcdApi, request: &LeaseGrantRequest) -> Result<LeaseResponse, Status> {
@@ -58,16 +55,15 @@ pub(super) fn ttl_s(api: &EtcdApi, id: i64) -> Result<u32, Status> {
 
 pub(super) async fn revoke(api: &EtcdApi, request: IdMessage) -> Result<LeaseResponse, Status> {
     let id = request.id;
-    // A lease without keys is known only at other agents. Its client must not get an error for that.
-    if api.sessions.ttl(id).is_none()
-        && let Ok(ttl_s) = ttl_s(api, id)
-    {
-        if api.http.knows_nothing() {
-            return Err(not_joined());
-        }
-        let terms = SessionTerms { id, ttl: Duration::from_secs(ttl_s.into()) };
-        api.sessions.open(terms).map_err(|error| failed(api, error))?;
+    if !api.sessions.has_instances(id) && !api.sessions.has_ended(id) {
+        // The client may have put a key at another agent just now.
+        api.http.services.wait_for_gossip(Instant::now()).await;
     }
+    if api.sessions.ttl(id).is_none() && api.http.knows_nothing() {
+        return Err(not_joined());
+    }
+    // A lease without keys is known only at other agents. Its client must not get an error for that.
+    ttl_s(api, id)?;
     api.sessions.close(id, api.http.asker()).await.map_err(|error| failed(api, error))?;
     Ok(response(api, 0, 0))
 }
@@ -126,10 +122,10 @@ pub(super) fn failed(api: &EtcdApi, error: SessionError) -> Status {
 async fn renew(api: &EtcdApi, id: i64) -> Result<Option<Renewal>, Status> {
     match api.sessions.renew(id).await {
         Ok(renewal) => Ok(Some(renewal)),
-        Err(SessionError::Unknown) if api.http.reader.status() == tidings_core::view::Status::Joining => {
-            Err(not_joined())
-        }
-        Err(SessionError::Unknown) => Ok(None),
+        Err(SessionError::Unknown) => match api.http.why_outdated().filter(|_| !api.sessions.has_ended(id)) {
+            Some(why) => Err(Status::unavailable(format!("{why}; try again"))),
+            None => Ok(None),
+        },
         Err(error) => Err(failed(api, error)),
     }
 }

@@ -79,7 +79,7 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         }
         _ => api.authorize(&head.headers, TokenScope::Read)?,
     }
-    // Writes do not wait for the join. A client whose keep-alives fail for a whole TTL gives its lease up.
+    // Keep-alives do not wait for the join. A client whose keep-alives fail for a whole TTL gives its lease up.
     if method == "Watch/Watch" && http.knows_nothing() {
         return Err(not_joined());
     }

@@ -9,11 +9,12 @@ use crate::catalog::metadata::set_metadata;
 use crate::checks::CHECK_SPAN_MAX;
 use crate::http::BODY_BYTES_MAX;
 use crate::http::body::{self, BodyError, JsonBody};
-use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key};
+use tidings_core::ledger::StatusOverride;
+use tidings_core::records::{Endpoint, Instance, Key};
 use tidings_core::text_file::read_text;
 
 /// The metadata key with the [`EurekaDetails`] of an instance, as JSON.
-pub(super) const DETAILS: &str = "tidings-eureka";
+pub(super) const DETAILS: &str = tidings_core::ledger::metadata::EUREKA;
 
 /// The status of an instance in Eureka.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -30,6 +31,17 @@ pub(super) enum EurekaStatus {
 impl EurekaStatus {
     pub(super) fn parse(text: &str) -> Result<Self, BodyError> {
         serde_json::from_value(text.to_uppercase().into()).map_err(|error| BodyError(format!("status: {error}")))
+    }
+
+    /// `None` for `Unknown`.
+    pub(super) const fn known(self) -> Option<StatusOverride> {
+        match self {
+            Self::Up => Some(StatusOverride::Up),
+            Self::Down => Some(StatusOverride::Down),
+            Self::Starting => Some(StatusOverride::Starting),
+            Self::OutOfService => Some(StatusOverride::OutOfService),
+            Self::Unknown => None,
+        }
     }
 
     pub(super) const fn as_str(self) -> &'static str {
@@ -70,20 +82,9 @@ impl EurekaDetails {
         serde_json::from_str(instance.meta.get(DETAILS)?).ok()
     }
 
-    /// Stores the details in an instance, and sets its status. As in Eureka, a client that says that it is down or
-    /// starting is believed in spite of an override.
+    /// Stores the details in an instance, and sets its status.
     pub(super) fn write(&self, instance: &mut Instance) {
-        let status = match (self.status, self.overridden) {
-            (stated, EurekaStatus::Unknown) => stated,
-            (EurekaStatus::Up | EurekaStatus::OutOfService, overridden) => overridden,
-            (stated, _) => stated,
-        };
-        instance.status = match status {
-            EurekaStatus::Up => InstanceStatus::Passing,
-            EurekaStatus::Starting => InstanceStatus::Starting,
-            EurekaStatus::OutOfService => InstanceStatus::Maintenance("out of service in Eureka".into()),
-            EurekaStatus::Down | EurekaStatus::Unknown => InstanceStatus::Critical,
-        };
+        instance.status = StatusOverride::status(self.status.known(), self.overridden.known());
         instance.meta.insert(DETAILS.into(), serde_json::to_string(self).expect("it has only text and numbers").into());
     }
 }

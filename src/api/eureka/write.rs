@@ -11,13 +11,15 @@ use tokio::time::Instant;
 use super::registration::{EurekaDetails, EurekaStatus, local_id, parse_registration};
 use super::{EurekaApi, EurekaPath};
 use crate::api::state::HttpState;
-use crate::catalog::listing::{has_lost_its_lease, listed};
+use crate::catalog::listing::has_lost_its_lease;
 use crate::catalog::metadata::set_metadata;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
+use crate::services::owner::InstanceChange;
 use crate::services::{Lease, LocalServiceError};
 use tidings::driver::operator::InstanceEdit;
+use tidings_core::ledger::{FieldChange, IdSpace, KnownCopy, Removal, Retention, SharedId};
 use tidings_core::records::Instance;
 
 pub(super) async fn register(
@@ -36,21 +38,10 @@ pub(super) async fn register(
     if http.services.instance(&instance.id).is_some_and(|local| is_another(&local.instance)) {
         return Err(LocalServiceError::IdInUse { id: instance.id.to_string() }.into());
     }
-    let mut details = EurekaDetails::of(&instance).expect("the parser has written them");
-    if let Some(overridden) = earlier_override(http, &instance) {
-        details.overridden = overridden;
-        details.write(&mut instance);
-    }
+    let details = EurekaDetails::of(&instance).expect("the parser has written them");
     let lease = Lease { ttl: Duration::from_secs(details.duration_s), deregister_after: http.apis.deregister_after };
     http.services.register_leased(instance, lease).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// The override that an operator has set for this instance, here or at the agent from which its client comes.
-fn earlier_override(http: &HttpState, instance: &Instance) -> Option<EurekaStatus> {
-    let earlier = http.services.latest_copy(instance).filter(|copy| !has_lost_its_lease(&copy.instance))?;
-    let details = EurekaDetails::of(&earlier.instance)?;
-    (details.overridden != EurekaStatus::Unknown).then_some(details.overridden)
 }
 
 /// Renews a lease. Status 404 makes the client register again.
@@ -73,9 +64,20 @@ pub(super) async fn heartbeat(
 pub(super) async fn cancel(
     State(api): State<Arc<EurekaApi>>,
     Path(named): Path<EurekaPath>,
+    RawQuery(query): RawQuery,
 ) -> Result<(), ErrorResponse> {
-    let instance = named_instance(&api.http, &named).await?;
-    Ok(api.http.services.withdraw_everywhere([instance], api.http.asker()).await?)
+    let http = &api.http;
+    match named_copy(http, &named).await {
+        Ok(copy) => Ok(http.services.remove_instance(&copy.instance.unpack(), http.asker()).await?),
+        Err(unknown) if unknown.status == StatusCode::NOT_FOUND => {
+            // The answer must stay true if an agent returns with the instance.
+            let (key, scope) = (local_id(&named.app, &named.id), named.parameters(query.as_deref())?);
+            let id = SharedId::new(IdSpace::Eureka, key.as_str(), scope.text("namespace"), scope.text("group"));
+            http.services.remove(vec![Removal::Id(id, Retention::Brief)], http.asker()).await?;
+            Err(unknown)
+        }
+        Err(error) => Err(error),
+    }
 }
 
 pub(super) async fn set_override(
@@ -102,14 +104,22 @@ async fn change_status(
     overridden: EurekaStatus,
     stated: Option<EurekaStatus>,
 ) -> Result<(), ErrorResponse> {
-    let edit = move |before: &Instance| {
-        let details = EurekaDetails::of(before).unwrap_or_default();
-        let mut after = before.clone();
-        EurekaDetails { overridden, status: stated.unwrap_or(details.status), ..details }.write(&mut after);
-        InstanceEdit { status: Some(after.status.clone()), ..difference(before, after) }
-    };
-    let instance = named_instance(http, named).await?;
-    Ok(http.services.edit_everywhere(&instance, edit, http.asker()).await?)
+    let copy = named_copy(http, named).await?;
+    let before = copy.instance.unpack();
+    let details = EurekaDetails::of(&before).unwrap_or_default();
+    let status = stated.unwrap_or(details.status);
+    // The status that the client states is a part of its registration. So is an override at an agent of 0.1.2.
+    if status != details.status || !copy.is_holder_bound {
+        let mut after = Instance::clone(&before);
+        EurekaDetails { overridden, status, ..details }.write(&mut after);
+        let edit = InstanceEdit { status: Some(after.status.clone()), ..difference(&before, after) };
+        http.services.change_shared(&copy, InstanceChange::Edit(edit), http.asker()).await?;
+    }
+    if copy.is_holder_bound {
+        let change = FieldChange::Override(overridden.known());
+        http.services.state_change(Instance::clone(&before), change, http.asker()).await?;
+    }
+    Ok(())
 }
 
 pub(super) async fn change_metadata(
@@ -117,16 +127,15 @@ pub(super) async fn change_metadata(
     Path(named): Path<EurekaPath>,
     query: QueryString,
 ) -> Result<(), ErrorResponse> {
+    let copy = named_copy(&api.http, &named).await?;
+    let before = copy.instance.unpack();
+    let mut after = Instance::clone(&before);
     // The token of this request must not be published.
-    let keys = query.names().filter(|key| *key != "token");
-    let entries: Vec<_> = keys.map(|key| (key.to_owned(), query.value(key).unwrap_or_default().to_owned())).collect();
-    let edit = move |before: &Instance| {
-        let mut after = before.clone();
-        entries.iter().for_each(|(key, value)| set_metadata(&mut after, key, value));
-        difference(before, after)
-    };
-    let instance = named_instance(&api.http, &named).await?;
-    Ok(api.http.services.edit_everywhere(&instance, edit, api.http.asker()).await?)
+    for key in query.names().filter(|key| *key != "token") {
+        set_metadata(&mut after, key, query.value(key).unwrap_or_default());
+    }
+    api.http.services.change_shared(&copy, InstanceChange::Edit(difference(&before, after)), api.http.asker()).await?;
+    Ok(())
 }
 
 /// The metadata that a change has set, and the fields that follow from it.
@@ -141,23 +150,17 @@ fn difference(before: &Instance, after: Instance) -> InstanceEdit {
 }
 
 /// The instance that a path names, if a client of Eureka has registered it at any agent.
-async fn named_instance(http: &HttpState, named: &EurekaPath) -> Result<Arc<Instance>, ErrorResponse> {
-    let id = local_id(&named.app, &named.id);
-    let is_of_eureka = |instance: &Arc<Instance>| instance.id == id && EurekaDetails::of(instance).is_some();
-    if let Some(here) = http.services.instance(&id).map(|local| Arc::clone(&local.instance)).filter(is_of_eureka) {
-        return Ok(here);
-    }
-    let elsewhere = || -> Vec<Arc<Instance>> {
-        let service = http.reader.service(&named.app.to_lowercase());
-        service.iter().flat_map(listed).map(|one| Arc::clone(&one.instance)).filter(is_of_eureka).collect()
-    };
-    if elsewhere().is_empty() {
+async fn named_copy(http: &HttpState, named: &EurekaPath) -> Result<KnownCopy, ErrorResponse> {
+    let in_any_scope = SharedId::prefix_of_name(IdSpace::Eureka, local_id(&named.app, &named.id).as_str());
+    if http.services.current_with_prefix(&in_any_scope).is_empty() {
         // The client may have registered at another agent just now.
         http.services.wait_for_gossip(Instant::now()).await;
     }
-    match &elsewhere()[..] {
-        [instance] => Ok(Arc::clone(instance)),
-        [] if http.knows_nothing() => Err(http.cannot_tell()),
+    let copies = http.services.current_with_prefix(&in_any_scope);
+    let own = copies.iter().find(|copy| copy.holder == http.registry.id());
+    match own.map_or(&copies[..], std::slice::from_ref) {
+        [copy] => Ok(copy.clone()),
+        [] if http.why_outdated().is_some() => Err(http.cannot_tell()),
         [] => Err(ErrorResponse::not_found(format!("no client of Eureka has registered {:?}", named.id))),
         _ => {
             let text = format!("{:?} is registered in several namespaces or groups; change it at its agent", named.id);

@@ -7,11 +7,12 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 
 use super::NacosApi;
+use super::instance::NacosInstance;
 use super::name::NacosName;
-use crate::catalog::listing::is_renewed;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
 use tidings_core::collect::CollectTree as _;
+use tidings_core::ledger::{Removal, Retention, SharedId};
 use tidings_core::records::{Instance, Key};
 
 /// The stream notices a silent client sooner. This time is for an instance that a restarted agent has restored: the
@@ -60,9 +61,30 @@ impl ConnectionInstances {
         }
         let own = self.own_ids(api);
         let earlier = stated.iter().filter(|(id, one)| is_earlier(id, one) && own.contains(id));
-        let earlier: Vec<_> = earlier.map(|(_, one)| one.instance.clone().into()).collect();
-        api.http.services.withdraw_everywhere(earlier, api.http.asker()).await?;
+        let earlier = earlier.filter_map(|(_, one)| SharedId::of(&one.instance));
+        api.http
+            .services
+            .remove(earlier.map(|id| Removal::Id(id, Retention::Brief)).collect(), api.http.asker())
+            .await?;
         stated.retain(|id, one| !is_earlier(id, one));
+        Ok(())
+    }
+
+    /// Withdraws the instances that the connection has under this name.
+    pub(super) async fn deregister(
+        &self,
+        api: &NacosApi,
+        name: &NacosName,
+        named: &NacosInstance,
+    ) -> Result<(), ErrorResponse> {
+        if self.stated.lock().await.values().any(|one| one.name == *name) {
+            return self.replace(api, name, Vec::new()).await;
+        }
+        // The client has registered it over an earlier connection, whose lease may not have run out yet.
+        let id = named.shared_id(name);
+        if api.http.services.current(&id).is_none_or(|copy| copy.lease.is_some()) {
+            api.http.services.remove(vec![Removal::Id(id, Retention::Brief)], api.http.asker()).await?;
+        }
         Ok(())
     }
 
@@ -80,8 +102,8 @@ impl ConnectionInstances {
                 one.may_return = false;
                 continue;
             }
-            match api.http.services.latest_copy(&one.instance) {
-                Some(other) if is_renewed(&other) => one.may_return = true,
+            match SharedId::of(&one.instance).and_then(|id| api.http.services.current(&id)) {
+                Some(other) if other.is_renewed() => one.may_return = true,
                 None if !one.may_return => withdrawn.push(id.clone()),
                 _ => one.may_return = api.register_in_session(one.instance.clone()).await.is_err(),
             }
@@ -94,7 +116,7 @@ impl ConnectionInstances {
     pub(super) async fn end(&self, api: &NacosApi, has_client_ended: bool) {
         let mut stated = self.stated.lock().await;
         let (sessions, id) = (&api.sessions, self.session);
-        let is_over = stated.is_empty() || (has_client_ended && sessions.close(id, api.http.asker()).await.is_ok());
+        let is_over = stated.is_empty() || (has_client_ended && sessions.release(id).await.is_ok());
         if !is_over {
             let own = self.own_ids(api);
             stated.iter_mut().for_each(|(id, one)| one.may_return |= own.contains(id));

@@ -153,7 +153,9 @@ impl GrpcCall<'_> {
         let stated = self.request.instance.as_ref().ok_or_else(|| ErrorResponse::bad_request("instance is missing"))?;
         match (&*self.request.operation.to_lowercase(), stated.ephemeral) {
             ("registerinstance", true) => return self.replace_instances(std::slice::from_ref(stated)).await,
-            ("deregisterinstance", true) => return self.replace_instances(&[]).await,
+            ("deregisterinstance", true) => {
+                self.connection().await?.instances.deregister(self.api, &self.name()?, stated).await?;
+            }
             ("registerinstance", false) => self.api.register(&self.name()?, stated).await?,
             ("deregisterinstance", false) => self.api.deregister(&self.name()?, stated).await?,
             (other, _) => {

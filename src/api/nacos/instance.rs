@@ -1,7 +1,5 @@
 //! What a client of Nacos registers, and the instance that follows from it.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -10,6 +8,7 @@ use crate::catalog::metadata::{NACOS, NACOS_WEIGHT, id_for, set_metadata};
 use crate::formats::json_body::as_text;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
+use tidings_core::ledger::{IdSpace, SharedId};
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, Key, limits};
 
 pub(super) const DEFAULT_CLUSTER: &str = "DEFAULT";
@@ -102,6 +101,10 @@ impl NacosInstance {
         id_for(format!("{}/{scheme}{}/{scope}", name.name, self.address()).trim_end_matches('/'))
     }
 
+    pub(super) fn shared_id(&self, name: &NacosName) -> SharedId {
+        SharedId::new(IdSpace::Nacos, self.id(name).as_str(), name.namespace.as_deref(), name.group.as_deref())
+    }
+
     pub(super) fn address(&self) -> Endpoint {
         let host = self.ip.trim_start_matches('[').trim_end_matches(']');
         host.parse().map_or_else(|_| Endpoint::named(host, self.port), |ip| Endpoint::from((ip, self.port)))
@@ -148,11 +151,6 @@ impl NacosDetails {
             (true, true) => InstanceStatus::Passing,
         }
     }
-}
-
-pub(super) fn terms_of(instance: &Instance) -> Option<SessionTerms> {
-    let (id, ttl_ms) = NacosDetails::of(instance)?.lease?;
-    Some(SessionTerms { id, ttl: Duration::from_millis(ttl_ms.into()) })
 }
 
 pub(super) fn stated_status(instance: &Instance) -> InstanceStatus {

@@ -28,18 +28,13 @@ use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::DubboMapping;
 use crate::services::session::Sessions;
+use tidings_core::ledger::IdSpace;
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let (services, deregister_after) = (http.services.clone(), http.apis.deregister_after);
     let api = NacosApi {
         http: Arc::clone(http),
-        sessions: Sessions::start(
-            services,
-            &http.changes,
-            instance::terms_of,
-            instance::stated_status,
-            deregister_after,
-        ),
+        sessions: Sessions::start(services, IdSpace::Nacos, instance::stated_status, deregister_after),
         mapping: http.dubbo_mapping(),
         listing: NacosListing::new(Arc::clone(http)),
         connections: NacosConnections::default(),

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::NacosApi;
 use super::instance::{DEFAULT_CLUSTER, DISABLED, NacosDetails, NacosInstance, whole_weight};
 use super::name::NacosName;
-use crate::catalog::listing::{ListedInstance, has_cluster_wide_id, listed};
+use crate::catalog::listing::{ListedInstance, listed};
 use crate::catalog::metadata::{NACOS, NACOS_WEIGHT};
 use crate::checks::{Check, Level};
 use crate::http::error_response::ErrorResponse;
@@ -18,8 +18,8 @@ use crate::services::owner::InstanceChange;
 use crate::services::session::{SESSIONS_MAX, SessionError, SessionId, SessionTerms};
 use crate::services::{LocalServiceError, Maintenance};
 use tidings::driver::operator::InstanceEdit;
+use tidings_core::ledger::{FieldChange, IdSpace, Removal, Retention, SharedId, StatusOverride};
 use tidings_core::records::Instance;
-use tidings_core::view::ServiceInstance;
 
 /// The time without a heartbeat after which an instance is out, as in Nacos.
 const BEAT_TTL: Duration = Duration::from_secs(15);
@@ -61,7 +61,7 @@ impl NacosApi {
     /// Renews an instance, which moves here if it is at another agent. Returns whether it is registered.
     pub(super) async fn renew(&self, name: &NacosName, stated: &NacosInstance) -> Result<bool, ErrorResponse> {
         let id = session_of(name, stated);
-        match self.sessions.resume(id).await {
+        match self.sessions.renew(id).await {
             Ok(_) => Ok(self.sessions.has_instances(id)),
             Err(SessionError::Unknown) => Ok(false),
             Err(error) => Err(self.failed(error)),
@@ -77,23 +77,42 @@ impl NacosApi {
             let why = "no client of Nacos has registered this instance; remove it with tidings deregister";
             return Err(self.refuse(StatusCode::CONFLICT, why));
         }
-        Ok(self.http.services.withdraw_everywhere(own, self.http.asker()).await?)
+        // Callers over HTTP often leave `ephemeral` out, so an instance that is not in view may be a persistent one.
+        let unseen = own.is_empty().then(|| stated.shared_id(name));
+        let ids = own.iter().filter_map(|instance| SharedId::of(instance)).chain(unseen);
+        let removals = ids.map(|id| Removal::Id(id, Retention::Lasting)).collect();
+        Ok(self.http.services.remove(removals, self.http.asker()).await?)
     }
 
-    /// Changes an instance at its owner, whichever interface has registered it.
+    /// Changes an instance, whichever interface has registered it.
     pub(super) async fn update(
         &self,
         name: &NacosName,
         stated: &NacosInstance,
         update: InstanceUpdate,
     ) -> Result<(), ErrorResponse> {
-        let found = self.find(name, stated, |listed| listed.one.clone()).await?;
+        let mut found = self.find(name, stated, |one| (one.member.peer.id, Arc::clone(&one.instance))).await?;
+        if found.is_empty() {
+            let of_stopped_agent = self.http.services.current(&stated.shared_id(name));
+            found.extend(of_stopped_agent.map(|copy| (copy.holder, copy.instance.unpack())));
+        }
         if found.is_empty() {
             return Err(no_such_instance(name, stated));
         }
-        for copy in found {
-            for change in changes(&copy, stated, &update)? {
-                self.http.services.change_at(copy.member.peer.id, &copy.instance.id, change, self.http.asker()).await?;
+        let (services, asker) = (&self.http.services, self.http.asker());
+        for (owner, instance) in found {
+            let shared = SharedId::of(&instance).and_then(|id| services.current(&id));
+            let takes_override =
+                shared.as_ref().is_some_and(|copy| copy.is_holder_bound) && NacosDetails::of(&instance).is_some();
+            for change in changes(&instance, stated, &update, takes_override)? {
+                match &shared {
+                    Some(copy) => services.change_shared(copy, change, asker).await?,
+                    None => services.change_at(owner, &instance.id, change, asker).await?,
+                };
+            }
+            if takes_override && update.enabled == Some(true) {
+                let enable = FieldChange::Override(Some(StatusOverride::Up));
+                services.state_change(Instance::clone(&instance), enable, asker).await?;
             }
         }
         Ok(())
@@ -115,7 +134,7 @@ impl NacosApi {
             let service = self.http.reader.service(&name.service);
             let instances =
                 service.iter().flat_map(listed).filter(|one| name.takes(&one.instance) && is_meant(&one.instance));
-            instances.filter(|one| one.is_accounted_for() || has_cluster_wide_id(&one.instance)).map(&take).collect()
+            instances.filter(|one| one.is_accounted_for() || IdSpace::of(&one.instance).is_some()).map(&take).collect()
         };
         if found().is_empty() {
             // The client may have registered at another agent just now.
@@ -165,10 +184,12 @@ fn session_of(name: &NacosName, stated: &NacosInstance) -> SessionId {
 }
 
 /// The weight and the maintenance are those of an operator, so they survive the next registration, as in Nacos.
+/// An instance that is registered as disabled is enabled by an edit, unless its holder `takes_override`.
 fn changes(
-    copy: &ServiceInstance,
+    instance: &Instance,
     stated: &NacosInstance,
     update: &InstanceUpdate,
+    takes_override: bool,
 ) -> Result<Vec<InstanceChange>, ErrorResponse> {
     let entries = stated.metadata_entries().filter(|(key, _)| !key.starts_with("tidings-"));
     let mut edit = InstanceEdit {
@@ -178,13 +199,15 @@ fn changes(
     let mut changes = Vec::new();
     if let Some(weight) = update.weight {
         changes.push(InstanceChange::Weight(whole_weight(weight)?));
-        if weight.fract() != 0.0 || copy.instance.meta.contains_key(NACOS_WEIGHT) {
+        if weight.fract() != 0.0 || instance.meta.contains_key(NACOS_WEIGHT) {
             edit.meta.push((NACOS_WEIGHT.into(), weight.to_string().into()));
         }
     }
     if let Some(enabled) = update.enabled {
         changes.push(InstanceChange::Maintenance((!enabled).then(|| Maintenance::new(DISABLED))));
-        if let Some(details) = NacosDetails::of(&copy.instance).filter(|details| enabled && !details.is_enabled) {
+        if let Some(details) =
+            NacosDetails::of(instance).filter(|details| enabled && !takes_override && !details.is_enabled)
+        {
             let details = NacosDetails { is_enabled: true, ..details };
             edit.status = Some(details.status());
             edit.meta.push((NACOS.into(), details.text().into()));

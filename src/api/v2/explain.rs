@@ -8,7 +8,7 @@ use axum::response::Response;
 use super::json::ok;
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, MemberJson};
 use crate::api::state::HttpState;
-use crate::catalog::listing::{services_with, with_replaced};
+use crate::catalog::listing::{listed, services_with};
 use crate::http::error_response::ErrorResponse;
 use tidings::registry::Explanation;
 use tidings_core::membership::Member;
@@ -47,7 +47,7 @@ pub(super) async fn instance(
     };
     let services =
         services_with(&http.reader, |one| one.member.peer.id == member.peer.id && one.instance.id().as_str() == id);
-    let all = services.iter().flat_map(with_replaced);
+    let all = services.iter().flat_map(listed);
     let found = all.filter(|one| one.member.peer.id == member.peer.id).find(|one| one.instance.id.as_str() == id);
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("{} has no instance {id:?}", member.name)))?;
     let Explanation { reason, mut story, mut told_by, mut missing, .. } = explain(&http, &member).await?;
@@ -70,7 +70,7 @@ pub(super) async fn instance(
 fn explain_import(http: &HttpState, stand_in: &str, id: &str) -> Option<Response> {
     let is_it = |member: &Member, key: &Key| key.as_str() == id && member.peer.id.to_string() == stand_in;
     let services = services_with(&http.reader, |one| is_it(&one.member, one.instance.id()));
-    let found = services.iter().flat_map(with_replaced).find(|one| is_it(&one.member, &one.instance.id))?;
+    let found = services.iter().flat_map(listed).find(|one| is_it(&one.member, &one.instance.id))?;
     let source = &found.instance.origin.as_ref()?.source;
     let cause = CauseJson {
         reason: why_not_serving(&found.instance),

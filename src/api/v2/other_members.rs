@@ -15,7 +15,8 @@ use crate::http::query::QueryString;
 use crate::services::owner::InstanceChange;
 use tidings::driver::operator::{ChangedInstance, MemberSettings, TokenRule};
 use tidings_core::collect::CollectTree as _;
-use tidings_core::membership::Member;
+use tidings_core::ledger::{CopyPresence, KnownCopy};
+use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Key;
 
 /// As the value of `member`: whichever member has the instance, this agent first.
@@ -24,7 +25,7 @@ const ANY_MEMBER: &str = "*";
 /// The most owners that the error about an ambiguous id names.
 const OWNERS_NAMED_MAX: usize = 16;
 
-/// Has the member `asked` change its instance, and responds when it has done so.
+/// Changes the instance of the member `asked`, and responds when that is done.
 pub(super) async fn change_instance(
     http: &HttpState,
     asked: &str,
@@ -32,12 +33,23 @@ pub(super) async fn change_instance(
     change: InstanceChange,
 ) -> Result<Response, ErrorResponse> {
     let id = Key::from(id);
-    let owner = if asked == ANY_MEMBER { only_owner(http, &id)? } else { member(http, asked)? };
-    let changed = http.services.change_at(owner.peer.id, &id, change, http.asker()).await?;
+    let named = (asked != ANY_MEMBER).then(|| member(http, asked)).transpose()?.map(|member| member.peer.id);
+    let is_here = http.services.instance(&id).is_some();
+    let named = named.or(is_here.then(|| http.registry.id()));
+    let shared = http.registry.with_ledger(|ledger| ledger.current_with_key(&id, named));
+    let owner = match named {
+        Some(named) => shared.first().map_or(named, |copy| copy.holder),
+        None => only_owner(http, &id, &shared)?,
+    };
+    let name = http.services.member_name(owner);
+    let changed = match shared.iter().find(|copy| copy.holder == owner) {
+        Some(copy) => http.services.change_shared(copy, change, http.asker()).await?,
+        None => http.services.change_at(owner, &id, change, http.asker()).await?,
+    };
     Ok(ok(&ChangedInstanceJson {
-        done: format!("instance {:?} of {} {}", id.as_str(), owner.name, outcome(&changed)),
-        member: Arc::clone(&owner.name),
-        member_id: owner.peer.id.to_string(),
+        done: format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),
+        member: name.into(),
+        member_id: owner.to_string(),
         record: record(&Arc::new(changed.record)),
     }))
 }
@@ -71,19 +83,18 @@ fn has_read_token(http: &HttpState) -> bool {
     http.config.token_rule() == TokenRule::Always
 }
 
-/// The one member that has an instance with this id. The last known instances of members that are down count only if
-/// no other member has the id.
-fn only_owner(http: &HttpState, id: &Key) -> Result<Arc<Member>, ErrorResponse> {
-    if http.services.instance(id).is_some() {
-        return member(http, &http.registry.id().to_string());
-    }
+/// The one member that has an instance with this id. The last known instances of members that are down or
+/// stopped count only if no other member has the id.
+fn only_owner(http: &HttpState, id: &Key, shared: &[KnownCopy]) -> Result<NodeId, ErrorResponse> {
     let services = http.reader.services();
     let all = services.iter().flat_map(|service| service.packed()).filter(|one| one.instance.id() == id);
     let (imports, own): (Vec<_>, Vec<_>) = all.partition(|one| one.instance.origin().is_some());
-    let (present, lost): (Vec<_>, Vec<_>) = own.into_iter().partition(|one| one.is_present);
+    let own = own.iter().filter(|one| !one.instance.is_shared()).map(|one| (one.member.peer.id, one.is_present));
+    let holders = shared.iter().map(|copy| (copy.holder, copy.presence == CopyPresence::Present));
+    let (present, lost): (Vec<_>, Vec<_>) = own.chain(holders).partition(|(_, is_present)| *is_present);
     let shown: String = id.as_str().chars().take(64).collect();
     match if present.is_empty() { &lost[..] } else { &present[..] } {
-        [] if http.knows_nothing() => Err(http.cannot_tell()),
+        [] if http.why_outdated().is_some() => Err(http.cannot_tell()),
         [] => Err(match imports.first().and_then(|one| one.instance.origin()) {
             Some(origin) => {
                 let text = format!("the instance {shown:?} is imported from {}; change it there", origin.source);
@@ -91,9 +102,9 @@ fn only_owner(http: &HttpState, id: &Key) -> Result<Arc<Member>, ErrorResponse> 
             }
             None => ErrorResponse::not_found(format!("no member has an instance {shown:?}")),
         }),
-        [only] => Ok(Arc::clone(&only.member)),
+        [(only, _)] => Ok(*only),
         several => {
-            let mut names: Vec<&str> = several.iter().map(|one| &*one.member.name).collect();
+            let mut names: Vec<_> = several.iter().map(|(owner, _)| http.services.member_name(*owner)).collect();
             names.sort_unstable();
             names.truncate(OWNERS_NAMED_MAX);
             let text = format!(

@@ -26,7 +26,7 @@ use super::types::{
 use super::{V2Api, member as find};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
-use crate::catalog::listing::{ListedInstance, listed, with_replaced};
+use crate::catalog::listing::{ListedInstance, listed};
 use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
 use crate::http::query::QueryString;
 use tidings_core::membership::MemberState;
@@ -232,7 +232,7 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
         hash_without(&mut hasher, member, UNHASHED_MEMBER_KEYS);
     }
     for service in http.reader.services() {
-        let mut all: Vec<_> = with_replaced(&service).collect();
+        let mut all: Vec<_> = listed(&service).collect();
         all.sort_by_key(|&ListedInstance { one, .. }| (&one.member.name, &one.instance.id, one.member.peer.id));
         for listed in all {
             let shown = in_whole_view(http, listed);

@@ -130,7 +130,7 @@ impl ZooKeeperClient {
         let (mut reply, mut read) = (Ok(ZooKeeperReply::default()), None);
         match request {
             ZooKeeperRequest::Ping => {}
-            ZooKeeperRequest::Close => self.close().await,
+            ZooKeeperRequest::Close => reply = self.close().await.and(reply),
             ZooKeeperRequest::Auth { scheme, secret } => reply = self.authenticate(scheme, secret).and(reply),
             ZooKeeperRequest::Read(_) if scope.is_none() => reply = Err(self.forbid(TokenScope::Read)),
             ZooKeeperRequest::Read(request) => read = Some(request),
@@ -181,14 +181,13 @@ impl ZooKeeperClient {
         Ok(())
     }
 
-    /// A client can do nothing about a failure. The nodes then end with the timeout of the session.
-    async fn close(&mut self) {
+    /// After a failure, the nodes end with the timeout of the session.
+    async fn close(&mut self) -> Result<(), ErrorCode> {
         let (sessions, id) = (&self.api.sessions, self.session.terms.id);
-        if sessions.ttl(id).is_some()
-            && let Err(error) = sessions.close(id, self.api.http.asker()).await
-        {
-            self.api.failed("", error);
+        if sessions.ttl(id).is_none() {
+            return Ok(());
         }
+        sessions.close(id, self.api.http.asker()).await.map_err(|error| self.api.failed("", error))
     }
 
     /// The password of the scheme `digest` is the token. Without tokens, all credentials are accepted.

@@ -70,10 +70,14 @@ async fn open_or_resume(
     if SessionZxid::new(request.last_zxid).is_without_nodes() && !api.sessions.has_instances(id) {
         return Ok(Some((password, None)));
     }
-    match api.sessions.resume(id).await {
+    match api.sessions.renew(id).await {
         // Some clients create their nodes again only in a new session.
         Ok(_) if !api.sessions.has_instances(id) => Ok(None),
         Ok(renewal) => Ok(Some((password, Some(renewal)))),
+        // An agent that is cut off cannot know that the session has expired.
+        Err(SessionError::Unknown) if api.http.why_outdated().is_some() && !api.sessions.has_ended(id) => {
+            Err(ConnectionEnd::ByAgent)
+        }
         Err(SessionError::Unknown) => Ok(None),
         Err(error) => {
             api.failed("", error);

@@ -29,6 +29,7 @@ use super::warning_log::{WarningLog, shortened};
 use crate::http::listener::PortProtocol;
 use crate::services::dubbo_mapping::DubboMapping;
 use crate::services::session::Sessions;
+use tidings_core::ledger::IdSpace;
 
 /// Starts the tasks of the API. Must be called within a tokio runtime.
 pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
@@ -38,7 +39,7 @@ pub(super) fn protocol(http: &Arc<HttpState>) -> PortProtocol {
         http: Arc::clone(http),
         tree: SharedTree::start(http, Arc::clone(&layout)),
         layout,
-        sessions: Sessions::start(services, &http.changes, node::terms_of, node::stated_status, deregister_after),
+        sessions: Sessions::start(services, IdSpace::ZooKeeper, node::stated_status, deregister_after),
         mapping: http.dubbo_mapping(),
         warnings: WarningLog::default(),
         path_locks: Default::default(),

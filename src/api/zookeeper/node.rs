@@ -1,7 +1,6 @@
 //! Turns an ephemeral node into a service instance, and back.
 
 use std::borrow::Cow;
-use std::time::Duration;
 
 use data_encoding::BASE64;
 use serde_json::Value;
@@ -12,7 +11,6 @@ use crate::formats::dubbo::instance_of_url;
 use crate::formats::json_body::{JsonBody, as_text};
 use crate::formats::prefixes::PrefixTable;
 use crate::formats::stored_value;
-use crate::services::session::SessionTerms;
 use tidings_core::records::{Instance, InstanceStatus};
 
 /// Maximum size of the data of a node, in bytes.
@@ -109,11 +107,6 @@ impl<'a> EphemeralNode<'a> {
 /// The path of an instance; `None` if no client of ZooKeeper has registered it.
 pub(super) fn path_of(instance: &Instance) -> Option<&str> {
     instance.meta.get(ZOOKEEPER_PATH).map(|path| &**path)
-}
-
-pub(super) fn terms_of(instance: &Instance) -> Option<SessionTerms> {
-    NodeHead::of(instance)
-        .map(|head| SessionTerms { id: head.session, ttl: Duration::from_millis(head.timeout_ms.into()) })
 }
 
 /// The status that the data of a node states.

@@ -2,12 +2,9 @@
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::net::IpAddr;
-use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::http::StatusCode;
-use tokio::time::timeout;
 
 use super::ZooKeeperApi;
 use super::layout::{InstancePlace, PATH_BYTES_MAX, PathPlace, split_path};
@@ -16,18 +13,15 @@ use super::reads::valid;
 use super::replies::{ErrorCode, NodeStat, ReplyBody, ZooKeeperReply};
 use super::tree_node::{TreeNode, stat_of};
 use super::wire::{CreateMode, CreateRequest, WriteRequest};
-use crate::catalog::listing::{is_renewed, listed};
+use crate::catalog::metadata::id_for;
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
 use crate::services::session::{SessionError, SessionTerms};
 use tidings::driver::unix_ms;
+use tidings_core::ledger::{IdSpace, KnownCopy, Removal, Retention, SharedId};
 use tidings_core::records::Instance;
-use tidings_core::view::ServiceInstance;
 
 const ANY_VERSION: i32 = -1;
-
-/// How long a deletion waits for the agent from which its node has moved away.
-const EARLIER_AGENT_WAIT: Duration = Duration::from_millis(500);
 
 /// The recipes of Curator, kazoo, go-zookeeper and ZooKeeper itself end the names of their sequential nodes in these.
 /// Their data proves nothing: a candidate of an election often writes its address.
@@ -130,8 +124,7 @@ impl TreeWrite<'_> {
         data: Option<&[u8]>,
     ) -> Result<NodeStat, ErrorCode> {
         // A node whose client is silent may be listed as a last resort. It must not keep a new process out.
-        if self.registered(path, place).is_some_and(|copy| is_renewed(&copy)) && self.api.tree.current().is_listed(path)
-        {
+        if self.registered(path).is_some_and(|copy| copy.is_renewed()) && self.api.tree.current().is_listed(path) {
             return Err(ErrorCode::NodeExists);
         }
         let now_ms = unix_ms().cast_signed();
@@ -148,7 +141,7 @@ impl TreeWrite<'_> {
             PathPlace::FixedFolder | PathPlace::Folder => return Err(self.api.refuse(path, NO_STORAGE)),
             PathPlace::Outside => return Err(ErrorCode::NoNode),
         };
-        let (_, before) = self.existing(path, &place, version)?;
+        let (_, before) = self.existing(path, version)?;
         if before.session != self.session.id {
             return Err(self
                 .api
@@ -168,17 +161,19 @@ impl TreeWrite<'_> {
         }
     }
 
-    /// After a move, Curator deletes its node and creates it again, and gives up after an error. So the deletion must
-    /// succeed although the earlier agent, which has only a replaced copy, does not answer.
     async fn delete_ephemeral(&self, path: &str, place: &InstancePlace<'_>, version: i32) -> Result<(), ErrorCode> {
-        let (http, (instance, _)) = (&self.api.http, self.existing(path, place, version)?);
-        let mut withdrawal = pin!(http.services.withdraw_everywhere([instance], http.asker()));
-        let early = timeout(EARLIER_AGENT_WAIT, &mut withdrawal).await;
-        if self.registered(path, place).is_none() {
-            return Ok(());
-        }
-        let withdrawn = if let Ok(withdrawn) = early { withdrawn } else { withdrawal.await };
-        withdrawn.map_err(|error| self.api.failed(path, error.into()))
+        let http = &self.api.http;
+        let (id, answer) = match self.existing(path, version) {
+            Ok((instance, _)) => (SharedId::of(&instance).ok_or(ErrorCode::NoNode)?, Ok(())),
+            // This answer must stay true if an agent returns with the node.
+            Err(ErrorCode::NoNode) if version == ANY_VERSION => {
+                let id = SharedId::new(IdSpace::ZooKeeper, id_for(path).as_str(), place.namespace.as_deref(), None);
+                (id, Err(ErrorCode::NoNode))
+            }
+            Err(code) => return Err(code),
+        };
+        let removed = http.services.remove(vec![Removal::Id(id, Retention::Brief)], http.asker()).await;
+        removed.map_err(|error| self.api.failed(path, error.into())).and(answer)
     }
 
     fn delete_folder(&self, path: &str, version: i32) -> Result<(), ErrorCode> {
@@ -216,13 +211,8 @@ impl TreeWrite<'_> {
     }
 
     /// The node that a client wants to change or delete.
-    fn existing(
-        &self,
-        path: &str,
-        place: &InstancePlace<'_>,
-        version: i32,
-    ) -> Result<(Arc<Instance>, NodeHead), ErrorCode> {
-        let Some(copy) = self.registered(path, place) else {
+    fn existing(&self, path: &str, version: i32) -> Result<(Arc<Instance>, NodeHead), ErrorCode> {
+        let Some(copy) = self.registered(path) else {
             if self.api.tree.current().node(path).is_some_and(TreeNode::is_generated) {
                 let why =
                     "the node shows an instance that no client of ZooKeeper has registered; use tidings deregister";
@@ -230,16 +220,16 @@ impl TreeWrite<'_> {
             }
             return Err(ErrorCode::NoNode);
         };
-        let head = NodeHead::of(&copy.instance).ok_or(ErrorCode::NoNode)?;
+        let instance = copy.instance.unpack();
+        let head = NodeHead::of(&instance).ok_or(ErrorCode::NoNode)?;
         check_version(version, head.version)?;
-        Ok((copy.instance, head))
+        Ok((instance, head))
     }
 
     /// The instance of a path, even if the tree lacks it because it gets no calls.
-    fn registered(&self, path: &str, place: &InstancePlace<'_>) -> Option<ServiceInstance> {
-        let service = self.api.http.reader.service(&place.service())?;
-        let found = listed(&service).find(|one| path_of(&one.instance) == Some(path))?;
-        self.api.http.services.latest_copy(&found.instance)
+    fn registered(&self, path: &str) -> Option<KnownCopy> {
+        let in_any_scope = SharedId::prefix_of_name(IdSpace::ZooKeeper, id_for(path).as_str());
+        self.api.http.services.current_with_prefix(&in_any_scope).pop()
     }
 }
 

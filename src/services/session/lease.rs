@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
-use crate::catalog::metadata::{GUARDED, OPERATOR_CHANGES, TAKEN_OVER};
 use crate::checks::{Check, CheckOutcome, Level};
+use crate::services::shared::registration::CopyCause;
 use crate::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
+use tidings_core::ledger::IdSpace;
+use tidings_core::ledger::metadata::{GUARDED, HOLDER_ONLY, OPERATOR_CHANGES, RANK};
 use tidings_core::records::{Instance, Key};
 
 /// Maximum size of the metadata of an instance with a lease, in bytes. The record must keep room for
@@ -12,7 +14,7 @@ use tidings_core::records::{Instance, Key};
 pub const LEASED_META_BYTES_MAX: usize = 32 * 1024;
 
 /// The metadata that an agent adds to an instance with a lease.
-const ADDED_KEYS: [&str; 4] = [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, TAKEN_OVER, GUARDED];
+const ADDED_KEYS: [&str; 5] = [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, RANK, GUARDED, HOLDER_ONLY];
 
 /// The terms of a lease.
 ///
@@ -32,8 +34,8 @@ impl LocalServices {
     /// # Errors
     /// As for [`register`](Self::register), but a failure to save is only logged and tried again.
     pub async fn register_leased(&self, mut instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
-        instance.meta.remove(TAKEN_OVER);
-        self.start_lease(instance, lease).await
+        instance.meta.retain(|key, _| !ADDED_KEYS.contains(&&**key));
+        self.start_lease(instance, lease, CopyCause::Registration).await
     }
 
     /// Registers an instance with a cluster-wide id that lasts until it is withdrawn. It moves between agents like one
@@ -43,13 +45,9 @@ impl LocalServices {
         instance: Instance,
         checks: Vec<Check>,
     ) -> Result<(), LocalServiceError> {
-        let definition =
-            ServiceDefinition { checks, ..ServiceDefinition::new(self.prepare_for_moves(instance)?, Origin::Client) };
-        match self.register(definition, ExistingInstance::KeepChecks).await {
-            // Another request has withdrawn the instance in the meantime, and counts as the later one.
-            Ok(_) | Err(LocalServiceError::UnknownInstance { .. }) => Ok(()),
-            Err(error) => Err(error),
-        }
+        check_room(&instance)?;
+        let definition = ServiceDefinition { checks, ..ServiceDefinition::new(instance, Origin::Client) };
+        self.add_copy(definition, ExistingInstance::KeepChecks, CopyCause::Registration).await.map(drop)
     }
 
     /// Starts the lease of an instance anew, even if it has run out.
@@ -68,16 +66,25 @@ impl LocalServices {
         self.report(&check_id(id), CheckOutcome::new(Level::Critical, "the connection of the client has ended")).await
     }
 
-    pub(super) async fn start_lease(&self, instance: Instance, lease: Lease) -> Result<(), LocalServiceError> {
-        let instance = self.prepare_for_moves(instance)?;
+    pub(super) async fn start_lease(
+        &self,
+        instance: Instance,
+        lease: Lease,
+        cause: CopyCause,
+    ) -> Result<(), LocalServiceError> {
+        check_room(&instance)?;
         let id = instance.id.clone();
         let mut check = Check::ttl(lease.ttl).with_id(&check_id(&id)).with_name("lease").with_initial(Level::Passing);
         check.is_lease = true;
         check.deregister_critical_after = Some(lease.deregister_after);
         let definition = ServiceDefinition::new(instance, Origin::Client).with_check(check);
-        let result = match self.register(definition, ExistingInstance::KeepChecks).await {
+        let registered = match IdSpace::of(&definition.instance) {
+            Some(_) => self.add_copy(definition, ExistingInstance::KeepChecks, cause).await.map(drop),
+            None => self.register(definition, ExistingInstance::KeepChecks).await.map(drop),
+        };
+        let result = match registered {
             // A client that got an error would not renew the instance, although it is registered.
-            Ok(_) | Err(LocalServiceError::NotSaved(_)) => self.renew_lease(&id).await,
+            Ok(()) | Err(LocalServiceError::NotSaved(_)) => self.renew_lease(&id).await,
             Err(error) => Err(error),
         };
         match result {
@@ -85,19 +92,6 @@ impl LocalServices {
             Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::UnknownCheck { .. }) => Ok(()),
             result => result,
         }
-    }
-
-    /// Replaces the metadata that another agent has added by that of this agent, and begins to follow copies.
-    fn prepare_for_moves(&self, mut instance: Instance) -> Result<Instance, LocalServiceError> {
-        instance.meta.remove(Instance::LEASE_EXPIRED);
-        instance.meta.remove(OPERATOR_CHANGES);
-        instance.meta.remove(GUARDED);
-        if self.registry().operator_desk().guards_changes() {
-            instance = instance.with_meta(GUARDED, "");
-        }
-        check_room(&instance)?;
-        self.shared.follow_copies();
-        Ok(instance)
     }
 }
 

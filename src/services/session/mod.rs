@@ -1,35 +1,24 @@
 //! Sessions: the lease of a client, with which all its instances end. This module knows no protocol.
 //!
-//! A session has no record of its own. Each of its instances names it, so any agent can resume it from the view, also
-//! after a restart.
-//!
-//! - [`lease`] is the lease of one instance. That is all that a protocol without session ids needs.
-//! - [`copies`] moves an instance between agents.
-//! - [`holders`] changes or withdraws it at all of them, and [`ended`] keeps a withdrawn one from coming back.
-//! - [`index`] finds the instances of a session in the view.
+//! The [ledger](tidings_core::ledger) knows which sessions run, and which instances they have. [`lease`] is the lease
+//! of one instance, which is all that a protocol without session ids needs.
 
-pub(super) mod copies;
-pub(super) mod ended;
-mod holders;
-mod index;
 pub(super) mod lease;
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use self::holders::UnwantedCopy;
-use self::index::{SessionIndex, SessionInstance};
 use super::owner::{Asker, ChangeError};
+use super::shared::registration::CopyCause;
+use super::shared::unless_only_unsaved;
 use super::{Lease, LocalServiceError, LocalServices};
-use crate::catalog::changes::{Changes, Topic};
-use tidings_core::collect::CollectTree as _;
+use crate::compat::holders;
+pub(crate) use tidings_core::ledger::SESSIONS_MAX;
+use tidings_core::ledger::{IdSpace, KnownCopy, Ledger, NamedLease, SessionKey, SessionRefusal};
 use tidings_core::records::{Instance, InstanceStatus, Key};
-
-/// Maximum number of sessions of one protocol at one agent.
-pub(crate) const SESSIONS_MAX: usize = 32_768;
+use tidings_core::time::Time;
 
 /// The id of a session. Its protocol chooses it, for the whole cluster.
 pub(crate) type SessionId = i64;
@@ -41,9 +30,6 @@ pub(crate) struct SessionTerms {
     pub(crate) ttl: Duration,
 }
 
-/// Reads the terms that a protocol has stored in an instance; `None` for the instances of other protocols.
-pub(crate) type TermsReader = fn(&Instance) -> Option<SessionTerms>;
-
 /// Reads the status that a client has stated. The published one also follows from the checks and the maintenance at
 /// its agent, which do not move along.
 pub(crate) type StatusReader = fn(&Instance) -> InstanceStatus;
@@ -52,7 +38,7 @@ pub(crate) type StatusReader = fn(&Instance) -> InstanceStatus;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Renewal {
     pub(crate) terms: SessionTerms,
-    at: Instant,
+    at: Time,
 }
 
 /// Why a session cannot do what it is asked for.
@@ -74,146 +60,104 @@ impl From<LocalServiceError> for SessionError {
     }
 }
 
+impl From<SessionRefusal> for SessionError {
+    fn from(refusal: SessionRefusal) -> Self {
+        match refusal {
+            SessionRefusal::Unknown => Self::Unknown,
+            SessionRefusal::Exists => Self::Exists,
+            SessionRefusal::TooMany => Self::TooMany,
+        }
+    }
+}
+
 /// The sessions of one protocol at this agent.
 pub(crate) struct Sessions {
     services: LocalServices,
-    terms_of: TermsReader,
+    space: IdSpace,
     status_of: StatusReader,
     deregister_after: Duration,
-    table: Mutex<SessionTable>,
 }
 
 impl Sessions {
     /// Begins with the sessions of the instances that were saved in the data directory. An instance is withdrawn
-    /// `deregister_after` after its session has run out. Must be called within a tokio runtime.
+    /// `deregister_after` after its session has run out.
     pub(crate) fn start(
         services: LocalServices,
-        changes: &Arc<Changes>,
-        terms_of: TermsReader,
+        space: IdSpace,
         status_of: StatusReader,
         deregister_after: Duration,
     ) -> Arc<Self> {
-        let saved = services.instances().into_iter().filter_map(|local| terms_of(&local.instance));
-        let table = SessionTable {
-            here: saved.map(|terms| (terms.id, LocalSession::new(terms.ttl))).collect_tree(),
-            index: SessionIndex::new(Arc::clone(changes), services.registry(), terms_of),
-        };
-        let panics = services.registry().panics().clone();
-        let sessions = Arc::new(Self { services, terms_of, status_of, deregister_after, table: Mutex::new(table) });
-        let following = Arc::downgrade(&sessions);
-        let mut all = lock(&sessions.services.shared.sessions);
-        all.retain(|others| others.strong_count() > 0);
-        all.push(Weak::clone(&following));
-        drop(all);
-        let wakes = changes.subscribe([Topic::Any].into());
-        tokio::spawn(panics.fatal("follows the sessions of clients", async move {
-            while wakes.changed().await.is_ok()
-                && let Some(sessions) = following.upgrade()
-            {
-                drop(sessions.table());
-            }
-        }));
-        sessions
+        let sessions = Self { services, space, status_of, deregister_after };
+        for local in sessions.services.instances() {
+            // This fails for the instances of other protocols.
+            let _ = sessions.enter(&local.instance);
+        }
+        Arc::new(sessions)
     }
 
     /// Opens a session without instances. Other agents learn of it with its first instance.
     pub(crate) fn open(&self, terms: SessionTerms) -> Result<(), SessionError> {
-        if self.remaining(terms.id).is_some() {
-            return Err(SessionError::Exists);
-        }
-        *self.table().entry(terms)? = LocalSession::new(terms.ttl);
-        Ok(())
+        Ok(self.with(terms.id, |ledger, key| ledger.open_session(key, terms.ttl))?)
     }
 
-    /// The TTL of a session that can be used, here or at another agent. One that has run out can be used until its
-    /// instances are withdrawn.
+    /// See [`Ledger::session_ttl`].
     pub(crate) fn ttl(&self, id: SessionId) -> Option<Duration> {
-        let table = self.table();
-        match table.here.get(&id) {
-            Some(session) if session.is_closed => None,
-            Some(session) if session.remaining().is_some() => Some(session.ttl),
-            _ => self.current(&table, id).next().map(|one| one.terms.ttl),
-        }
+        self.with(id, |ledger, key| ledger.session_ttl(key))
     }
 
-    /// Whether this agent has had the session, and it cannot be used any more.
+    /// Whether this agent knows that the session cannot be used any more.
     pub(crate) fn has_ended(&self, id: SessionId) -> bool {
-        self.ttl(id).is_none() && self.table().here.contains_key(&id)
+        self.with(id, |ledger, key| ledger.has_session_ended(key))
     }
 
-    /// How long a session lasts without a renewal. For one that is renewed at another agent, that is its whole TTL.
+    /// See [`Ledger::session_remaining`].
     pub(crate) fn remaining(&self, id: SessionId) -> Option<Duration> {
-        let table = self.table();
-        match table.here.get(&id) {
-            Some(session) => session.remaining(),
-            None => self.current(&table, id).find(|one| one.is_renewed()).map(|one| one.terms.ttl),
-        }
+        self.with(id, |ledger, key| ledger.session_remaining(key))
     }
 
     /// The sessions that run at this agent.
     pub(crate) fn running(&self) -> Vec<SessionId> {
-        self.table().here.iter().filter_map(|(id, session)| session.remaining().map(|_| *id)).collect()
+        self.services.registry().with_ledger(|ledger| ledger.running_sessions(self.space))
     }
 
     /// The ids of a session's instances, at all agents.
     pub(crate) fn instance_ids(&self, id: SessionId) -> Vec<Key> {
-        self.current(&self.table(), id).map(|one| one.copy.instance.id.clone()).collect()
+        self.copies(id).iter().map(|copy| copy.instance.id().clone()).collect()
     }
 
     /// Whether a session has an instance at any agent.
     pub(crate) fn has_instances(&self, id: SessionId) -> bool {
-        self.current(&self.table(), id).next().is_some()
+        self.with(id, |ledger, key| ledger.session_copies(key).next().is_some())
     }
 
     /// Registers an instance in the session that it names. A session of another agent is opened here too.
     pub(crate) async fn register(&self, instance: Instance) -> Result<(), SessionError> {
-        let terms = (self.terms_of)(&instance).ok_or(SessionError::Unknown)?;
-        self.table().entry(terms)?;
-        self.services.register_leased(instance, self.lease(terms)).await?;
-        self.note_instances(terms).await
+        let ttl = self.enter(&instance)?;
+        Ok(self.services.register_leased(instance, self.lease(ttl)).await?)
     }
 
-    /// Starts the time of a session anew, and takes over the instances that it has at other agents.
+    /// Starts the time of a session anew, and takes over the instances that it has at other agents, or had at one that
+    /// has stopped.
     pub(crate) async fn renew(&self, id: SessionId) -> Result<Renewal, SessionError> {
+        self.wait_unless_known(id).await;
+        let renewal = self.with(id, Ledger::renew_session)?;
+        for key in &renewal.held {
+            // This fails only if the instance was withdrawn just now.
+            let _ = self.services.renew_lease(key).await;
+        }
+        for copy in renewal.moving {
+            let lease = self.lease(NamedLease::of(&copy).map_or(renewal.ttl, |named| named.ttl));
+            let status = (self.status_of)(&copy);
+            self.services.start_lease(copy.with_status(status), lease, CopyCause::TakeOver).await?;
+        }
+        Ok(Renewal { terms: SessionTerms { id, ttl: renewal.ttl }, at: renewal.at })
+    }
+
+    /// Waits for gossip if the session is unknown. Its first instance may have been registered elsewhere just now.
+    async fn wait_unless_known(&self, id: SessionId) {
         if self.ttl(id).is_none() && !self.has_ended(id) {
-            // Its first instance may have been registered at another agent just now.
             self.services.wait_for_gossip(Instant::now()).await;
         }
-        let terms = SessionTerms { id, ttl: self.ttl(id).ok_or(SessionError::Unknown)? };
-        self.table().entry(terms)?;
-        // These come first, because a lease that has run out here ranks below an older copy.
-        for key in self.ids_here(id) {
-            // This fails only if the instance was withdrawn just now.
-            let _ = self.services.renew_lease(&key).await;
-        }
-        let elsewhere: Vec<_> = self.current(&self.table(), id).filter(|one| !one.is_here).cloned().collect();
-        for one in elsewhere {
-            let status = (self.status_of)(&one.copy.instance);
-            self.services.take_over(&one.copy, status, self.lease(one.terms)).await?;
-        }
-        self.note_instances(terms).await?;
-        let at = Instant::now();
-        self.table().entry(terms)?.renewed_at = Some(at);
-        Ok(Renewal { terms, at })
-    }
-
-    /// Like [`renew`](Self::renew), for a client that never registers again by itself. The instances that its last
-    /// agent took along when it left the cluster come back too.
-    pub(crate) async fn resume(&self, id: SessionId) -> Result<Renewal, SessionError> {
-        self.bring_back(id).await?;
-        let renewal = self.renew(id).await;
-        // The agent may have left while its instances were being taken over.
-        if self.bring_back(id).await? { self.renew(id).await } else { renewal }
-    }
-
-    /// Returns whether the session had left instances behind.
-    async fn bring_back(&self, id: SessionId) -> Result<bool, SessionError> {
-        let left_behind: Vec<_> = self.table().index.left_behind(id).cloned().collect();
-        for one in &left_behind {
-            let status = (self.status_of)(&one.copy.instance);
-            self.services.bring_back(&one.copy, status, self.lease(one.terms)).await?;
-        }
-        Ok(!left_behind.is_empty())
     }
 
     /// Lets a session run out now, because the connection of this renewal has broken. A session that was renewed
@@ -224,167 +168,56 @@ impl Sessions {
 
     /// Lets a session run out now.
     pub(crate) async fn expire(&self, id: SessionId) {
-        self.expire_unless_renewed_after(id, Instant::now()).await;
+        self.expire_unless_renewed_after(id, self.services.shared.clock.now()).await;
     }
 
-    async fn expire_unless_renewed_after(&self, id: SessionId, at: Instant) {
-        match self.table().here.get_mut(&id) {
-            Some(session) if session.renewed_at <= Some(at) => session.renewed_at = None,
-            _ => return,
+    /// Ends a session at all agents, and removes the instances that are still its own. If a holder forbids that, the
+    /// session goes on.
+    pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
+        holders::ask_to_close(&self.services, &self.copies(id), asker).await?;
+        let key = SessionKey { space: self.space, id };
+        self.services.shared.write(&Key::member(), |ledger| ledger.close_session(key, asker.has_token))?;
+        self.commit().await
+    }
+
+    /// Withdraws the instances of a session whose client has gone without a word. It may only have lost its connection,
+    /// so the operator's changes stay.
+    pub(crate) async fn release(&self, id: SessionId) -> Result<(), SessionError> {
+        for copy in self.copies(id) {
+            self.services.registry().with_ledger(|ledger| ledger.supersede(&copy.instance.unpack()));
         }
-        for key in self.ids_here(id) {
+        self.commit().await
+    }
+
+    async fn commit(&self) -> Result<(), SessionError> {
+        let committed = self.services.run_to_completion(|shared| async move { shared.commit().await });
+        Ok(committed.await.or_else(unless_only_unsaved)?)
+    }
+
+    async fn expire_unless_renewed_after(&self, id: SessionId, at: Time) {
+        for key in self.with(id, |ledger, key| ledger.expire_session(key, at)) {
             // This fails only if the instance was withdrawn just now.
             let _ = self.services.expire_lease(&key).await;
         }
     }
 
-    /// Ends a session for good, here and at all agents that have instances of it, and withdraws those. After a holder
-    /// has failed, the call can be repeated. If a holder forbids it, the session goes on.
-    pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
-        if self.instance_ids(id).is_empty() && !self.has_ended(id) {
-            self.services.wait_for_gossip(Instant::now()).await;
-        }
-        let instances: Vec<_> = self.table().index.of(id).cloned().collect();
-        let unwanted: Vec<_> = instances.iter().flat_map(|one| self.ending_with(one, asker)).collect();
-        let before = self.table().here.get(&id).cloned();
-        match self.ttl(id) {
-            Some(ttl) => self.table().entry(SessionTerms { id, ttl })?.is_closed = true,
-            None if unwanted.iter().any(UnwantedCopy::needs_answer) => {}
-            None => return Err(SessionError::Unknown),
-        }
-        let withdrawn = self.services.withdraw_copies(unwanted).await;
-        if withdrawn.as_ref().is_err_and(ChangeError::is_forbidden) {
-            self.table().restore(id, before);
-        }
-        withdrawn?;
-        Ok(self.withdraw_here(id).await?)
+    /// Opens the session that an instance names, unless it is open. Returns the TTL of the instance.
+    fn enter(&self, instance: &Instance) -> Result<Duration, SessionError> {
+        let lease = NamedLease::of(instance).ok_or(SessionError::Unknown)?;
+        let session = lease.session.filter(|key| key.space == self.space).ok_or(SessionError::Unknown)?;
+        self.with(session.id, |ledger, key| ledger.enter_session(key, lease.ttl))?;
+        Ok(lease.ttl)
     }
 
-    /// The copies that end with an instance of a session: itself, and those of other sessions that it has replaced.
-    fn ending_with(&self, one: &SessionInstance, asker: Asker) -> Vec<UnwantedCopy> {
-        let mut copies = self.services.unwanted_copies(&one.copy.instance, asker);
-        copies.retain_mut(|other| {
-            let is_same_session = (self.terms_of)(&other.copy.instance).is_some_and(|terms| terms.id == one.terms.id);
-            other.withdrawal.closes_session = is_same_session;
-            other.copy.member.peer.id == one.copy.member.peer.id || (!one.is_replaced && !is_same_session)
-        });
-        copies
+    fn copies(&self, id: SessionId) -> Vec<KnownCopy> {
+        self.with(id, |ledger, key| ledger.session_copies(key).cloned().collect())
     }
 
-    /// Follows a registration: in the meantime, the session may have been closed, or taken to have moved away.
-    async fn note_instances(&self, terms: SessionTerms) -> Result<(), SessionError> {
-        if !self.table().entry(terms)?.is_closed {
-            return Ok(());
-        }
-        self.withdraw_here(terms.id).await?;
-        Err(SessionError::Unknown)
+    const fn lease(&self, ttl: Duration) -> Lease {
+        Lease { ttl, deregister_after: self.deregister_after }
     }
 
-    async fn withdraw_here(&self, id: SessionId) -> Result<(), LocalServiceError> {
-        for key in self.ids_here(id) {
-            self.services.withdraw_if_there(&key).await?;
-        }
-        Ok(())
+    fn with<T>(&self, id: SessionId, work: impl FnOnce(&mut Ledger, SessionKey) -> T) -> T {
+        self.services.registry().with_ledger(|ledger| work(ledger, SessionKey { space: self.space, id }))
     }
-
-    fn ids_here(&self, id: SessionId) -> Vec<Key> {
-        self.table().index.of(id).filter(|one| one.is_here).map(|one| one.copy.instance.id.clone()).collect()
-    }
-
-    /// The instances of a session, without copies that a later registration has replaced or a client has withdrawn.
-    fn current<'t>(&'t self, table: &'t SessionTable, id: SessionId) -> impl Iterator<Item = &'t SessionInstance> {
-        table.index.of(id).filter(|one| !one.is_replaced && !self.services.has_ended(&one.copy))
-    }
-
-    const fn lease(&self, terms: SessionTerms) -> Lease {
-        Lease { ttl: terms.ttl, deregister_after: self.deregister_after }
-    }
-
-    /// The table, with all changes of the view so far.
-    fn table(&self) -> MutexGuard<'_, SessionTable> {
-        let mut table = lock(&self.table);
-        for id in table.index.update() {
-            if self.has_moved_away(&table, id) {
-                table.here.remove(&id);
-            }
-        }
-        table
-    }
-
-    /// Whether all instances of a session are at other agents. Only those would learn of its end, so this agent must
-    /// not go on renewing it on its own.
-    fn has_moved_away(&self, table: &SessionTable, id: SessionId) -> bool {
-        table.here.get(&id).is_some_and(|session| !session.is_closed)
-            && !self.current(table, id).any(|one| one.is_here)
-            && self.current(table, id).any(SessionInstance::is_renewed)
-    }
-}
-
-impl LocalServices {
-    /// Withdraws an instance of this agent, and closes its session here, because its client has closed that.
-    pub(super) async fn close_session_of(&self, instance: &Instance) -> Result<(), LocalServiceError> {
-        // The instance goes first. An agent that is still starting would otherwise resume the session from it.
-        self.withdraw_if_there(&instance.id).await?;
-        let all: Vec<_> = lock(&self.shared.sessions).iter().filter_map(Weak::upgrade).collect();
-        for sessions in all {
-            let Some(terms) = (sessions.terms_of)(instance) else { continue };
-            // This fails only if the table lacks the session, which then cannot be renewed either.
-            let _ = sessions.table().entry(terms).map(|session| session.is_closed = true);
-            sessions.withdraw_here(terms.id).await?;
-        }
-        Ok(())
-    }
-
-    async fn withdraw_if_there(&self, id: &Key) -> Result<(), LocalServiceError> {
-        match self.deregister(id).await {
-            Ok(_) | Err(LocalServiceError::UnknownInstance { .. } | LocalServiceError::NotSaved(_)) => Ok(()),
-            Err(error) => Err(error),
-        }
-    }
-}
-
-struct SessionTable {
-    here: BTreeMap<SessionId, LocalSession>,
-    index: SessionIndex,
-}
-
-impl SessionTable {
-    /// The session, which is opened if it is new here. Sessions that have ended are removed only to make room.
-    fn entry(&mut self, terms: SessionTerms) -> Result<&mut LocalSession, SessionError> {
-        if self.here.len() >= SESSIONS_MAX && !self.here.contains_key(&terms.id) {
-            self.here.retain(|id, session| session.remaining().is_some() || self.index.of(*id).any(|one| one.is_here));
-            if self.here.len() >= SESSIONS_MAX {
-                return Err(SessionError::TooMany);
-            }
-        }
-        Ok(self.here.entry(terms.id).or_insert_with(|| LocalSession::new(terms.ttl)))
-    }
-
-    fn restore(&mut self, id: SessionId, before: Option<LocalSession>) {
-        self.here.remove(&id);
-        self.here.extend(before.map(|session| (id, session)));
-    }
-}
-
-/// What only this agent knows of a session.
-#[derive(Clone)]
-struct LocalSession {
-    ttl: Duration,
-    /// `None` if the session has ended with its connection.
-    renewed_at: Option<Instant>,
-    is_closed: bool,
-}
-
-impl LocalSession {
-    fn new(ttl: Duration) -> Self {
-        Self { ttl, renewed_at: Some(Instant::now()), is_closed: false }
-    }
-
-    fn remaining(&self) -> Option<Duration> {
-        self.ttl.checked_sub(self.renewed_at?.elapsed()).filter(|_| !self.is_closed)
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,7 @@
 //! The APIs of other registries, and xDS, over real sockets. The scripts in `tests/system/clients` use them with real
 //! clients.
 
+mod acknowledged;
 mod registries;
 mod same_answer;
 mod sources;
@@ -132,6 +133,10 @@ impl Agent {
 
     async fn until_web(&self, is_such: impl Fn(&Service) -> bool) {
         until(&mut self.registry.watch("web"), is_such).await;
+    }
+
+    async fn until_it_holds_nothing(&self) {
+        eventually("the agent has withdrawn its copies", async || self.services.instances().is_empty()).await;
     }
 
     /// Waits until this agent sees `web` at exactly these members, once at each.

@@ -15,6 +15,7 @@
 //! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
 //!   theirs
 //! - `reports`: what the program is told about members and instances; `imports`: and about those of sources
+//! - `pages`: what the ledger is told about statements
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
 //! - `measurement`: round trips and loss, measured on request
 
@@ -43,6 +44,7 @@ mod open_requests;
 mod overdue;
 mod own_records;
 mod own_status;
+mod pages;
 mod partition;
 mod queue_lengths;
 mod records;
@@ -62,6 +64,7 @@ mod swim_tests;
 #[cfg(test)]
 mod tag_tests;
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
@@ -196,6 +199,8 @@ pub struct Node {
     reports: Reports,
     restarts: AwaitedRestarts,
     imports: Imports,
+    /// The pages of other agents that the ledger has yet to read, by number and owner.
+    changed_pages: BTreeSet<(u16, NodeId)>,
 }
 
 impl Node {
@@ -246,6 +251,7 @@ impl Node {
             reports: Reports::new(),
             restarts: AwaitedRestarts::default(),
             imports: Imports::default(),
+            changed_pages: BTreeSet::new(),
         }
     }
 

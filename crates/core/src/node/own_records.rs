@@ -237,7 +237,7 @@ impl Node {
         let (version, superseded) = self.own_records.next_version(&key);
         let record = Record { owner: self.owner(), key, version, superseded, body, proof: Proof::default() };
         let merge = self.table.merge(&record, now);
-        self.imports.note_record(record.owner.id, &record.key);
+        self.note_record(record.owner.id, &record.key);
         debug_assert!(matches!(merge, MergeResult::New { .. }), "room was made, and the version is the next");
         (record, merge)
     }

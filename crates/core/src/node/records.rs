@@ -144,7 +144,7 @@ impl Node {
         if !matches!(merge, MergeResult::New { .. }) {
             return StoreResult::NotStored;
         }
-        self.imports.note_record(record.owner.id, &record.key);
+        self.note_record(record.owner.id, &record.key);
         self.report_change(&record, merge, out);
         self.gossip_record(now, &record, until);
         if record.key.is_member() {

@@ -258,7 +258,7 @@ impl Node {
     }
 
     fn report_deleted(&mut self, owner: NodeId, held: &Arc<StoredRecord>, reason: GoneReason, out: &Outbox) {
-        self.imports.note_record(owner, &held.key);
+        self.note_record(owner, &held.key);
         if let Some(instance) = held.instance().filter(|_| !self.reports.take_unreported(owner, &held.key)) {
             self.reports.add(Report::Down { owner, instance, reason }, out);
         }

@@ -83,11 +83,13 @@ pub struct SourceState {
     pub problem: Arc<str>,
 }
 
-/// A record in which a member says something of sources.
+/// A record in which a member says something of sources, or of shared instances.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Statement {
     /// The member imports this source.
     Source(SourceState),
     /// The member takes its cluster to be this data centre.
     Datacenter(Arc<str>),
+    /// The agent publishes these statements about shared instances.
+    Page(crate::ledger::LedgerPage),
 }

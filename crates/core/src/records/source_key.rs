@@ -3,6 +3,7 @@
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::{Key, Statement};
+use crate::ledger::PAGES_MAX;
 
 const MARK: char = '\u{1}';
 
@@ -10,7 +11,19 @@ const MARK: char = '\u{1}';
 /// records again, in the order of their keys, states that they are complete only after the last.
 const STATEMENT_END: char = '\u{2}';
 
+/// Begins the key of a page of the ledger. Members of earlier releases take it for neither an import nor a source.
+const PAGE_START: &str = "\u{1}\u{3}";
+
 impl Key {
+    /// The number of the page, if this is the key of one.
+    pub(crate) fn page_number(&self) -> Option<u16> {
+        self.as_str().strip_prefix(PAGE_START)?.parse().ok().filter(|number| *number < PAGES_MAX)
+    }
+
+    pub(crate) fn of_page(number: u16) -> Self {
+        format!("{PAGE_START}{number}").as_str().into()
+    }
+
     pub(crate) fn of_import(source: &str, service: &str, node: &str, id: &Self) -> Self {
         let hash = xxh3_128(format!("{service}\0{node}\0{}", id.as_str()).as_bytes());
         format!("{MARK}{source}{MARK}{hash:032x}").as_str().into()
@@ -20,6 +33,7 @@ impl Key {
         match statement {
             Statement::Source(state) => Self::of_source(&state.source),
             Statement::Datacenter(_) => Self::of_source(""),
+            Statement::Page(page) => Self::of_page(page.number),
         }
     }
 

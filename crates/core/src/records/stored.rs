@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use crate::ledger::IdSpace;
 use crate::membership::NodeId;
 use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Version};
 use crate::time::Time;
@@ -48,6 +49,7 @@ pub(crate) struct PackedHealth {
     /// The position of the status in [`STATUSES`]; any other number is a maintenance.
     status: u8,
     has_only_lost_its_lease: bool,
+    is_shared: bool,
 }
 
 static STATUSES: [InstanceStatus; 5] = [
@@ -61,7 +63,11 @@ static STATUSES: [InstanceStatus; 5] = [
 impl PackedHealth {
     fn of(instance: &Instance) -> Self {
         let status = STATUSES.iter().position(|status| *status == instance.status).unwrap_or(STATUSES.len());
-        Self { status: status as u8, has_only_lost_its_lease: instance.has_only_lost_its_lease() }
+        Self {
+            status: status as u8,
+            has_only_lost_its_lease: instance.has_only_lost_its_lease(),
+            is_shared: IdSpace::of(instance).is_some(),
+        }
     }
 }
 
@@ -236,6 +242,11 @@ impl PackedInstance {
     /// A number that is equal for two instances exactly if they are [the same](Self::is_same), while both exist.
     pub fn identity(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
+    }
+
+    /// Whether the id of the instance holds for the whole cluster.
+    pub fn is_shared(&self) -> bool {
+        self.0.health().is_some_and(|health| health.is_shared)
     }
 
     pub(crate) fn has_only_lost_its_lease(&self) -> bool {

@@ -348,3 +348,39 @@ fn the_records_of_version_1_are_these_bytes() {
     }
     vectors.check("records.txt", include_str!("golden/records.txt"));
 }
+
+#[test]
+fn pages_of_statements_are_as_released() {
+    use crate::ledger::*;
+    use crate::records::Statement;
+
+    let session = SessionKey { space: IdSpace::ZooKeeper, id: -7 };
+    let claims = [
+        Claim::Removed,
+        Claim::PrefixRemoved,
+        Claim::Superseded,
+        Claim::SessionClosed(session),
+        Claim::InSession(Some(session)),
+        Claim::Weight(Some(WeightOverride { weight: 5, instead_of: 1 })),
+        Claim::Maintenance(Some(StatedMaintenance { reason: "disk".into(), for_ms: Some(1_000) })),
+        Claim::Override(Some(StatusOverride::OutOfService)),
+    ];
+    let subject = SharedId::new(IdSpace::Etcd, "web/1", Some("n"), Some("g"));
+    let rank = Rank { time_us: 1_700_000_000_000_000, writer: NodeId(3), edits: 2 };
+    let header = LedgerHeader { clock_us: rank.time_us, horizons_us: [1, 2], has_disk: true };
+    let pages = claims.map(|claim| {
+        let what = name(&claim);
+        let one =
+            RankedStatement { subject: subject.clone(), rank, retention: Retention::Lasting, has_token: true, claim };
+        (what, LedgerPage { number: 1, header: None, statements: vec![one] })
+    });
+    let mut vectors = Vectors::default();
+    for (what, page) in
+        [("header".into(), LedgerPage { header: Some(header), ..LedgerPage::default() })].into_iter().chain(pages)
+    {
+        let bytes = encode_statement(&Statement::Page(page.clone())).unwrap();
+        vectors.note(&what, &bytes);
+        assert_eq!(decode_statement(&bytes), Ok(Statement::Page(page)));
+    }
+    vectors.check("pages.txt", include_str!("golden/pages.txt"));
+}

@@ -20,6 +20,7 @@ pub(crate) mod future_version;
 mod golden;
 mod header;
 mod keyring;
+mod page;
 mod probe;
 mod quote;
 mod record;
@@ -47,6 +48,7 @@ pub(crate) use frame::{
 };
 pub use header::{DatagramKind, HEADER_BYTES, Header, cluster_tag};
 pub use keyring::{KeyringMessage, decode_ring, encode_ring, is_about_keys};
+pub(crate) use page::statement_digest;
 pub(crate) use probe::{HeartbeatRequest, Probe, SuspicionNotice};
 pub use quote::{DatagramQuote, QUOTE_BYTES};
 #[cfg(test)]
@@ -144,7 +146,7 @@ pub fn can_decode(bytes: &[u8]) -> bool {
     let datagram = Header::read(bytes).is_ok_and(|(_, body)| Sections::new(body).all(|section| section.is_ok()));
     let content = [crate::records::Key::member(), "k".into()].iter().any(|key| decode_content(key, bytes).is_ok());
     let frame = decode_ask(bytes, WIRE_NEWEST).is_ok() || decode_answer(bytes, WIRE_NEWEST).is_ok();
-    datagram || content || frame
+    datagram || content || frame || decode_statement(bytes).is_ok()
 }
 
 /// For fuzzing: builds a gossip datagram from `sender` in the cluster `cluster`, with these bytes as its body.

@@ -22,6 +22,7 @@ const KIND_INSTANCE: u8 = 2;
 const KIND_IMPORT: u8 = 3;
 pub(super) const KIND_SOURCE: u8 = 4;
 pub(super) const KIND_DATACENTER: u8 = 5;
+pub(super) const KIND_PAGE: u8 = 6;
 
 /// The field that a member adds to its own copy of a stale import. It is never sent.
 const STALE_SINCE: u8 = 17;
@@ -43,7 +44,7 @@ impl FieldsWriter {
         Ok(())
     }
 
-    fn add_if<T: Serialize>(&mut self, tag: u8, value: &Option<T>) -> Result<(), WireError> {
+    pub(super) fn add_if<T: Serialize>(&mut self, tag: u8, value: &Option<T>) -> Result<(), WireError> {
         value.as_ref().map_or(Ok(()), |value| self.add(tag, value))
     }
 

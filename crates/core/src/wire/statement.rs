@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_SOURCE, next_field};
+use super::page::{decode_page, encode_page};
+use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_PAGE, KIND_SOURCE, next_field};
 use super::{WireError, split, take_all};
 use crate::records::limits::REASON_BYTES_MAX;
 use crate::records::{SourceState, Statement, check_name};
@@ -13,6 +14,7 @@ pub(crate) fn encode_statement(statement: &Statement) -> Result<Bytes, WireError
     let (kind, name) = match statement {
         Statement::Source(state) => (KIND_SOURCE, &state.source),
         Statement::Datacenter(name) => (KIND_DATACENTER, name),
+        Statement::Page(page) => return encode_page(page),
     };
     let mut fields = FieldsWriter::new(kind);
     fields.add(1, name)?;
@@ -27,6 +29,9 @@ pub(crate) fn encode_statement(statement: &Statement) -> Result<Bytes, WireError
 /// Its texts are checked, because they are shown to people.
 pub(crate) fn decode_statement(mut rest: &[u8]) -> Result<Statement, WireError> {
     let record_kind = split(&mut rest, 1, "record kind")?[0];
+    if record_kind == KIND_PAGE {
+        return decode_page(rest).map(Statement::Page);
+    }
     let (mut name, mut problem) = (Arc::<str>::default(), Arc::<str>::default());
     let (mut kind, mut link) = (None, None);
     while !rest.is_empty() {

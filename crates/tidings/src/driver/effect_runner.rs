@@ -40,7 +40,7 @@ use tidings_core::effect::{
 use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::node::{Agreement, Node};
 use tidings_core::rate_limit::WarningLimiter;
-use tidings_core::records::MemberTags;
+use tidings_core::records::{MemberTags, Statement};
 use tidings_core::time::Time;
 use tidings_core::view::{StopReason, View};
 use tidings_core::wire::{DatagramQuote, Story, StorySubject, is_about_keys};
@@ -94,6 +94,7 @@ pub(super) struct EffectRunner {
     /// Incoming requests that the node has not answered yet, by token.
     inbound_requests: BTreeMap<u64, oneshot::Sender<Option<Bytes>>>,
     next_token: u64,
+    ledger_wake: Option<Time>,
     /// How many new answers to surveys the node had received when waiters were last notified.
     survey_answers_seen: u64,
     refused_log: Throttle,
@@ -122,6 +123,7 @@ impl EffectRunner {
             requests_open: 0,
             inbound_requests: BTreeMap::new(),
             next_token: 0,
+            ledger_wake: None,
             survey_answers_seen: 0,
             refused_log: Throttle::default(),
             warned: WarningLimiter::default(),
@@ -398,6 +400,29 @@ impl EffectRunner {
 
     /// Publishes the events that were collected since the last call; see [`EventPublisher::publish`].
     pub(super) fn publish_events(&mut self) {
+        self.publish_through_ledger();
+        if self.ledger_wake.is_none() {
+            return;
+        }
+        let pages = self.shared.ledger.lock().take_due_pages();
+        for page in pages {
+            let number = page.number;
+            if self.handle_unpublished(Input::State(Statement::Page(page))).is_err() {
+                self.shared.ledger.lock().note_refused_page(number);
+            }
+        }
+        self.publish_through_ledger();
+    }
+
+    /// The ledger must see each event exactly once, so nothing may come between it and the view.
+    fn publish_through_ledger(&mut self) {
+        let mut ledger = self.shared.ledger.lock();
+        ledger.follow(&mut self.node, self.events.unpublished());
+        self.ledger_wake = ledger.next_wake();
+        if ledger.take_news() {
+            self.shared.ledger.news.notify_one();
+        }
+        drop(ledger);
         let imports = self.node.take_import_changes(self.shared.clock.now(), unix_ms);
         for id in self.events.publish(imports, self.keys.expects_refusals()) {
             self.seal.forget(id);
@@ -435,6 +460,11 @@ impl EffectRunner {
 
     pub(super) fn next_wake(&self) -> Option<Time> {
         self.node.next_wake()
+    }
+
+    /// When [`publish_events`](Self::publish_events) must be called for the ledger.
+    pub(super) const fn ledger_wake(&self) -> Option<Time> {
+        self.ledger_wake
     }
 
     /// Makes the driver stop after the current turn of its loop.

@@ -48,6 +48,11 @@ impl EventPublisher {
         }
     }
 
+    /// The events that are not published yet.
+    pub(super) const fn unpublished(&mut self) -> &mut Vec<Report> {
+        &mut self.unpublished
+    }
+
     pub(super) fn add(&mut self, event: Event) {
         self.unpublished.push(event.into());
     }

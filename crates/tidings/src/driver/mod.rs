@@ -21,6 +21,7 @@ pub mod operator;
 mod overrides;
 mod pulse;
 mod saved_members;
+mod shared_ledger;
 mod shared_state;
 mod stall_log;
 pub mod stats;
@@ -48,6 +49,7 @@ use self::measurer::Measurer;
 pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
 #[doc(hidden)]
 pub use self::pulse::LoopPulse;
+use self::shared_ledger::SharedLedger;
 pub(crate) use self::shared_state::SharedDriverState;
 use self::stall_log::StallLog;
 pub use self::stall_log::{StallClass, StallSummary};
@@ -126,6 +128,8 @@ pub(crate) struct DriverConfig {
     pub(crate) neighbour_connections: bool,
     /// Whether other members may ask for changes of this member's instances.
     pub(crate) remote_changes: bool,
+    /// Whether the program is an agent, which registers its saved instances after the start.
+    pub(crate) is_agent: bool,
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
     /// which member that is.
     pub(crate) canary_every: Duration,
@@ -279,8 +283,9 @@ impl Driver {
             reader: view.reader(),
             pulse: LoopPulse::new(clock),
             hub: Hub::new(),
+            ledger: SharedLedger::new(config.id, clock),
             stories: Stories::new(),
-            desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes)),
+            desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
             gate: Gate::new(),
             has_drain_timed_out: AtomicBool::new(false),
             survey_answered: Notify::new(),
@@ -435,7 +440,8 @@ impl Driver {
 
     fn next_due(&self) -> Option<Time> {
         let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
-        [self.effects.next_wake(), self.leaves_at, self.owners.next_due()].into_iter().chain(measuring).flatten().min()
+        let working = [self.effects.next_wake(), self.effects.ledger_wake(), self.leaves_at, self.owners.next_due()];
+        working.into_iter().chain(measuring).flatten().min()
     }
 
     fn drain(&mut self) -> Option<StopReason> {

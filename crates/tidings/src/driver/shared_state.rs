@@ -9,6 +9,7 @@ use tokio::sync::{Notify, watch};
 
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
+use super::shared_ledger::SharedLedger;
 use crate::driver::explanation::Stories;
 use crate::driver::gate::Gate;
 use crate::driver::hub::Hub;
@@ -32,6 +33,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) reader: ViewReader,
     pub(crate) pulse: LoopPulse,
     pub(crate) hub: Hub,
+    pub(super) ledger: SharedLedger,
     pub(crate) stories: Stories,
     pub(crate) desk: Arc<OperatorDesk>,
     /// The view that an earlier start saved in the data directory.

@@ -2,6 +2,7 @@
 
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
+use tidings_core::ledger::ClockReading;
 use tidings_core::time::Time;
 
 /// The clock of a member: the time since its driver started.
@@ -21,6 +22,12 @@ impl MemberClock {
         Time::from_nanos(1) + self.origin.elapsed()
     }
 
+    /// Reads both clocks. The wall clock comes first, so that a pause in between cannot make it seem ahead.
+    pub(crate) fn reading(self) -> ClockReading {
+        let unix_us = unix_us();
+        ClockReading { now: self.now(), unix_us }
+    }
+
     /// Converts the time `at` of this clock to a time for tokio's timers.
     pub(crate) fn instant(self, at: Time) -> tokio::time::Instant {
         (self.origin + at.since(Time::ZERO)).into()
@@ -28,9 +35,13 @@ impl MemberClock {
 }
 
 /// The time in milliseconds since the Unix epoch; 0 before it.
-#[expect(clippy::disallowed_methods, reason = "for epochs and saved timestamps, not for the time of the node")]
 pub fn unix_ms() -> u64 {
-    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+    unix_us() / 1_000
+}
+
+#[expect(clippy::disallowed_methods, reason = "for epochs, ranks and saved timestamps, not for the time of the node")]
+fn unix_us() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))
 }
 
 #[cfg(test)]

@@ -87,6 +87,7 @@ impl Builder {
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
             remote_changes: true,
+            is_agent: false,
             watched: None,
             tags: Default::default(),
             failover: Vec::new(),
@@ -279,6 +280,14 @@ impl Builder {
                 Ok(registry)
             }
         }
+    }
+
+    /// Makes the member answer "try again" to the changes that other members ask for, until
+    /// [`end_start`](crate::driver::operator::OperatorDesk::end_start).
+    #[doc(hidden)]
+    pub const fn for_agent(mut self) -> Self {
+        self.plan.is_agent = true;
+        self
     }
 
     /// Checks the settings and the certificates as a start does, but binds no port and writes no file.

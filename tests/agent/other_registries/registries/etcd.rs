@@ -109,7 +109,7 @@ async fn a_client_that_moves_leaves_nothing_behind_and_can_return() {
     a.put("web/1", "h:1", id).await.unwrap();
     b.until_web(|web| !web.all().is_empty()).await;
     assert_eq!(b.keep_alive(id).await, 60);
-    a.until_web_at(&["b"]).await;
+    a.until_it_holds_nothing().await;
     assert_eq!((a.keep_alive(id).await, a.services.instances().len()), (60, 1));
     b.until_web_at(&["a"]).await;
 }
@@ -238,9 +238,9 @@ async fn a_revoked_lease_has_no_keys_and_is_kept_alive_at_no_agent() {
         revoking.revoke(id).await.unwrap();
         assert!(revoking.keys().await.is_empty());
         for agent in &agents {
-            assert!(agent.services.instances().is_empty());
+            agent.until_it_holds_nothing().await;
             agent.until_web_at(&[]).await;
-            assert_eq!(agent.keep_alive(id).await, 0);
+            eventually("the lease is gone", async || agent.keep_alive(id).await == 0).await;
         }
         assert_refused(b.put("web/1", "h:1", id).await, "lease not found");
     }
@@ -270,7 +270,9 @@ async fn a_deletion_at_another_agent_leaves_the_lease_running() {
     let id = a.grant(60).await;
     a.put("web/1", "h:1", id).await.unwrap();
     assert_eq!(b.delete("web/1").await.unwrap().deleted, 1);
-    assert_eq!((a.services.instances().len(), b.keys().await.len(), a.keep_alive(id).await), (0, 0, 60));
+    assert!(b.keys().await.is_empty());
+    a.until_it_holds_nothing().await;
+    assert_eq!(a.keep_alive(id).await, 60);
     b.revoke(id).await.unwrap();
 }
 
@@ -352,7 +354,6 @@ async fn a_key_that_has_left_a_crashed_agent_can_be_deleted_and_does_not_return_
     // Dropping the last handle ends the member without a leave message, as in a crash.
     drop(a);
     b.until_web(|web| web.all().iter().all(|one| one.member.state == MemberState::Unreachable)).await;
-    assert_refused(b.delete("web/1").await, "a is unreachable");
     assert_eq!(b.keep_alive(7).await, 60);
     b.delete("web/1").await.unwrap();
     b.keep_alive(7).await;
@@ -526,7 +527,8 @@ async fn the_health_of_a_value_is_the_status_of_its_instance_and_the_key_stays()
         eventually("b has the value", async || b.keys().await == [format!("web/1={value}")]).await;
     }
     b.keep_alive(id).await;
-    a.until_web_at(&["b"]).await;
+    a.until_it_holds_nothing().await;
+    b.registry.wait_for_agreement(1.0, support::members::PATIENCE).await.unwrap();
     assert!(a.registry.lookup("web").is_err(), "the move has made it passing");
     assert_eq!(a.keys().await.len(), 1);
     b.services.expire_lease(&"web/1".into()).await.unwrap();

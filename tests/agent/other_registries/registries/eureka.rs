@@ -68,7 +68,8 @@ async fn a_eureka_instance_is_changed_and_cancelled_at_any_agent() {
     b.register_in_eureka("DOWN");
     c.until_web(|web| web.unhealthy().len() == 1).await;
     assert_eq!(status("DELETE", "apps/WEB/i"), 200);
-    assert!(a.services.instances().is_empty() && b.services.instances().is_empty());
+    a.until_it_holds_nothing().await;
+    b.until_it_holds_nothing().await;
     assert_eq!(status("DELETE", "apps/WEB/i"), 404);
 }
 

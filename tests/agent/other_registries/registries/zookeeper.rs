@@ -196,8 +196,8 @@ async fn a_moved_node_is_deleted_although_its_earlier_agent_fails() {
     provider.create(NODE, "h:1", EPHEMERAL).await.unwrap();
     // This member never withdraws its copy by itself, and refuses to when it is asked.
     let stubborn = soon(builder("x", &[&b.registry]).remote_changes(false).start()).await.unwrap();
-    let copy = Instance::clone(&a.services.instances()[0].instance);
-    provider.call(2, &[field(NODE), int(-1)]).await.unwrap();
+    let mut copy = Instance::clone(&a.services.instances()[0].instance);
+    copy.registered_at += 1;
     soon(stubborn.register(copy)).await.unwrap().keep();
     b.until_web_at(&["x"]).await;
     let mut moved = ZkClient::resume(&b, &provider.session).await.unwrap();

@@ -43,11 +43,6 @@ const fn situation(name: &'static str, instances: &'static [Placed], expected: &
     Situation { name, instances, has_keys: true, expected, not_asked: &[] }
 }
 
-/// The library knows no cluster-wide ids. For its sake, an agent withdraws a replaced copy; these members do not.
-const fn moved(name: &'static str, instances: &'static [Placed], expected: &'static [u16]) -> Situation {
-    Situation { not_asked: &[Interface::Library], ..situation(name, instances, expected) }
-}
-
 const SITUATIONS: &[Situation] = &[
     situation("all-pass", &[("a", "1", 1, "passing"), ("b", "2", 2, "passing"), ("c", "3", 3, "warning")], &[1, 2, 3]),
     situation(
@@ -72,9 +67,10 @@ const SITUATIONS: &[Situation] = &[
         &[2, 3],
     ),
     situation("all-leases-run-out", &[("b", "1", 1, EXPIRED), ("c", "2", 2, EXPIRED)], &[1, 2]),
-    moved("moved", &[("b", "1", 1, "passing"), ("c", "1", 2, "passing")], &[2]),
-    moved("moved-and-down", &[("b", "1", 1, "passing"), ("c", "1", 2, "critical")], &[]),
-    situation("moved-to-a-killed-member", &[("b", "1", 1, "passing"), ("x", "1", 2, "passing")], &[1]),
+    situation("moved", &[("b", "1", 1, "passing"), ("c", "1", 2, "passing")], &[2]),
+    situation("moved-and-down", &[("b", "1", 1, "passing"), ("c", "1", 2, "critical")], &[]),
+    // The end of a later value brings no earlier one back.
+    situation("moved-to-a-killed-member", &[("b", "1", 1, "passing"), ("x", "1", 2, "passing")], &[]),
     // Clients of etcd find only keys.
     Situation {
         has_keys: false,

@@ -52,6 +52,8 @@ pub struct OperatorDesk {
 
 #[derive(Default)]
 struct DeskParts {
+    /// Whether an agent has yet to register its instances, and so cannot say that it lacks one.
+    is_starting: bool,
     tokens: TokenRule,
     settings: MemberSettings,
     changes: Option<Arc<ChangeFn>>,
@@ -59,7 +61,7 @@ struct DeskParts {
 }
 
 impl OperatorDesk {
-    pub(crate) fn new(config: &Config, accepts_changes: bool) -> Self {
+    pub(crate) fn new(config: &Config, accepts_changes: bool, is_starting: bool) -> Self {
         let protocol = SETTINGS.iter().map(|one| (one.name.to_owned(), one.value(&config.tuning).to_string()));
         let shown = [
             ("name", config.name.to_string()),
@@ -75,7 +77,7 @@ impl OperatorDesk {
         let settings = MemberSettings { protocol: protocol.collect_tree(), settings: shown.into() };
         Self {
             accepts_changes,
-            parts: Mutex::new(DeskParts { settings, ..DeskParts::default() }),
+            parts: Mutex::new(DeskParts { settings, is_starting, ..DeskParts::default() }),
             asks: Semaphore::new(ASKS_AT_ONCE),
             answered: AtomicCounter::default(),
             unanswered: AtomicCounter::default(),
@@ -92,6 +94,20 @@ impl OperatorDesk {
     /// Whether this member refuses the changes for which no token was checked.
     pub fn guards_changes(&self) -> bool {
         self.parts().tokens >= TokenRule::ForChanges
+    }
+
+    /// Whether other members may ask for changes at all.
+    pub const fn accepts_changes(&self) -> bool {
+        self.accepts_changes
+    }
+
+    /// Says that the agent has registered its saved and configured instances.
+    pub fn end_start(&self) {
+        self.parts().is_starting = false;
+    }
+
+    pub(super) fn is_starting(&self) -> bool {
+        self.parts().is_starting
     }
 
     /// Lets `change` make the changes. The library makes only those of instances that `change` does not know. The

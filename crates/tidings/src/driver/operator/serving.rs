@@ -88,6 +88,9 @@ impl OperatorServer {
             return unavailable("this member serves too many requests; try again");
         }
         let is_change = matches!(request.subject, OperatorSubject::Change { .. });
+        if is_change && registry.operator_desk().is_starting() {
+            return unavailable("this agent is starting; try again");
+        }
         if is_change && registry.clock().now() < self.refuses_changes_until {
             return unavailable("this member has just stood still, so the request may be old; try again");
         }

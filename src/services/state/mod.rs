@@ -1,6 +1,8 @@
 //! The services registered at this agent: instances, their checks and maintenance, and the work that is due. This
 //! module starts no tasks and reads no files and no clock: the caller passes the time.
 
+mod copies;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -14,18 +16,17 @@ use super::instance_table::InstanceTable;
 use super::local_instance::{LocalCheck, LocalInstance};
 use super::maintenance::{Maintenance, MaintenanceTable};
 use super::registered_instance::RegisteredInstance;
-use super::saved::{SavedCheck, SavedInstance, SavedWildcards, WeightOverride};
+use super::saved::{SavedCheck, SavedInstance, SavedWildcards};
 use super::saved_levels::SavedLevel;
 use super::schedule::{DueWork, WorkSchedule};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
-use super::session::copies::{OperatorChanges, Succession, can_move};
 use super::stats::LocalServiceStats;
 use super::{CHECKS_MAX, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX};
-use crate::catalog::listing::has_cluster_wide_id;
 use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use tidings::driver::name_counters::NameCounters;
 use tidings::store::state_file::StateFileContent;
 use tidings_core::collect::CollectTree as _;
+use tidings_core::ledger::{IdSpace, Rank, WeightOverride};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
@@ -44,6 +45,8 @@ pub(super) struct LocalServicesState {
     pub(super) save_revision: u64,
     /// The instances whose entry in the data directory may be outdated. [`Key::MEMBER`] stands for the member.
     unsaved_instances: BTreeSet<Key>,
+    /// The entries that are yet to be written to the file of withheld instances.
+    unsaved_withheld: Vec<SavedInstance>,
     /// The checks whose entry in the file of levels may be outdated.
     unsaved_levels: BTreeSet<Arc<str>>,
     /// The checks that were added, removed or redefined since the tasks that run them were last adjusted.
@@ -96,13 +99,8 @@ impl LocalServicesState {
     pub(super) fn effective_instance(&self, id: &Key) -> Option<Instance> {
         let entry = self.table.instances().get(id)?;
         let mut instance = entry.effective(self.maintenance.applying_to(id), self.table.member_level());
-        if entry.can_move() {
-            let changes = OperatorChanges {
-                weight: self.set_weights.get(id).copied(),
-                maintenance: self.maintenance.of_instance(id).cloned(),
-                is_draining: entry.is_draining,
-            };
-            changes.write(&mut instance);
+        if entry.is_shared() {
+            self.applied_changes(entry).write(&mut instance);
         }
         Some(instance)
     }
@@ -169,8 +167,9 @@ impl LocalServicesState {
             }
             _ => BTreeMap::new(),
         };
-        // The last registration of such an instance says whether it has a lease.
-        if has_cluster_wide_id(&definition.instance) {
+        let is_shared = IdSpace::of(&definition.instance).is_some();
+        // The last registration of a shared instance says whether it has a lease.
+        if is_shared {
             checks.retain(|_, state| !state.check.is_lease);
         }
         for check in defined {
@@ -182,7 +181,9 @@ impl LocalServicesState {
         self.limit("checks of an instance", checks.len(), CHECKS_MAX)?;
         self.limit("checks", self.table.owners().len() - had + checks.len(), LOCAL_CHECKS_MAX)?;
         let mut stated = definition.instance;
-        stated.registered_at = before.as_ref().map_or(0, |before| before.stated.registered_at);
+        if !is_shared {
+            stated.registered_at = before.as_ref().map_or(0, |before| before.stated.registered_at);
+        }
         let set_weight = self.set_weights.remove(&id);
         if let Some(set) = set_weight.filter(|set| set.instead_of == stated.weight) {
             stated.weight = set.weight;
@@ -210,36 +211,19 @@ impl LocalServicesState {
         Ok(ReplacedInstance { entry: before, checks_without_instance: waiting, set_weight, maintenance })
     }
 
-    /// Lets an instance that was just registered follow its earlier copies.
-    pub(super) fn succeed(&mut self, id: &Key, succession: Succession) {
-        let Some(entry) = self.table.get_mut(id) else { return };
-        entry.stated.registered_at = succession.registered_at;
-        let Some(inherited) = succession.inherited else { return };
-        let stated_weight = self.set_weights.get(id).map_or(entry.stated.weight, |own| own.instead_of);
-        let set_weight = inherited.weight.filter(|set| set.instead_of == stated_weight);
-        entry.stated.weight = set_weight.map_or(stated_weight, |set| set.weight);
-        self.restore_weight(id, set_weight);
-        self.set_maintenance(Some(id), inherited.maintenance);
-    }
-
     /// Registers all of these instances or none. Returns what they replaced, for [`undo_all`](Self::undo_all).
     pub(super) fn register_all(
         &mut self,
-        definitions: Vec<(ServiceDefinition, Option<Succession>)>,
+        definitions: Vec<ServiceDefinition>,
         existing: ExistingInstance,
         now: Time,
         unix_ms: u64,
     ) -> Result<Vec<(Key, ReplacedInstance)>, BatchError> {
         let mut replaced = Vec::new();
-        for (index, (definition, succession)) in definitions.into_iter().enumerate() {
+        for (index, definition) in definitions.into_iter().enumerate() {
             let id = definition.instance.id.clone();
             match self.register(definition, existing, now, unix_ms) {
-                Ok(before) => {
-                    if let Some(succession) = succession {
-                        self.succeed(&id, succession);
-                    }
-                    replaced.push((id, before));
-                }
+                Ok(before) => replaced.push((id, before)),
                 Err(error) => {
                     self.undo_all(replaced);
                     return Err(BatchError::at(index, error));
@@ -306,6 +290,11 @@ impl LocalServicesState {
         self.schedule.save_by(now + SAVE_AFTER);
     }
 
+    /// Schedules saving of what no client waits for.
+    pub(super) fn save_soon(&mut self, now: Time) {
+        self.schedule.save_by(now + SAVE_AFTER);
+    }
+
     /// Schedules saving if the file of levels may be outdated. No client waits for that file.
     pub(super) fn save_levels_soon(&mut self, now: Time) {
         if !self.unsaved_levels.is_empty() {
@@ -348,7 +337,7 @@ impl LocalServicesState {
             let waiting = || self.waiting.get(id).cloned().unwrap_or_default();
             SavedInstance {
                 id: id.clone(),
-                instance: registered.map(|entry| entry.stated.clone().published_at(member)),
+                instance: registered.map(|entry| Rank::without_holder_mark(entry.stated.clone().published_at(member))),
                 wildcards: registered.map(|entry| SavedWildcards::of(&entry.stated)).filter(SavedWildcards::has_any),
                 external: registered.and_then(|entry| entry.external.clone()),
                 warning_weight: registered.and_then(|entry| entry.warning_weight),
@@ -404,7 +393,7 @@ impl LocalServicesState {
             return;
         };
         // With a new time, an instance would replace the one that its client has registered elsewhere since.
-        if !can_move(&instance, checks.iter().map(|saved| &saved.check)) {
+        if IdSpace::of(&instance).is_none() && external.is_none() {
             instance.registered_at = 0;
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));
@@ -517,10 +506,10 @@ impl LocalServicesState {
 
     /// Stores the time at which the member registered the instance, in milliseconds since the Unix epoch.
     pub(super) fn was_registered(&mut self, id: &Key, at_ms: u64) {
-        if let Some(entry) = self.table.get_mut(id) {
+        if let Some(entry) = self.table.get_mut(id).filter(|entry| !entry.is_shared()) {
             entry.stated.registered_at = at_ms;
+            self.note_unsaved(Some(id));
         }
-        self.note_unsaved(Some(id));
     }
 
     /// Sets whether an instance is draining. Returns the previous value, and the number of its registration.

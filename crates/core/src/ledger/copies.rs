@@ -1,0 +1,203 @@
+//! The copies of shared instances that a member knows: each is one agent's record of a registration.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use super::metadata::{GUARDED, HOLDER_ONLY, NamedLease, is_written_by_holder};
+use super::rank::Rank;
+use super::shared_id::{SessionKey, SharedId};
+use super::statement::Retention;
+use crate::membership::NodeId;
+use crate::records::{Instance, Key, PackedInstance};
+use crate::time::Time;
+
+/// One agent's record of a registration.
+#[derive(Clone, Debug)]
+pub struct KnownCopy {
+    /// The agent that publishes it.
+    pub holder: NodeId,
+    /// The record.
+    pub instance: PackedInstance,
+    /// The rank of the registration. It is the same in all its copies.
+    pub rank: Rank,
+    /// `None` if the registration lasts until it is removed.
+    pub lease: Option<NamedLease>,
+    /// Whether the copy still exists.
+    pub presence: CopyPresence,
+    /// Whether the holder acts on statements. An agent of an earlier release must be asked for each change.
+    pub is_holder_bound: bool,
+    /// Orders the copies of one registration.
+    pub(super) held_since_ms: u64,
+    pub(super) is_holder_reachable: bool,
+    pub(super) has_lost_its_lease: bool,
+    pub(super) is_guarded: bool,
+    pub(super) is_holder_only: bool,
+}
+
+/// Whether a copy still exists.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum CopyPresence {
+    /// Its holder is a member.
+    Present,
+    /// Its holder is down, and its records are kept.
+    HolderDown,
+    /// It has vanished with its holder, and may return with it. Only agents remember such a copy.
+    Departed {
+        /// When it vanished.
+        at: Time,
+        /// Whether the holder was forgotten without a word. It may then still run, behind a partition.
+        may_run: bool,
+    },
+}
+
+impl KnownCopy {
+    pub(super) fn new(holder: NodeId, packed: PackedInstance, instance: &Instance) -> Self {
+        Self {
+            holder,
+            instance: packed,
+            rank: Rank::of(instance),
+            lease: NamedLease::of(instance),
+            presence: CopyPresence::Present,
+            is_holder_bound: is_written_by_holder(instance),
+            held_since_ms: instance.registered_at,
+            is_holder_reachable: true,
+            has_lost_its_lease: instance.meta.contains_key(Instance::LEASE_EXPIRED),
+            is_guarded: instance.meta.contains_key(GUARDED),
+            is_holder_only: instance.meta.contains_key(HOLDER_ONLY),
+        }
+    }
+
+    /// Whether its holder answers.
+    pub fn is_answered_for(&self) -> bool {
+        self.presence == CopyPresence::Present && self.is_holder_reachable
+    }
+
+    /// Whether its holder answers, and its lease has not run out.
+    pub fn is_renewed(&self) -> bool {
+        self.is_answered_for() && !self.has_lost_its_lease
+    }
+
+    /// Whether it has vanished with its holder.
+    pub const fn has_departed(&self) -> bool {
+        matches!(self.presence, CopyPresence::Departed { .. })
+    }
+
+    /// The session of its registration.
+    pub fn session(&self) -> Option<SessionKey> {
+        self.lease?.session
+    }
+
+    /// The order of copies that no failure of a member or a client changes.
+    pub(super) const fn seniority(&self) -> (Rank, u64, NodeId) {
+        (self.rank, self.held_since_ms, self.holder)
+    }
+
+    /// How long a statement must be kept that ends this copy.
+    pub(super) const fn retention(&self) -> Retention {
+        match (self.lease, self.presence) {
+            (None, _) | (_, CopyPresence::Departed { may_run: true, .. }) => Retention::Lasting,
+            _ => Retention::Brief,
+        }
+    }
+
+    /// Whether its client has not come to another agent within its lease, after the copy vanished.
+    pub(super) fn is_abandoned(&self, now: Time) -> bool {
+        matches!((self.presence, self.lease), (CopyPresence::Departed { at, .. }, Some(lease)) if now > at + lease.ttl)
+    }
+
+    /// Whether it has vanished so long ago that neither its client nor its holder can bring it back.
+    pub(super) fn is_outdated(&self, now: Time) -> bool {
+        let kept = self.retention().kept().max(self.lease.map(|lease| lease.ttl).unwrap_or_default());
+        matches!(self.presence, CopyPresence::Departed { at, .. } if now > at + kept)
+    }
+
+    pub(super) fn is_at(&self, holder: NodeId, key: &Key) -> bool {
+        self.holder == holder && self.instance.id() == key && !self.has_departed()
+    }
+}
+
+/// All known copies by id, with indexes.
+#[derive(Default, Debug)]
+pub(super) struct CopyTable {
+    by_id: BTreeMap<SharedId, Vec<KnownCopy>>,
+    /// Without the copies that have departed.
+    by_holder: IdIndex<NodeId>,
+    by_session: IdIndex<SessionKey>,
+    with_departed: BTreeSet<SharedId>,
+}
+
+impl CopyTable {
+    pub(super) fn of(&self, id: &SharedId) -> &[KnownCopy] {
+        self.by_id.get(id).map_or(&[], Vec::as_slice)
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = (&SharedId, &[KnownCopy])> {
+        self.by_id.iter().map(|(id, copies)| (id, copies.as_slice()))
+    }
+
+    pub(super) fn ids_with_prefix(&self, prefix: &SharedId) -> impl Iterator<Item = &SharedId> {
+        let from_here = self.by_id.range((Bound::Included(prefix), Bound::Unbounded));
+        from_here.map(|(id, _)| id).take_while(move |id| id.starts_with(prefix))
+    }
+
+    pub(super) fn ids_of_holder(&self, holder: NodeId) -> impl Iterator<Item = &SharedId> {
+        self.by_holder.ids(holder)
+    }
+
+    pub(super) fn ids_of_session(&self, session: SessionKey) -> impl Iterator<Item = &SharedId> {
+        self.by_session.ids(session)
+    }
+
+    /// The ids that have a copy which has departed.
+    pub(super) const fn with_departed(&self) -> &BTreeSet<SharedId> {
+        &self.with_departed
+    }
+
+    /// Changes the copies of an id.
+    pub(super) fn edit(&mut self, id: &SharedId, edit: impl FnOnce(&mut Vec<KnownCopy>)) {
+        let (id, mut copies) = self.by_id.remove_entry(id).unwrap_or_else(|| (id.clone(), Vec::with_capacity(1)));
+        self.index(&id, &copies, false);
+        edit(&mut copies);
+        self.index(&id, &copies, true);
+        if !copies.is_empty() {
+            copies.shrink_to_fit();
+            self.by_id.insert(id, copies);
+        }
+    }
+
+    fn index(&mut self, id: &SharedId, copies: &[KnownCopy], is_listed: bool) {
+        for copy in copies {
+            match (copy.has_departed(), is_listed) {
+                (false, _) => self.by_holder.set(copy.holder, id, is_listed),
+                (true, true) => drop(self.with_departed.insert(id.clone())),
+                (true, false) => drop(self.with_departed.remove(id)),
+            }
+            copy.session().into_iter().for_each(|session| self.by_session.set(session, id, is_listed));
+        }
+    }
+}
+
+/// Some ids for each key.
+#[derive(Debug)]
+pub(super) struct IdIndex<K>(BTreeSet<(K, Option<SharedId>)>);
+
+impl<K> Default for IdIndex<K> {
+    fn default() -> Self {
+        Self(BTreeSet::new())
+    }
+}
+
+impl<K: Ord + Copy> IdIndex<K> {
+    pub(super) fn ids(&self, key: K) -> impl Iterator<Item = &SharedId> {
+        self.0.range((key, None)..).take_while(move |(other, _)| *other == key).filter_map(|(_, id)| id.as_ref())
+    }
+
+    pub(super) fn set(&mut self, key: K, id: &SharedId, is_listed: bool) {
+        let entry = (key, Some(id.clone()));
+        if is_listed {
+            self.0.insert(entry);
+        } else {
+            self.0.remove(&entry);
+        }
+    }
+}

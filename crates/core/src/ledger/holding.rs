@@ -1,0 +1,189 @@
+//! What an agent must do with its own copies. It withdraws those that have lost, and applies operators' changes to the
+//! others, so that statements need not be kept for ever, and members of earlier releases see the result.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::Ledger;
+use super::changes::OperatorChanges;
+use super::copies::KnownCopy;
+use super::keeping::CHANGES_MAX;
+use super::merge::IdHistory;
+use super::shared_id::SharedId;
+use super::statement::{Claim, RankedStatement, Retention};
+use super::store::StatementClass;
+use crate::records::{Instance, Key};
+use crate::time::Time;
+
+/// The time in which gossip usually brings a change to all members.
+pub const GOSSIP_WAIT: Duration = Duration::from_millis(250);
+
+/// What an agent must do with one of its copies.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CopyDuty {
+    /// Publish it, with these changes.
+    Serve(OperatorChanges),
+    /// Withdraw it: it was removed, or another agent has a later copy.
+    Withdraw,
+    /// Stop publishing it, but keep it for the operator. It may have been removed while the agent was away.
+    Withhold,
+}
+
+/// The copies that need a look.
+#[derive(Default, Debug)]
+pub(super) struct Holding {
+    due: BTreeSet<(Time, Key)>,
+    /// When each own copy is withdrawn that another agent's has replaced.
+    replaced: BTreeMap<Key, Time>,
+    /// The ids that have a lost copy at a holder that must be asked to withdraw it.
+    stray: BTreeSet<SharedId>,
+    has_news: bool,
+}
+
+impl Holding {
+    pub(super) fn look_at(&mut self, key: &Key, at: Time) {
+        self.has_news |= self.due.insert((at, key.clone()));
+    }
+
+    pub(super) const fn note_news(&mut self) {
+        self.has_news = true;
+    }
+}
+
+impl Ledger {
+    /// Whether the agent has got new work since the last call: duties, stray copies, or statements to save.
+    pub fn take_news(&mut self) -> bool {
+        std::mem::take(&mut self.holding.has_news)
+    }
+
+    /// The keys of the agent's copies for which it must ask [`duty`](Self::duty) now.
+    pub fn take_due_copies(&mut self) -> BTreeSet<Key> {
+        let mut keys = BTreeSet::new();
+        while self.next_duty().is_some_and(|at| at <= self.clock.now()) {
+            keys.extend(self.holding.due.pop_first().map(|(_, key)| key));
+        }
+        // An entry outlives its wait only if the agent has dropped the copy for another reason.
+        self.holding.replaced.retain(|key, at| *at > self.clock.now() || keys.contains(key));
+        keys
+    }
+
+    /// When [`take_due_copies`](Self::take_due_copies) returns something next.
+    pub fn next_duty(&self) -> Option<Time> {
+        self.holding.due.first().map(|(at, _)| *at)
+    }
+
+    /// What the agent must do with this copy, which it need not have published yet.
+    pub fn duty(&mut self, instance: &Instance) -> CopyDuty {
+        let Some(id) = SharedId::of(instance) else { return CopyDuty::Serve(OperatorChanges::default()) };
+        let own = KnownCopy::new(self.me, Arc::new(instance.clone()).into(), instance);
+        let others = self.copies.of(&id).iter().filter(|copy| !copy.is_at(self.me, &instance.id));
+        let copies: Vec<_> = others.cloned().chain([own.clone()]).collect();
+        let history = self.store.history(&id, &copies);
+        let serve = CopyDuty::Serve(self.changes_in(&history, instance));
+        let withdrawn_at = self.holding.replaced.remove(&instance.id);
+        let sessions = self.unstated_sessions(&id, &history);
+        let winner = history.winner().cloned();
+        sessions.into_iter().for_each(|statement| self.learn_derived(statement));
+        match winner {
+            None => CopyDuty::Withdraw,
+            // Only seniority makes a copy go. Two holders may each take the other's copy for the renewed one.
+            Some(winner) if winner.seniority() <= own.seniority() => self.duty_after_absence(&own).unwrap_or(serve),
+            Some(_) if !self.copies.of(&id).iter().any(|copy| copy.is_at(self.me, &instance.id)) => CopyDuty::Withdraw,
+            Some(_) if withdrawn_at.is_some_and(|at| at <= self.clock.now()) => CopyDuty::Withdraw,
+            Some(_) => {
+                // A member that heard of the withdrawal before the new copy would have no instance for a moment.
+                let at = withdrawn_at.unwrap_or(self.clock.now() + GOSSIP_WAIT);
+                self.holding.replaced.insert(instance.id.clone(), at);
+                self.holding.look_at(&instance.id, at);
+                serve
+            }
+        }
+    }
+
+    /// Whether a holder that answers has yet to apply the operator's changes of this id.
+    pub fn awaits_holder(&self, id: &SharedId) -> bool {
+        let copy = self.current(id).filter(|copy| copy.is_answered_for()).map(|copy| copy.instance.unpack());
+        copy.is_some_and(|copy| !self.changes_for(&copy).are_applied_to(&copy))
+    }
+
+    /// The ended copies at holders of earlier releases. This agent must ask those to withdraw them.
+    pub fn stray_copies(&mut self) -> Vec<KnownCopy> {
+        let mut ids = std::mem::take(&mut self.holding.stray);
+        ids.retain(|id| !self.stray_copies_of(id).is_empty());
+        let copies = ids.iter().flat_map(|id| self.stray_copies_of(id)).collect();
+        self.holding.stray = ids;
+        if self.is_keeper() { copies } else { Vec::new() }
+    }
+
+    fn stray_copies_of(&self, id: &SharedId) -> Vec<KnownCopy> {
+        let unbound = self.copies.of(id).iter().filter(|copy| copy.is_answered_for() && !copy.is_holder_bound);
+        unbound.filter(|copy| self.history(id).endings_of(copy).next().is_some()).cloned().collect()
+    }
+
+    /// Notes which copies of an id need a look, after its copies or statements have changed.
+    pub(super) fn plan_duties(&mut self, id: &SharedId) {
+        if !self.stray_copies_of(id).is_empty() {
+            self.holding.has_news |= self.holding.stray.insert(id.clone());
+        }
+        let history = self.store.history(id, self.copies.of(id));
+        if let Some(winner) = history.winner() {
+            self.sessions.note_holder(winner, self.me);
+        }
+        if history.copies.len() > 1 || !history.statements.is_empty() {
+            self.look_at_own_copies(id);
+        }
+    }
+
+    pub(super) fn look_at_own_copies(&mut self, id: &SharedId) {
+        for own in self.copies.of(id).iter().filter(|copy| copy.holder == self.me && !copy.has_departed()) {
+            self.holding.look_at(own.instance.id(), self.clock.now());
+        }
+    }
+
+    /// The statements that tell which session each copy is in. They decide later whether the closing of a session has
+    /// ended an operator's change. An id that passes from one session to another gets them ahead of need, because a
+    /// change may be hidden behind a partition; operators keep half of the limit for themselves.
+    pub(super) fn unstated_sessions(&self, id: &SharedId, history: &IdHistory<'_>) -> Vec<RankedStatement> {
+        let has_room = self.store.units(StatementClass::Changes) < CHANGES_MAX / 2;
+        let passes_on = history.copies.windows(2).any(|pair| pair[0].session() != pair[1].session());
+        let has_change = history.statements.iter().any(|one| one.claim.is_change());
+        if !(has_change || (passes_on && has_room)) {
+            return Vec::new();
+        }
+        let stated = |copy: &KnownCopy| history.stated_session_at(copy.rank).and_then(|(_, session)| session);
+        let unstated = history.copies.iter().filter(|copy| stated(copy) != copy.session());
+        unstated
+            .map(|copy| RankedStatement::new(id, copy.rank, Retention::Brief, Claim::InSession(copy.session())))
+            .collect()
+    }
+
+    /// States what the copies of an id show now, and what must still be known when they are gone.
+    pub(super) fn derive_statements(&mut self, id: &SharedId) {
+        let history = self.history(id);
+        let winner = history.winner();
+        let mut derived = self.unstated_sessions(id, &history);
+        for copy in history.copies {
+            let state = |claim| RankedStatement::new(id, copy.rank, copy.retention(), claim);
+            let is_ended_for_good = history
+                .endings_of(copy)
+                .any(|ending| ending.retention >= copy.retention() && !matches!(ending.claim, Claim::SessionClosed(_)));
+            if !is_ended_for_good && winner.is_none_or(|winner| may_outlive(copy, winner)) {
+                derived.push(state(Claim::Superseded));
+            }
+        }
+        let latest = winner.map(|winner| winner.rank);
+        let is_useless = |copy: &KnownCopy| copy.has_departed() && Some(copy.rank) != latest;
+        if history.copies.iter().any(is_useless) {
+            self.copies.edit(id, |copies| copies.retain(|copy| !is_useless(copy)));
+        }
+        derived.into_iter().for_each(|statement| self.learn_derived(statement));
+    }
+}
+
+/// Whether a copy of an earlier registration could count again once the winner is gone. Usually its holder withdraws
+/// it long before that, and no statement is needed.
+fn may_outlive(copy: &KnownCopy, winner: &KnownCopy) -> bool {
+    let is_withdrawn_soon = copy.is_answered_for() && winner.is_answered_for();
+    copy.rank < winner.rank && (!is_withdrawn_soon || copy.retention() > winner.retention())
+}

@@ -1,0 +1,86 @@
+//! The rule of merging: what counts of an id, given its copies and its statements in any order.
+
+use super::copies::KnownCopy;
+use super::rank::Rank;
+use super::shared_id::SessionKey;
+use super::statement::{Claim, RankedStatement};
+
+/// All that is known of one id.
+pub(super) struct IdHistory<'a> {
+    pub(super) copies: &'a [KnownCopy],
+    /// The statements about the id, about its prefixes, and about its sessions.
+    pub(super) statements: Vec<&'a RankedStatement>,
+}
+
+impl<'a> IdHistory<'a> {
+    /// The copy that counts: one of the latest registration, unless that has ended. Its end brings no earlier
+    /// registration back.
+    pub(super) fn winner(&self) -> Option<&'a KnownCopy> {
+        self.latest().filter(|copy| self.endings_of(copy).next().is_none())
+    }
+
+    /// The statements that end this copy.
+    pub(super) fn endings_of(&self, copy: &KnownCopy) -> impl Iterator<Item = &'a RankedStatement> {
+        self.statements.iter().copied().filter(move |statement| ends(statement, copy))
+    }
+
+    /// The operator's changes that hold: those after the last removal of the id.
+    pub(super) fn changes(&self) -> impl Iterator<Item = &'a RankedStatement> {
+        let removed_at = self.statements.iter().filter(|one| self.removes(one)).map(|one| one.rank).max();
+        self.statements.iter().copied().filter(move |one| one.claim.is_change() && Some(one.rank) > removed_at)
+    }
+
+    /// The session that statements name for the id at this rank, with the rank of the last such statement.
+    pub(super) fn stated_session_at(&self, rank: Rank) -> Option<(Rank, Option<SessionKey>)> {
+        let stated = self.statements.iter().filter(|one| one.rank <= rank).filter_map(|one| match one.claim {
+            Claim::InSession(session) => Some((one.rank, session)),
+            _ => None,
+        });
+        stated.max()
+    }
+
+    /// Whether no later statement places the id in another session than this one does.
+    pub(super) fn is_last_session(&self, stated: &RankedStatement) -> bool {
+        let mut later = self.statements.iter().filter(|one| one.rank > stated.rank);
+        !later.any(|one| matches!(one.claim, Claim::InSession(_)) && one.claim != stated.claim)
+    }
+
+    /// Whether this statement tells which session had the id when one of its sessions was closed.
+    pub(super) fn decides_a_closing(&self, stated: &RankedStatement) -> bool {
+        let mut closings = self.statements.iter().filter(|one| matches!(one.claim, Claim::SessionClosed(_)));
+        closings.any(|closing| self.stated_session_at(closing.rank).is_some_and(|(rank, _)| rank == stated.rank))
+    }
+
+    /// Of the copies of one registration, one whose holder or client is silent says nothing against one that is renewed.
+    fn latest(&self) -> Option<&'a KnownCopy> {
+        self.copies.iter().max_by_key(|copy| (copy.rank, !copy.has_departed(), copy.is_renewed(), copy.seniority()))
+    }
+
+    /// Whether the id was gone after this statement. A session takes along only the ids that were still its own.
+    fn removes(&self, statement: &RankedStatement) -> bool {
+        let is_meant = match statement.claim {
+            Claim::Removed | Claim::PrefixRemoved => true,
+            Claim::SessionClosed(session) => self.session_at(statement.rank) == Some(session),
+            _ => false,
+        };
+        is_meant && self.latest().is_none_or(|copy| copy.rank > statement.rank || has_right(statement, copy))
+    }
+
+    fn session_at(&self, rank: Rank) -> Option<SessionKey> {
+        let of_copies = self.copies.iter().filter(|copy| copy.rank <= rank).map(|copy| (copy.rank, copy.session()));
+        of_copies.chain(self.stated_session_at(rank)).max()?.1
+    }
+}
+
+/// Whether a statement about the id, a prefix or a session of a copy ends that copy.
+pub(super) fn ends(statement: &RankedStatement, copy: &KnownCopy) -> bool {
+    let is_meant = match &statement.claim {
+        Claim::SessionClosed(session) => copy.session() == Some(*session),
+        claim => claim.is_ending(),
+    };
+    is_meant && copy.rank <= statement.rank && has_right(statement, copy)
+}
+
+const fn has_right(statement: &RankedStatement, copy: &KnownCopy) -> bool {
+    statement.has_token || !copy.is_guarded
+}

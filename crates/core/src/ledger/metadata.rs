@@ -1,0 +1,145 @@
+//! The private metadata on which the rule of merging rests. Its keys and values are those that 0.1.2 reads.
+
+use std::time::Duration;
+
+use serde::Deserialize;
+
+use super::rank::Rank;
+use super::shared_id::{IdSpace, SessionKey, SharedId, name_on_node};
+use crate::records::Instance;
+
+/// The key with the rank of a registration. Agents of 0.1.2 keep it when they take a copy over, and only then.
+pub const RANK: &str = "tidings-taken-over";
+
+/// The key with the operator's changes that the holder of a copy has applied.
+pub const OPERATOR_CHANGES: &str = "tidings-operator";
+
+/// The key that marks a copy whose holder requires a token for changes.
+pub const GUARDED: &str = "tidings-guarded";
+
+/// The key that marks a copy whose holder takes no changes from other members.
+pub const HOLDER_ONLY: &str = "tidings-holder-only";
+
+/// The key with the lease of a key of etcd: its id in hexadecimal, a slash, and its TTL in seconds.
+pub const ETCD_LEASE: &str = "tidings-etcd-lease";
+
+/// The key with the details of a registration through Eureka's API, as JSON.
+pub const EUREKA: &str = "tidings-eureka";
+
+/// The key with the head of a ZooKeeper node, which begins with `SESSION/TIMEOUT/`.
+pub const ZOOKEEPER: &str = "tidings-zookeeper";
+
+/// The key with the details of a registration through Nacos' API, as JSON.
+pub const NACOS: &str = "tidings-nacos";
+
+/// The key with the name of an external node.
+pub const EXTERNAL_NODE: &str = "tidings-external-node";
+
+/// The key with the id of an instance on its external node.
+pub const EXTERNAL_ID: &str = "tidings-external-id";
+
+const SPACE_KEYS: [(&str, IdSpace); 4] =
+    [(ETCD_LEASE, IdSpace::Etcd), (EUREKA, IdSpace::Eureka), (ZOOKEEPER, IdSpace::ZooKeeper), (NACOS, IdSpace::Nacos)];
+
+impl IdSpace {
+    /// The protocol of a shared instance. `None` if the id of the instance is unique only within its member.
+    pub fn of(instance: &Instance) -> Option<Self> {
+        let has = |key: &str| instance.meta.contains_key(key);
+        // An external instance without a rank is from a configuration or from an earlier release.
+        let in_catalog = || (has(EXTERNAL_NODE) && has(RANK)).then_some(Self::Catalog);
+        SPACE_KEYS.into_iter().find(|(key, _)| has(key)).map(|(_, space)| space).or_else(in_catalog)
+    }
+}
+
+impl SharedId {
+    /// The id of a shared instance; `None` for any other instance.
+    pub fn of(instance: &Instance) -> Option<Self> {
+        let space = IdSpace::of(instance)?;
+        let named = |name: &str| Self::new(space, name, instance.namespace.as_deref(), instance.group.as_deref());
+        Some(match space {
+            IdSpace::Catalog => named(&name_on_node(text(instance, EXTERNAL_NODE), text(instance, EXTERNAL_ID))),
+            _ => named(instance.id.as_str()),
+        })
+    }
+}
+
+impl Rank {
+    /// The rank of the registration that an instance is a copy of.
+    pub fn of(instance: &Instance) -> Self {
+        let rank = text(instance, RANK).split('/').next().and_then(Self::parse);
+        rank.unwrap_or_else(|| Self::of_wall_clock(instance.registered_at))
+    }
+
+    /// Gives a copy this rank, after its [`Instance::registered_at`] is set.
+    pub fn write(self, instance: &mut Instance) {
+        instance.meta.insert(RANK.into(), format!("{self}/{:x}", instance.registered_at).into());
+    }
+
+    /// A copy for the data directory, from which an agent of an earlier release may publish it.
+    pub fn without_holder_mark(mut instance: Instance) -> Instance {
+        if is_written_by_holder(&instance) {
+            instance.meta.insert(RANK.into(), Self::of(&instance).to_string().into());
+        }
+        instance
+    }
+}
+
+/// Whether the holder of a copy has written its rank itself. The rank ends in the time of the copy, and an agent of an
+/// earlier release changes only that time when it takes the copy over.
+pub(super) fn is_written_by_holder(instance: &Instance) -> bool {
+    let mark = text(instance, RANK).split_once('/').and_then(|(_, time)| u64::from_str_radix(time, 16).ok());
+    mark == Some(instance.registered_at)
+}
+
+/// The lease that a shared instance names.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct NamedLease {
+    /// `None` in Eureka, where each instance has a lease of its own.
+    pub session: Option<SessionKey>,
+    /// How long the instance lasts without a renewal.
+    pub ttl: Duration,
+}
+
+impl NamedLease {
+    /// `None` if the instance lasts until it is removed.
+    pub fn of(instance: &Instance) -> Option<Self> {
+        let space = IdSpace::of(instance)?;
+        let (id, ttl) = match space {
+            IdSpace::Etcd => {
+                let (id, ttl_s) = text(instance, ETCD_LEASE).split_once('/')?;
+                let id = u64::from_str_radix(id, 16).ok().filter(|id| *id != 0)?;
+                (Some(id.cast_signed()), Duration::from_secs(ttl_s.parse().ok()?))
+            }
+            IdSpace::ZooKeeper => {
+                let mut parts = text(instance, ZOOKEEPER).split('/');
+                (Some(parts.next()?.parse().ok()?), Duration::from_millis(parts.next()?.parse().ok()?))
+            }
+            IdSpace::Nacos => {
+                let (id, ttl_ms) = LeaseFields::of(instance, NACOS).lease?;
+                (Some(id), Duration::from_millis(ttl_ms))
+            }
+            IdSpace::Eureka => (None, Duration::from_secs(LeaseFields::of(instance, EUREKA).duration_s)),
+            IdSpace::Catalog => return None,
+        };
+        Some(Self { session: id.map(|id| SessionKey { space, id }), ttl })
+    }
+}
+
+/// What the details of Nacos and of Eureka say of a lease.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct LeaseFields {
+    lease: Option<(i64, u64)>,
+    duration_s: u64,
+}
+
+impl LeaseFields {
+    fn of(instance: &Instance, key: &str) -> Self {
+        serde_json::from_str(text(instance, key)).unwrap_or_default()
+    }
+}
+
+/// The value of a key; empty if the instance lacks the key.
+pub(super) fn text<'i>(instance: &'i Instance, key: &str) -> &'i str {
+    instance.meta.get(key).map_or("", |value| value)
+}

@@ -1,0 +1,70 @@
+//! The other agents: which statements they publish, and which agents are the keepers of all statements.
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::membership::NodeId;
+
+/// How many agents publish each statement.
+pub const KEEPERS: usize = 3;
+
+#[derive(Default, Debug)]
+pub(super) struct OtherAgents {
+    /// The agents that publish a header, each with whether it lacks a data directory. Keepers come first.
+    by_preference: BTreeSet<(bool, NodeId)>,
+    /// The members that are listed and not reachable.
+    silent: BTreeSet<NodeId>,
+    /// The digests of the statements on each page.
+    pages: BTreeMap<(NodeId, u16), Vec<u64>>,
+    /// On how many pages each digest is.
+    listings: BTreeMap<u64, usize>,
+}
+
+impl OtherAgents {
+    /// Whether the member publishes a header.
+    pub(super) fn is_agent(&self, id: NodeId) -> bool {
+        [false, true].into_iter().any(|lacks_disk| self.by_preference.contains(&(lacks_disk, id)))
+    }
+
+    /// `has_disk` is `None` if the member no longer publishes a header.
+    pub(super) fn set_agent(&mut self, id: NodeId, has_disk: Option<bool>) {
+        for lacks_disk in [false, true] {
+            self.by_preference.remove(&(lacks_disk, id));
+        }
+        self.by_preference.extend(has_disk.map(|has_disk| (!has_disk, id)));
+    }
+
+    pub(super) fn is_reachable(&self, id: NodeId) -> bool {
+        !self.silent.contains(&id)
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn set_reachable(&mut self, id: NodeId, is_reachable: bool) -> bool {
+        if is_reachable { self.silent.remove(&id) } else { self.silent.insert(id) }
+    }
+
+    /// Whether fewer than [`KEEPERS`] reachable agents come before this one.
+    pub(super) fn is_keeper(&self, me: NodeId, has_disk: bool) -> bool {
+        let mut before = self.by_preference.range(..(!has_disk, me)).filter(|(_, id)| self.is_reachable(*id));
+        before.nth(KEEPERS - 1).is_none()
+    }
+
+    /// On how many pages of other agents the statement with this digest is.
+    pub(super) fn listings(&self, digest: u64) -> usize {
+        self.listings.get(&digest).copied().unwrap_or(0)
+    }
+
+    pub(super) fn set_page(&mut self, owner: NodeId, number: u16, digests: Vec<u64>) {
+        digests.iter().for_each(|digest| *self.listings.entry(*digest).or_default() += 1);
+        for digest in self.pages.remove(&(owner, number)).unwrap_or_default() {
+            if let Entry::Occupied(count) = self.listings.entry(digest).and_modify(|count| *count -= 1)
+                && *count.get() == 0
+            {
+                count.remove();
+            }
+        }
+        if !digests.is_empty() {
+            self.pages.insert((owner, number), digests);
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! What an agent saves of statements, and how far it trusts its data directory after a restart.
+//!
+//! Agents publish a *horizon*: the time of the latest ending that they no longer keep. If that is later than the last
+//! statement that an agent had heard of, the agent may have missed the removal of any copy that it has restored.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::copies::KnownCopy;
+use super::holding::CopyDuty;
+use super::rank::Rank;
+use super::shared_id::SharedId;
+use super::statement::{RankedStatement, Retention, StatementSlot};
+use super::store::LearnedFrom;
+use super::{Ledger, LedgerRole};
+use crate::journal::JournalEntry;
+use crate::records::{Instance, Key};
+use crate::time::Time;
+
+/// The key of the entry with the [`SavedClock`].
+const CLOCK_KEY: &str = "clock";
+
+/// How long after the first header of another agent all headers should have arrived. Later horizons pass only
+/// statements that this agent has read since.
+const HEADERS_WAIT: Duration = Duration::from_secs(10);
+
+/// An entry of the journal of statements.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+pub struct SavedStatement {
+    key: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    statement: Option<RankedStatement>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    clock: Option<SavedClock>,
+}
+
+impl JournalEntry for SavedStatement {
+    fn key(&self) -> &str {
+        &self.key
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+struct SavedClock {
+    time_us: u64,
+    horizons_us: [u64; 2],
+    /// The time of the latest statement that the agent has found on a page of another one.
+    informed_until_us: u64,
+}
+
+/// What is not saved yet, and what is in doubt since the start.
+#[derive(Default, Debug)]
+pub(super) struct Saving {
+    unsaved: BTreeSet<StatementSlot>,
+    is_clock_unsaved: bool,
+    has_registered: bool,
+    informed_until_us: u64,
+    /// The highest horizons of other agents, and when the first arrived.
+    foreign_horizons: Option<([u64; 2], Time)>,
+    /// For each retention, the time up to which the earlier start knew all endings.
+    knew_until_us: Option<[u64; 2]>,
+    /// The restored copies that no client has written since, each with its time.
+    restored: BTreeMap<Key, u64>,
+}
+
+impl Ledger {
+    /// Makes this the ledger of an agent. `saved` is the content of its journal; `None` without a data directory.
+    pub fn start_agent(&mut self, saved: Option<Vec<SavedStatement>>) {
+        self.role = LedgerRole::Agent { has_disk: saved.is_some() };
+        let saved = saved.unwrap_or_default();
+        let clock = saved.iter().find_map(|entry| entry.clock);
+        if let Some(clock) = clock {
+            self.observe(clock.time_us);
+            self.note_informed(clock.informed_until_us);
+            self.saving.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
+            Retention::BOTH.into_iter().for_each(|one| self.raise_horizon(one, clock.horizons_us[one as usize]));
+        }
+        let joined_with: Vec<_> = self.store.after(None).map(|kept| kept.statement.slot()).collect();
+        joined_with.iter().for_each(|slot| self.note_unsaved(slot));
+        for statement in saved.into_iter().filter_map(|entry| entry.statement) {
+            // The time without this agent does not count. All agents may have been stopped.
+            let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(statement.rank.time_us));
+            self.note_unsaved(&statement.slot());
+            self.learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
+        }
+        self.distrust_what_is_too_old();
+        self.showing.note_changed(self.copies.all().map(|(id, _)| id.clone()));
+        self.keeping.review_now();
+    }
+
+    /// Takes in a copy from the data directory, as it would be published. It keeps its rank, so it wins over nothing
+    /// that was written since. Returns what the agent must do with it.
+    pub fn restore(&mut self, instance: &Instance) -> CopyDuty {
+        let rank = Rank::of(instance);
+        self.observe(rank.time_us);
+        self.note_registration();
+        self.saving.restored.insert(instance.id.clone(), instance.registered_at);
+        if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
+            // An earlier release has saved its changes only with the copy.
+            let mut unstated = self.unstated_changes(&id, instance, rank.edited());
+            unstated.retain(|statement| self.store.at(&statement.slot()).is_none());
+            unstated.into_iter().for_each(|statement| self.learn(statement, LearnedFrom::Disk, Duration::ZERO));
+        }
+        self.duty(instance)
+    }
+
+    /// Whether [`take_unsaved`](Self::take_unsaved) returns something.
+    pub fn has_unsaved(&self) -> bool {
+        self.saving.is_clock_unsaved
+    }
+
+    /// The entries of the journal that have changed since the last call, by key. `None` removes one.
+    pub fn take_unsaved(&mut self) -> Vec<(String, Option<SavedStatement>)> {
+        if !std::mem::take(&mut self.saving.is_clock_unsaved) {
+            return Vec::new();
+        }
+        let entry = |slot: StatementSlot| {
+            let statement = self.store.at(&slot).map(|kept| kept.statement.clone());
+            (slot.text(), statement.map(|one| SavedStatement { key: slot.text(), statement: Some(one), clock: None }))
+        };
+        let mut entries: Vec<_> = std::mem::take(&mut self.saving.unsaved).into_iter().map(entry).collect();
+        let clock = SavedStatement { key: CLOCK_KEY.into(), statement: None, clock: Some(self.clock_to_save()) };
+        entries.push((CLOCK_KEY.into(), Some(clock)));
+        entries
+    }
+
+    pub(super) fn note_unsaved(&mut self, slot: &StatementSlot) {
+        if self.has_disk() {
+            self.saving.unsaved.insert(slot.clone());
+            self.note_unsaved_clock();
+        }
+    }
+
+    pub(super) fn note_unsaved_clock(&mut self) {
+        if self.has_disk() && !std::mem::replace(&mut self.saving.is_clock_unsaved, true) {
+            self.holding.note_news();
+        }
+    }
+
+    /// The first registration creates the journal. Without one, a start takes the copies for those of an earlier release.
+    pub(super) fn note_registration(&mut self) {
+        if !std::mem::replace(&mut self.saving.has_registered, true) {
+            self.note_unsaved_clock();
+        }
+    }
+
+    pub(super) fn note_informed(&mut self, time_us: u64) {
+        if time_us > self.saving.informed_until_us {
+            self.saving.informed_until_us = time_us;
+            self.note_unsaved_clock();
+        }
+    }
+
+    pub(super) fn note_foreign_horizons(&mut self, horizons_us: [u64; 2]) {
+        let now = self.clock.now();
+        let (highest, since) = self.saving.foreign_horizons.get_or_insert(([0; 2], now));
+        let raised = [0, 1].map(|index| highest[index].max(horizons_us[index]));
+        if now < *since + HEADERS_WAIT && std::mem::replace(highest, raised) != raised {
+            self.distrust_what_is_too_old();
+        }
+    }
+
+    /// Once the doubts of the start are settled and saved, the journal may say that the agent is up to date.
+    pub(super) fn end_doubts_if_due(&mut self) {
+        let is_settled =
+            self.saving.foreign_horizons.is_some_and(|(_, since)| self.clock.now() > since + 2 * HEADERS_WAIT);
+        if is_settled && self.saving.knew_until_us.take().is_some() {
+            self.saving.restored.clear();
+            self.note_unsaved_clock();
+        }
+    }
+
+    /// What becomes of a restored copy whose removal this agent may have missed; `None` for any other copy. A lease
+    /// has had no renewal here for as long as removals are kept, so its client has moved or ended.
+    pub(super) fn duty_after_absence(&self, own: &KnownCopy) -> Option<CopyDuty> {
+        let is_restored = self.saving.restored.get(own.instance.id()) == Some(&own.held_since_ms);
+        let duty = if own.lease.is_some() { CopyDuty::Withdraw } else { CopyDuty::Withhold };
+        (is_restored && self.has_missed_endings_after(own.rank, own.retention())).then_some(duty)
+    }
+
+    fn has_missed_endings_after(&self, rank: Rank, retention: Retention) -> bool {
+        self.missed_until_us(retention).is_some_and(|horizon_us| rank.time_us <= horizon_us)
+    }
+
+    /// The horizon of the other agents, if this agent may have missed an ending before it.
+    fn missed_until_us(&self, retention: Retention) -> Option<u64> {
+        let horizon_us = self.saving.foreign_horizons?.0[retention as usize];
+        (horizon_us > self.saving.knew_until_us?[retention as usize]).then_some(horizon_us)
+    }
+
+    fn distrust_what_is_too_old(&mut self) {
+        let only_saved = self
+            .store
+            .after(None)
+            .filter(|kept| kept.learned_from == LearnedFrom::Disk && self.others.listings(kept.digest) == 0);
+        let doubted = only_saved.map(|kept| &kept.statement).filter(|statement| {
+            statement.claim.is_change() && self.has_missed_endings_after(statement.rank, statement.retention)
+        });
+        doubted.map(RankedStatement::slot).collect::<Vec<_>>().iter().for_each(|slot| self.forget(slot));
+        self.saving.restored.keys().for_each(|key| self.holding.look_at(key, self.clock.now()));
+    }
+
+    /// While copies are in doubt, a crash must leave them in doubt.
+    fn clock_to_save(&self) -> SavedClock {
+        let time_us = self.clock.time_us();
+        let has_doubts = Retention::BOTH.into_iter().any(|retention| self.missed_until_us(retention).is_some());
+        match self.saving.knew_until_us.filter(|_| has_doubts) {
+            Some(known) => SavedClock { time_us, horizons_us: [0; 2], informed_until_us: known[0].min(known[1]) },
+            None => {
+                let (horizons_us, informed_until_us) = (self.publishing.horizons_us(), self.saving.informed_until_us);
+                SavedClock { time_us, horizons_us, informed_until_us }
+            }
+        }
+    }
+}

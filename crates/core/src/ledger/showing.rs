@@ -1,0 +1,235 @@
+//! Rewrites the reports of a node, so that a view has one copy of each shared instance: the one that counts.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use super::Ledger;
+use super::copies::{CopyPresence, KnownCopy};
+use super::shared_id::SharedId;
+use crate::effect::{Event, GoneReason, Report};
+use crate::membership::{MemberState, NodeId};
+use crate::records::{Instance, Key, PackedInstance};
+use crate::time::Time;
+
+/// The most ids for which an agent remembers a copy that has vanished with its holder.
+const DEPARTED_IDS_MAX: usize = 100_000;
+
+/// What the view was told, and where that may be outdated.
+#[derive(Default, Debug)]
+pub(super) struct Showing {
+    shown: BTreeMap<SharedId, ShownCopy>,
+    changed: BTreeSet<SharedId>,
+    /// When the maintenance of an id ends by itself.
+    maintenance_ends: BTreeSet<(Time, SharedId)>,
+}
+
+#[derive(Clone, Debug)]
+struct ShownCopy {
+    holder: NodeId,
+    instance: PackedInstance,
+    is_present: bool,
+}
+
+impl Showing {
+    pub(super) fn note_changed(&mut self, ids: impl IntoIterator<Item = SharedId>) {
+        self.changed.extend(ids);
+    }
+
+    pub(super) fn move_maintenance_end(&mut self, id: &SharedId, from: Option<Time>, to: Option<Time>) {
+        if let Some(from) = from {
+            self.maintenance_ends.remove(&(from, id.clone()));
+        }
+        self.maintenance_ends.extend(to.map(|to| (to, id.clone())));
+    }
+
+    pub(super) fn next_wake(&self) -> Option<Time> {
+        self.maintenance_ends.first().map(|(at, _)| *at)
+    }
+}
+
+impl Ledger {
+    /// The record that callers get for this copy, once all its statements are applied.
+    pub fn as_shown(&self, copy: &KnownCopy) -> Instance {
+        let instance = copy.instance.unpack();
+        self.changes_for(&instance).anticipate(Arc::unwrap_or_clone(instance))
+    }
+
+    pub(super) fn rewrite(&mut self, reports: &mut Vec<Report>) {
+        let concerns_ledger = |report: &Report| match report {
+            Report::Event(_) => true,
+            Report::Up { instance, .. } | Report::Down { instance, .. } => instance.is_shared(),
+            Report::Changed { before, instance, .. } => before.is_shared() || instance.is_shared(),
+        };
+        let Some(first) = reports.iter().position(concerns_ledger) else { return };
+        for report in reports.split_off(first) {
+            self.pass_on(report, reports);
+        }
+    }
+
+    /// Tells the view of the ids whose statements have changed.
+    pub(super) fn show_changed(&mut self, out: &mut Vec<Report>) {
+        while self.showing.next_wake().is_some_and(|at| at <= self.clock.now()) {
+            self.showing.changed.extend(self.showing.maintenance_ends.pop_first().map(|(_, id)| id));
+        }
+        while let Some(id) = self.showing.changed.pop_first() {
+            self.show(&id, GoneReason::Withdrawn, out);
+        }
+    }
+
+    fn pass_on(&mut self, report: Report, out: &mut Vec<Report>) {
+        match report {
+            Report::Up { owner, instance } if instance.is_shared() => {
+                self.note_copy(owner, instance, Some(CopyPresence::Present), out);
+            }
+            Report::Down { owner, instance, reason: GoneReason::OwnerDown } if instance.is_shared() => {
+                self.note_copy(owner, instance, Some(CopyPresence::HolderDown), out);
+            }
+            Report::Down { owner, instance, reason } if instance.is_shared() => {
+                let Some(id) = SharedId::of(&instance.unpack()) else { return };
+                self.note_gone(&id, owner, instance.id(), reason);
+                self.show(&id, reason, out);
+            }
+            Report::Changed { owner, before, instance } if before.is_shared() || instance.is_shared() => {
+                if SharedId::of(&before.unpack()) == SharedId::of(&instance.unpack()) {
+                    return self.note_copy(owner, instance, None, out);
+                }
+                self.pass_on(Report::Down { owner, instance: before, reason: GoneReason::Withdrawn }, out);
+                self.pass_on(Report::Up { owner, instance }, out);
+            }
+            Report::Event(ref event) => {
+                self.note_event(event, out);
+                out.push(report);
+            }
+            other => out.push(other),
+        }
+    }
+
+    fn note_event(&mut self, event: &Event, out: &mut Vec<Report>) {
+        match event {
+            Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member) => {
+                self.note_reachable(
+                    member.peer.id,
+                    matches!(member.state, MemberState::Reachable | MemberState::Suspect),
+                );
+            }
+            Event::MemberLeft(member) => self.note_unlisted(member.peer.id, GoneReason::OwnerLeft, out),
+            Event::MemberForgotten(member) => self.note_unlisted(member.peer.id, GoneReason::Forgotten, out),
+            _ => {}
+        }
+    }
+
+    fn note_reachable(&mut self, holder: NodeId, is_reachable: bool) {
+        if !self.others.set_reachable(holder, is_reachable) {
+            return;
+        }
+        for id in self.copies.ids_of_holder(holder).cloned().collect::<Vec<_>>() {
+            self.copies.edit(&id, |copies| {
+                let of_holder = copies.iter_mut().filter(|copy| copy.holder == holder);
+                of_holder.for_each(|copy| copy.is_holder_reachable = is_reachable);
+            });
+            if self.copies.of(&id).len() > 1 || !self.showing.shown.contains_key(&id) {
+                self.showing.changed.insert(id);
+            }
+        }
+    }
+
+    /// A member that leaves or takes a new id gets no report about each of its own instances.
+    fn note_unlisted(&mut self, holder: NodeId, reason: GoneReason, out: &mut Vec<Report>) {
+        self.others.set_reachable(holder, true);
+        let copies = self.copies.ids_of_holder(holder).flat_map(|id| self.copies.of(id));
+        let held = copies.filter(|copy| copy.holder == holder && !copy.has_departed());
+        for instance in held.map(|copy| copy.instance.clone()).collect::<Vec<_>>() {
+            self.pass_on(Report::Down { owner: holder, instance, reason }, out);
+        }
+    }
+
+    /// Adds or replaces a copy. Without `presence`, that stays as it was.
+    fn note_copy(
+        &mut self,
+        holder: NodeId,
+        packed: PackedInstance,
+        presence: Option<CopyPresence>,
+        out: &mut Vec<Report>,
+    ) {
+        let instance = packed.unpack();
+        let Some(id) = SharedId::of(&instance) else { return };
+        let mut copy = KnownCopy::new(holder, packed, &instance);
+        copy.is_holder_reachable = self.others.is_reachable(holder);
+        self.observe(copy.rank.time_us);
+        self.copies.edit(&id, |copies| {
+            let before = copies.iter().find(|other| other.is_at(holder, &instance.id)).map(|other| other.presence);
+            copy.presence = presence.or(before).unwrap_or(CopyPresence::Present);
+            let has_returned =
+                |other: &KnownCopy| other.has_departed() && other.holder == holder && other.rank <= copy.rank;
+            copies.retain(|other| !other.is_at(holder, &instance.id) && !has_returned(other));
+            copies.push(copy);
+        });
+        self.show(&id, GoneReason::Withdrawn, out);
+    }
+
+    fn note_gone(&mut self, id: &SharedId, holder: NodeId, key: &Key, reason: GoneReason) {
+        let Some(mut gone) = self.copies.of(id).iter().find(|copy| copy.is_at(holder, key)).cloned() else { return };
+        let may_return = reason != GoneReason::Withdrawn;
+        if may_return {
+            self.publish_clock_past(gone.rank.time_us);
+        }
+        let is_remembered = may_return && self.is_agent() && self.copies.with_departed().len() < DEPARTED_IDS_MAX;
+        gone.presence = CopyPresence::Departed { at: self.clock.now(), may_run: reason == GoneReason::Forgotten };
+        self.copies.edit(id, |copies| {
+            // The client had moved on from such a copy, so it must not be taken over after this one has ended.
+            let is_left_behind = |other: &KnownCopy| {
+                let has_stopped = matches!(other.presence, CopyPresence::Departed { may_run: false, .. });
+                has_stopped && other.rank == gone.rank && other.seniority() < gone.seniority()
+            };
+            copies.retain(|other| !other.is_at(holder, key) && !is_left_behind(other));
+            copies.extend(is_remembered.then_some(gone));
+        });
+    }
+
+    /// Tells the view what counts of an id now. `reason` is why a copy that it had is gone.
+    fn show(&mut self, id: &SharedId, reason: GoneReason, out: &mut Vec<Report>) {
+        if self.is_agent() {
+            self.derive_statements(id);
+            self.plan_duties(id);
+        }
+        let after = self.to_show(id);
+        let before = match &after {
+            Some(after) => self.showing.shown.insert(id.clone(), after.clone()),
+            None => self.showing.shown.remove(id),
+        };
+        report_difference(before, after, reason, out);
+    }
+
+    fn to_show(&self, id: &SharedId) -> Option<ShownCopy> {
+        let history = self.history(id);
+        let winner = history.winner().filter(|copy| !copy.has_departed())?;
+        let mut shown = winner.instance.clone();
+        // An operator may have taken a change back at an agent of an earlier release, which states nothing.
+        if winner.is_holder_bound && history.changes().next().is_some() {
+            let instance = shown.unpack();
+            let changes = self.changes_in(&history, &instance);
+            if !changes.are_applied_to(&instance) {
+                shown = Arc::new(changes.anticipate(Arc::unwrap_or_clone(instance))).into();
+            }
+        }
+        Some(ShownCopy { holder: winner.holder, instance: shown, is_present: winner.presence == CopyPresence::Present })
+    }
+}
+
+/// A new copy is reported before the end of the old one, so that a listener never finds the instance missing.
+fn report_difference(before: Option<ShownCopy>, after: Option<ShownCopy>, reason: GoneReason, out: &mut Vec<Report>) {
+    let mut gone = before;
+    if let Some(ShownCopy { holder: owner, instance, is_present }) = after {
+        let same = gone.take_if(|before| before.holder == owner && before.instance.id() == instance.id());
+        let was_present = same.as_ref().is_none_or(|before| before.is_present);
+        match same.filter(|_| was_present || !is_present) {
+            None => out.push(Report::Up { owner, instance: instance.clone() }),
+            Some(before) if before.instance.is_same(&instance) || before.instance == instance => {}
+            Some(before) => out.push(Report::Changed { owner, before: before.instance, instance: instance.clone() }),
+        }
+        if was_present && !is_present {
+            out.push(Report::Down { owner, instance, reason: GoneReason::OwnerDown });
+        }
+    }
+    out.extend(gone.map(|gone| Report::Down { owner: gone.holder, instance: gone.instance, reason }));
+}

@@ -1,0 +1,153 @@
+//! The statements that a member knows, by their place.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use super::copies::{IdIndex, KnownCopy};
+use super::merge::IdHistory;
+use super::shared_id::{SessionKey, SharedId};
+use super::statement::{Claim, RankedStatement, Retention, StatementSlot};
+use crate::collect::CollectTree as _;
+use crate::time::Time;
+
+/// A statement, with its times by this member's monotonic clock.
+#[derive(Clone, Debug)]
+pub(super) struct KeptStatement {
+    pub(super) statement: RankedStatement,
+    /// The hash by which the pages of other agents list it.
+    pub(super) digest: u64,
+    pub(super) learned_at: Time,
+    /// When a member that only reads last found it on a page.
+    pub(super) listed_at: Time,
+    pub(super) needed_until: Time,
+    /// When a maintenance ends by itself.
+    pub(super) ends_at: Option<Time>,
+    pub(super) learned_from: LearnedFrom,
+}
+
+/// How a member has come to know a statement.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum LearnedFrom {
+    /// A client of this agent has written it.
+    Client,
+    /// It follows from copies, and other agents derive it too.
+    Copies,
+    OtherAgent,
+    Disk,
+}
+
+/// What a limit counts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum StatementClass {
+    Endings(Retention),
+    Changes,
+}
+
+impl StatementClass {
+    pub(super) const fn of(statement: &RankedStatement) -> Self {
+        if statement.claim.is_ending() { Self::Endings(statement.retention) } else { Self::Changes }
+    }
+
+    const fn index(self) -> usize {
+        match self {
+            Self::Endings(retention) => retention as usize,
+            Self::Changes => 2,
+        }
+    }
+}
+
+#[derive(Default, Debug)]
+pub(super) struct StatementStore {
+    by_slot: BTreeMap<StatementSlot, Box<KeptStatement>>,
+    /// The lengths that removed prefixes have had. An id is looked up with each of them.
+    prefix_lengths: BTreeSet<usize>,
+    /// The ids that a statement places in a session.
+    by_session: IdIndex<SessionKey>,
+    units: [usize; 3],
+}
+
+impl StatementStore {
+    pub(super) fn len(&self) -> usize {
+        self.by_slot.len()
+    }
+
+    pub(super) const fn units(&self, class: StatementClass) -> usize {
+        self.units[class.index()]
+    }
+
+    pub(super) fn at(&self, slot: &StatementSlot) -> Option<&KeptStatement> {
+        self.by_slot.get(slot).map(|kept| &**kept)
+    }
+
+    /// The statements in the places after `slot`, or in all places.
+    pub(super) fn after(&self, slot: Option<&StatementSlot>) -> impl Iterator<Item = &KeptStatement> {
+        self.by_slot.range((slot.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded)).map(|(_, kept)| &**kept)
+    }
+
+    /// The statements whose subject is `first`, or sorts after it.
+    pub(super) fn starting_at(&self, first: &SharedId) -> impl Iterator<Item = &RankedStatement> + use<'_> {
+        self.by_slot.range(StatementSlot::first_of(first.clone())..).map(|(_, kept)| &kept.statement)
+    }
+
+    pub(super) fn about(&self, subject: SharedId) -> impl Iterator<Item = &RankedStatement> {
+        self.starting_at(&subject).take_while(move |one| one.subject == subject)
+    }
+
+    pub(super) fn ids_of_session(&self, session: SessionKey) -> impl Iterator<Item = &SharedId> {
+        self.by_session.ids(session)
+    }
+
+    /// Gathers all statements that bear on an id with these copies.
+    pub(super) fn history<'a>(&'a self, id: &SharedId, copies: &'a [KnownCopy]) -> IdHistory<'a> {
+        if self.by_slot.is_empty() {
+            return IdHistory { copies, statements: Vec::new() };
+        }
+        let mut statements: Vec<_> = self.about(id.clone()).collect();
+        let stated = statements.iter().filter_map(|one| stated_session(one));
+        let sessions: BTreeSet<_> = copies.iter().filter_map(KnownCopy::session).chain(stated).collect_tree();
+        statements.extend(sessions.into_iter().flat_map(|session| self.about(session.subject())));
+        let prefixes = self.prefix_lengths.iter().filter_map(|bytes| id.cut(*bytes));
+        statements
+            .extend(prefixes.flat_map(|prefix| self.about(prefix)).filter(|one| one.claim == Claim::PrefixRemoved));
+        IdHistory { copies, statements }
+    }
+
+    /// Replaces the statement in the same place.
+    pub(super) fn insert(&mut self, kept: KeptStatement) {
+        let statement = &kept.statement;
+        self.remove(&statement.slot());
+        self.units[StatementClass::of(statement).index()] += statement.units();
+        if statement.claim == Claim::PrefixRemoved {
+            self.prefix_lengths.insert(statement.subject.as_str().len());
+        }
+        stated_session(statement)
+            .into_iter()
+            .for_each(|session| self.by_session.set(session, &statement.subject, true));
+        self.by_slot.insert(statement.slot(), Box::new(kept));
+    }
+
+    pub(super) fn remove(&mut self, slot: &StatementSlot) {
+        let Some(kept) = self.by_slot.remove(slot) else { return };
+        self.units[StatementClass::of(&kept.statement).index()] -= kept.statement.units();
+        if let Some(session) = stated_session(&kept.statement) {
+            let is_stated_again = self.about(slot.subject.clone()).any(|one| stated_session(one) == Some(session));
+            self.by_session.set(session, &slot.subject, is_stated_again);
+        }
+    }
+
+    pub(super) fn note_listed(&mut self, slot: &StatementSlot, now: Time) {
+        if let Some(kept) = self.by_slot.get_mut(slot) {
+            kept.listed_at = now;
+        }
+    }
+
+    pub(super) fn prolong(&mut self, slot: &StatementSlot, until: Time) {
+        if let Some(kept) = self.by_slot.get_mut(slot) {
+            kept.needed_until = kept.needed_until.max(until);
+        }
+    }
+}
+
+const fn stated_session(statement: &RankedStatement) -> Option<SessionKey> {
+    if let Claim::InSession(session) = statement.claim { session } else { None }
+}

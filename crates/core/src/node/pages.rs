@@ -1,0 +1,38 @@
+//! Hands the pages of other agents to the [ledger](crate::ledger).
+
+use super::Node;
+use crate::ledger::LedgerPage;
+use crate::membership::NodeId;
+use crate::records::{Key, Owner, Statement};
+use crate::wire::{BodyRef, decode_statement};
+
+impl Node {
+    /// Notes that a record was stored or deleted.
+    pub(super) fn note_record(&mut self, owner: NodeId, key: &Key) {
+        match key.page_number() {
+            Some(number) if owner != self.config.id => drop(self.changed_pages.insert((number, owner))),
+            Some(_) => {}
+            None => self.imports.note_record(owner, key),
+        }
+    }
+
+    /// The pages that have changed since the last call, the headers first. One that is gone is empty.
+    pub(crate) fn take_changed_pages(&mut self) -> Vec<(NodeId, LedgerPage)> {
+        let changed = std::mem::take(&mut self.changed_pages).into_iter();
+        changed.map(|(number, id)| (id, LedgerPage { number, ..self.page(id, number).unwrap_or_default() })).collect()
+    }
+
+    pub(crate) const fn has_left(&self) -> bool {
+        self.has_left
+    }
+
+    fn page(&mut self, id: NodeId, number: u16) -> Option<LedgerPage> {
+        let owner = Owner { id, epoch: self.table.epoch(id)? };
+        let (_, BodyRef::Live(bytes), _) = self.table.body(owner, &Key::of_page(number))? else { return None };
+        if let Ok(Statement::Page(page)) = decode_statement(bytes) {
+            return Some(page);
+        }
+        self.counters.malformed += 1;
+        None
+    }
+}

@@ -1,0 +1,171 @@
+//! What an agent has acknowledged of a shared instance stays true. `tidings-sim agents` has the random histories.
+
+use tidings::driver::operator::{OwnerError, OwnerRefusalKind};
+use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
+use tidings_core::journal::{JournalText, JournalWrite};
+use tidings_core::ledger::SavedStatement;
+
+use crate::other_registries::*;
+use crate::support::members::web;
+
+impl Agent {
+    async fn call(&self, method: &'static str, path: &'static str, body: Value) -> (u16, String) {
+        let addr = self.http.addr().to_string();
+        tokio::task::spawn_blocking(move || support::request::request(&addr, method, path, "", &body).unwrap())
+            .await
+            .unwrap()
+    }
+
+    async fn shut_down(self) {
+        soon(self.registry.leave()).await.unwrap();
+        self.http.close().await;
+    }
+}
+
+fn on_external_node(port: u16) -> Value {
+    json!({ "Node": "db", "Address": "10.0.0.1", "Service": { "Service": "web", "Port": port } })
+}
+
+#[tokio::test]
+async fn an_agent_that_never_saw_an_instance_deletes_it_while_its_holder_is_stopped() {
+    let (dir, seed) = (tempfile::tempdir().unwrap(), member("seed", &[]).await);
+    let a = agent_in(dir.path(), "a", &[&seed]).await;
+    for key in ["web/1", "web/10", "old/web/1"] {
+        a.put(key, "h:1", 0).await.unwrap();
+    }
+    assert_eq!(a.call("PUT", "/v1/catalog/register", on_external_node(1)).await.0, 200);
+    a.shut_down().await;
+
+    let b = agent("b", &[&seed]).await;
+    b.delete("web/1").await.unwrap();
+    let prefix = DeleteRangeRequest { key: "old/".into(), range_end: "old0".into(), ..Default::default() };
+    b.etcd::<()>("KV/DeleteRange", prefix).await.unwrap();
+    assert_eq!(b.call("PUT", "/v1/catalog/deregister", json!({ "Node": "DB" })).await.0, 200);
+
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    eventually("only one instance is left", async || a.services.instances().len() == 1).await;
+    assert_eq!(a.keys().await, ["web/10=h:1"]);
+}
+
+#[tokio::test]
+async fn a_lease_outlasts_its_agent_and_an_operator_needs_no_running_holder() {
+    let [a, b, _c] = three_agents().await;
+    let lease = a.grant(60).await;
+    a.put("web/1", "h:1", lease).await.unwrap();
+    b.until_web_at(&["a"]).await;
+    a.shut_down().await;
+    b.until_web_at(&[]).await;
+    let (status, text) = b.call("PUT", "/v2/registrations/web%2F1/maintenance?member=*", json!({})).await;
+    assert!(status == 200 && text.contains("has the status maintenance"), "{text}");
+    assert_eq!(b.keep_alive(lease).await, 60);
+    assert_eq!(b.services.instances()[0].instance.status.as_str(), "maintenance");
+}
+
+#[tokio::test]
+async fn a_second_registration_in_the_catalog_replaces_the_first() {
+    let [a, b, c] = three_agents().await;
+    a.call("PUT", "/v1/catalog/register", on_external_node(1)).await;
+    b.call("PUT", "/v1/catalog/register", on_external_node(2)).await;
+    a.until_it_holds_nothing().await;
+    c.until_web_at(&["b"]).await;
+    let (status, text) = c.call("PUT", "/v1/catalog/deregister", json!({ "Node": "db", "CheckID": "x" })).await;
+    assert!(status == 409 && text.contains("remove it at b"), "{text}");
+}
+
+#[tokio::test]
+async fn an_instance_that_an_operator_has_enabled_stays_so_when_it_registers_as_disabled() {
+    let a = agent("a", &[]).await;
+    for (method, enabled, listed) in [("POST", false, 0), ("PUT", true, 1), ("POST", false, 1), ("PUT", false, 0)] {
+        a.nacos(method, &format!("ns/instance?serviceName=web&ip=h&port=1&enabled={enabled}")).await;
+        assert_eq!(a.nacos_hosts("serviceName=web").await.len(), listed, "{method} {enabled}");
+    }
+}
+
+#[tokio::test]
+async fn a_timed_maintenance_of_a_shared_instance_ends_everywhere() {
+    let [a, b, _c] = three_agents().await;
+    a.put("web/1", "h:1", 0).await.unwrap();
+    let maintenance = Maintenance::new("disk").ends_after(Duration::from_secs(2));
+    a.services.set_maintenance(&"web/1".into(), Some(maintenance)).await.unwrap();
+    b.until_web(|web| web.unhealthy().len() == 1).await;
+    b.until_web(|web| web.healthy().len() == 1).await;
+}
+
+#[tokio::test]
+async fn no_client_can_set_the_metadata_that_ranks_writes() {
+    let a = agent("a", &[]).await;
+    a.put("web/1", "h:1", 0).await.unwrap();
+    for key in ["tidings-etcd-lease", "tidings-taken-over", "tidings-operator", "tidings-guarded", "tidings-nacos"] {
+        let mut external = on_external_node(1);
+        external["Service"]["Meta"] = json!({ key: "1" });
+        for (method, path, body) in [
+            ("POST", "/v2/registrations", json!({ "service": "web", "address": { "port": 1 }, "meta": { key: "1" } })),
+            ("PUT", "/v1/agent/service/register", json!({ "Name": "web", "Meta": { key: "1" } })),
+            ("PUT", "/v1/catalog/register", external),
+        ] {
+            let (status, text) = a.call(method, path, body).await;
+            assert!(status == 400 && text.contains(key), "{path}: {status} {text}");
+        }
+        let updated =
+            a.services.update(&"web/1".into(), move |one| drop(one.meta.insert(key.into(), "1".into()))).await;
+        assert!(matches!(updated, Err(LocalServiceError::PrivateMetadata { .. })), "{updated:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_agent_that_is_joining_or_has_left_takes_no_write() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let joining =
+        builder("a", &[]).join([silent.local_addr().unwrap().to_string()]).join_policy(JoinPolicy::Background);
+    let a = open(LocalServices::start(joining.start().await.unwrap(), None).await.unwrap(), |_| {}).await;
+    assert_eq!(a.put("web/1", "h:1", 0).await.unwrap_err().code(), Code::Unavailable);
+
+    let dir = tempfile::tempdir().unwrap();
+    let b = agent_in(dir.path(), "b", &[]).await;
+    let own = ServiceDefinition::new(web(1).with_id("own"), Origin::Client);
+    b.services.register(own, ExistingInstance::Refuse).await.unwrap();
+    b.put("web/1", "h:1", 0).await.unwrap();
+    soon(b.registry.leave()).await.unwrap();
+    assert_refused(b.delete("web/1").await, "try again");
+    assert_eq!(b.call("PUT", "/v1/agent/service/deregister/own", Value::Null).await.0, 503, "it is still on disk");
+}
+
+#[tokio::test]
+async fn a_starting_agent_does_not_deny_its_instances() {
+    let starting = soon(builder("a", &[]).for_agent().start()).await.unwrap();
+    let asker = member("b", &[&starting]).await;
+    for kind in [OwnerRefusalKind::Unavailable, OwnerRefusalKind::NoSuchInstance] {
+        let answer = asker.change_at(starting.id(), &"web".into(), OperatorChange::Deregister, false).await;
+        assert!(matches!(&answer, Err(OwnerError::Refused { refusal, .. }) if refusal.kind == kind), "{answer:?}");
+        starting.operator_desk().end_start();
+    }
+}
+
+#[tokio::test]
+async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_disk_only() {
+    let [of_a, of_b] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let a = agent_in(of_a.path(), "a", &[]).await;
+    a.put("web/lasting", "h:1", 0).await.unwrap();
+    a.put("web/leased", "h:1", a.grant(60).await).await.unwrap();
+    a.shut_down().await;
+
+    // This is what an agent has saved that has forgotten a removal of this moment.
+    let now_us = (tidings::driver::unix_ms() + 1) * 1_000;
+    let clock = json!({ "time_us": now_us, "horizons_us": [now_us, now_us], "informed_until_us": 0 });
+    let clock: SavedStatement = serde_json::from_value(json!({ "key": "clock", "clock": clock })).unwrap();
+    let mut journal = JournalText::new(u64::MAX);
+    journal.set("clock", Some(&clock));
+    let (JournalWrite::Replace(text) | JournalWrite::Append(text)) = journal.whole();
+    std::fs::write(of_b.path().join("statements.jsonl"), text).unwrap();
+    let b = agent_in(of_b.path(), "b", &[]).await;
+
+    let a = agent_in(of_a.path(), "a", &[&b.registry]).await;
+    a.until_it_holds_nothing().await;
+    assert_eq!(a.services.stats().withheld, 1);
+    let is_kept = async || {
+        std::fs::read_to_string(of_a.path().join("withheld.jsonl")).is_ok_and(|text| text.contains("web/lasting"))
+    };
+    eventually("the operator finds it", is_kept).await;
+    a.put("web/lasting", "h:2", 0).await.unwrap();
+    b.until_web_at(&["a"]).await;
+}
