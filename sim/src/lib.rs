@@ -23,6 +23,7 @@
 //! | [`library`] | the scenarios that come with the simulator |
 //! | [`run`] | one run of a scenario, with its failures and metrics |
 //! | [`fuzz`] | random scenarios, and the reduction of failing ones |
+//! | [`agents`] | random histories of clients and operators at agents, checked against a model |
 //! | [`sweep`] | runs over a grid of settings |
 //! | [`tune`] | the search for the heartbeat interval and the timeout |
 //! | [`oracle`] | comparison with theory and with published measurements |
@@ -35,6 +36,7 @@
 //! | [`report`] | the results of an experiment over many seeds |
 //! | [`compare`] | comparison with measurements of real processes |
 
+pub mod agents;
 pub mod compare;
 #[doc(hidden)]
 pub mod compat;

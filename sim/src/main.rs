@@ -30,7 +30,7 @@ use tidings_sim::run::{PhaseTimer, RunOptions, RunSummary, run};
 use tidings_sim::scenario::Scenario;
 use tidings_sim::scenario::limits::SCENARIO_HOSTS_MAX;
 use tidings_sim::sweep::{self, Axis, RUNS_MAX};
-use tidings_sim::{HostSoftware, compat, library, oracle};
+use tidings_sim::{HostSoftware, agents, compat, library, oracle};
 
 /// Simulate a tidings cluster, and the faults that it may meet, in simulated time.
 ///
@@ -70,6 +70,11 @@ enum SimCommand {
     Tune(Box<tune_command::TuneArgs>),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
     Fuzz(FuzzArgs),
+    /// Run random histories of clients that write at any agent, and check each against a model.
+    ///
+    /// Agents stop, crash, pause and are cut off, clocks are wrong, and disks lose what was not synced. Exit code 0:
+    /// every acknowledged write has held. 1: one has not, and its history is printed.
+    Agents(AgentsArgs),
     /// Compare plain foca in this simulator with theory and with published measurements
     Oracle(OracleArgs),
     /// Run Lifeguard's Interval experiment: 432 clusters of 128 members, some of which fail again and again
@@ -123,6 +128,16 @@ impl RunArgs {
         let nodes = self.nodes.map(|nodes| ("topology.nodes".to_owned(), nodes.to_string()));
         nodes.into_iter().chain(self.set.iter().map(|axis| (axis.name.clone(), axis.values.join(",")))).collect()
     }
+}
+
+#[derive(Args)]
+struct AgentsArgs {
+    /// Number of seeds to run, on all cores
+    #[arg(long, default_value_t = 200, value_parser = runs_from(1))]
+    seeds: u64,
+    /// The first seed
+    #[arg(long, default_value_t = 1)]
+    from: u64,
 }
 
 #[derive(Args)]
@@ -304,6 +319,7 @@ fn main() -> ExitCode {
         SimCommand::Play { port } => PlayServer::default().serve(port).map(|()| true).map_err(CommandFailure::from),
         SimCommand::List { name } => list_command(name.as_deref()),
         SimCommand::Sweep(args) => sweep_command(&args),
+        SimCommand::Agents(args) => agents_command(&args),
         SimCommand::Fuzz(args) => fuzz_command(&args),
         SimCommand::Oracle(args) => oracle_command(&args),
         SimCommand::Lifeguard(args) => lifeguard_command(&args),
@@ -436,6 +452,25 @@ fn fuzz_command(args: &FuzzArgs) -> Result<bool, CommandFailure> {
         args.seeds
     )?;
     Ok(failed.is_empty())
+}
+
+fn agents_command(args: &AgentsArgs) -> Result<bool, CommandFailure> {
+    let histories = agents::run_histories(args.from, args.seeds);
+    for history in &histories {
+        if let Some(violation) = &history.violation {
+            writeln!(io::stdout(), "FAILED seed {}: {violation}", history.seed)?;
+        }
+    }
+    let held = histories.iter().filter(|history| history.violation.is_none()).count();
+    let writes: usize = histories.iter().map(|history| history.acknowledged).sum();
+    let faults: usize = histories.iter().map(|history| history.faults).sum();
+    let skewed = histories.iter().filter(|history| history.has_wrong_clocks).count();
+    writeln!(
+        io::stdout(),
+        "{held} of {} seeds held; {writes} acknowledged writes, {faults} faults, {skewed} runs with wrong clocks",
+        args.seeds
+    )?;
+    Ok(held == histories.len())
 }
 
 fn lifeguard_command(args: &LifeguardArgs) -> Result<bool, CommandFailure> {

@@ -155,7 +155,8 @@ impl World {
         host.highest.clear();
         host.withdrawn.clear();
         let is_followed = matches!(self.config.mode, HostSoftware::Tidings(_)) && EventView::is_kept_for(index);
-        host.event_view = is_followed.then(EventView::default);
+        // Attached programs check their own views, which keep a member during its planned restart.
+        host.event_view = (is_followed && self.for_programs.is_none()).then(EventView::default);
         host.view = (index < self.config.views).then(View::new);
         if let Some(view) = &mut host.view {
             view.fail_over_to(failover_order);

@@ -2,6 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `attached` | what a simulated program on top of a node needs |
 //! | `cluster` | which hosts form a cluster |
 //! | `config` | the configuration of a world |
 //! | `event` | the planned events |
@@ -16,6 +17,7 @@
 //! | `invariants` | the checks after each change of a node's view |
 //! | `counters` | traffic counters, and what became of each datagram |
 
+mod attached;
 pub mod check;
 mod cluster;
 mod config;
@@ -33,6 +35,7 @@ mod regions;
 pub mod report_log;
 mod transport;
 
+use std::collections::VecDeque;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -106,6 +109,8 @@ pub struct World {
     trace: Trace,
     report_log: ReportLog,
     out: Outbox,
+    /// The events of each input that the programs have yet to get. `None` unless programs are attached.
+    for_programs: Option<VecDeque<(HostIndex, Vec<Event>)>>,
     /// Interner: data that several nodes hold is stored once.
     interner: Interner,
 }
@@ -129,6 +134,7 @@ impl World {
             trace: Trace::new(),
             report_log: ReportLog::new(),
             out: Outbox::default(),
+            for_programs: None,
             interner: Interner::sharing(),
             config,
         }
@@ -450,7 +456,7 @@ impl World {
 
     /// Processes the next event that is due by `end`, and returns true. If there is none, sets the time to `end` and
     /// returns false.
-    fn step(&mut self, end: Time) -> bool {
+    pub(crate) fn step(&mut self, end: Time) -> bool {
         let Some(happening) = self.net.next_event(end) else { return false };
         let turn = match happening {
             WorldEvent::ProcessorReady(happening) => Some(*happening),
@@ -543,7 +549,8 @@ impl World {
             // The simulated network never corrupts bytes. If they cannot be decoded, the sender has a bug.
             self.fail(index, error.to_string());
         }
-        let is_sampled = check::is_sampled(index, self.hosts.len());
+        // With programs attached, these are under test. Checking the records of all nodes would double the time.
+        let is_sampled = check::is_sampled(index, self.hosts.len()) && (self.for_programs.is_none() || index == 0);
         let host = &mut self.hosts[index];
         let published = host.apply_events(self.net.now, &out.events);
         if let Err(what) = self.invariants.check(host, &out.events, is_sampled) {
@@ -571,6 +578,9 @@ impl World {
         let events = u32::try_from(out.events.len()).unwrap_or(u32::MAX);
         if events > 0 {
             self.events_processed_at = self.events_processed_at.max(self.occupy(|machine| machine.event * events));
+        }
+        if let Some(waiting) = &mut self.for_programs {
+            waiting.push_back((index, out.events.clone()));
         }
         for event in out.events.drain(..) {
             self.handle_node_event(index, event);

@@ -1,5 +1,6 @@
 //! The simulator through its public API and its command line.
 
+mod agents;
 mod determinism;
 mod identity;
 mod library;

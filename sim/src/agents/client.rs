@@ -1,0 +1,218 @@
+//! The program and the operator of one instance. They make one request at a time, each at any agent.
+
+use std::collections::BTreeSet;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use rand::RngExt as _;
+use rand::rngs::Xoshiro256PlusPlus;
+use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA};
+use tidings_core::ledger::{
+    AppliedMaintenance, FieldChange, IdSpace, Removal, Retention, SessionKey, SharedId, StatusOverride,
+};
+use tidings_core::records::{Instance, Key};
+use tidings_core::time::Time;
+
+use super::agent::{AgentAnswer, AgentRequest};
+use super::model::{InstanceModel, ModelEffect, ModelState, REASON};
+use crate::world::HostIndex;
+
+pub(super) const SERVICE: &str = "web";
+
+/// The TTL of a session. Long faults outlast it.
+pub(super) const SESSION_TTL_S: u64 = 12;
+
+/// The longest time between two requests.
+const GAP_MAX: Duration = Duration::from_millis(1_500);
+
+/// How an instance stays registered.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum ClientKind {
+    /// Until it is removed, as a key without a lease or a service of Consul's catalog.
+    Lasting,
+    /// By a session that moves with its client, as in etcd, ZooKeeper and Nacos.
+    Session,
+    /// By heartbeats, with a new registration at each agent, as in Eureka.
+    Heartbeat,
+}
+
+#[derive(Debug)]
+pub(super) struct SimulatedClient {
+    pub(super) key: Key,
+    kind: ClientKind,
+    model: InstanceModel,
+    /// The agent at which it renews its lease.
+    pub(super) agent: HostIndex,
+    pub(super) next_at: Time,
+    /// After this time it only keeps its instance registered.
+    writes_until: Time,
+    /// The request that has no answer yet.
+    open: Option<ModelEffect>,
+    version: u16,
+    session: i64,
+    /// The session of the process before, which has yet to revoke it.
+    predecessor: Option<i64>,
+    is_wanted: bool,
+    must_register: bool,
+    /// With wrong clocks, the agents that must have seen its last write. Only there is a further write in order.
+    pub(super) informed: Option<BTreeSet<HostIndex>>,
+    /// Whether the model decides. With wrong clocks, a client that writes anywhere only needs all views to agree.
+    pub(super) is_modelled: bool,
+}
+
+impl SimulatedClient {
+    pub(super) fn new(number: usize, kind: ClientKind, writes_until: Time) -> Self {
+        Self {
+            key: format!("{kind:?}-{number}/").to_lowercase().as_str().into(),
+            kind,
+            model: InstanceModel::new(),
+            agent: 0,
+            next_at: Time::ZERO,
+            writes_until,
+            open: None,
+            version: 0,
+            session: (number as i64 + 1) << 32,
+            predecessor: None,
+            is_wanted: false,
+            must_register: false,
+            informed: None,
+            is_modelled: true,
+        }
+    }
+
+    pub(super) const fn is_waiting(&self) -> bool {
+        self.open.is_some()
+    }
+
+    /// The next request, and the agent that gets it. `any` is a random agent.
+    pub(super) fn ask(
+        &mut self,
+        now: Time,
+        any: HostIndex,
+        rng: &mut Xoshiro256PlusPlus,
+    ) -> Option<(HostIndex, AgentRequest)> {
+        self.next_at = now + rng.random_range(Duration::from_millis(1)..GAP_MAX);
+        let may_write = self.informed.as_ref().is_none_or(|informed| informed.contains(&any));
+        let write = may_write.then(|| self.choose_write(now, rng)).flatten();
+        if matches!(write, Some((ModelEffect::Register(_), _))) || (now < self.writes_until && rng.random_bool(0.25)) {
+            self.agent = any;
+        }
+        let renews = self.is_wanted && !self.must_register && self.kind != ClientKind::Lasting;
+        let (agent, (effect, request)) = match write {
+            Some(write) => (any, write),
+            None if renews => (self.agent, (ModelEffect::Renew, AgentRequest::Renew(self.key.clone(), self.session()))),
+            None => return None,
+        };
+        self.open = Some(effect);
+        Some((agent, request))
+    }
+
+    /// Takes the answer of `agent`, and returns what was asked. `next` is the agent to try after a failure.
+    pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex) -> ModelEffect {
+        let effect = self.open.take().expect("an agent answers each request once");
+        match (effect, answer) {
+            (ModelEffect::Renew, AgentAnswer::Done) => {}
+            (ModelEffect::Renew | ModelEffect::Register(_), AgentAnswer::NotFound) => {
+                self.session += 1;
+                self.must_register = true;
+            }
+            (ModelEffect::Renew, _) => self.agent = next,
+            (_, AgentAnswer::NotFound | AgentAnswer::TryAgain) => {}
+            (_, AgentAnswer::Done) => {
+                self.model.acknowledge(effect);
+                self.must_register = false;
+                self.informed.iter_mut().for_each(|informed| *informed = [agent].into());
+            }
+            (_, AgentAnswer::Lost) => {
+                self.model.leave_open(effect);
+                self.informed.iter_mut().for_each(BTreeSet::clear);
+            }
+        }
+        effect
+    }
+
+    /// Compares what all views list at the end with the model.
+    pub(super) fn check(&self, listed: Option<&Instance>) -> Result<(), String> {
+        let seen = ModelState::of(listed);
+        let has_run_out = self.kind != ClientKind::Lasting && (!self.is_wanted || self.must_register);
+        let is_allowed = match has_run_out {
+            true => seen == ModelState::default() || (self.kind == ClientKind::Heartbeat && self.model.allows(seen)),
+            false => self.model.allows(seen),
+        };
+        if is_allowed || !self.is_modelled { Ok(()) } else { Err(format!("is {seen:?}; allowed is {:?}", self.model)) }
+    }
+
+    fn choose_write(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) -> Option<(ModelEffect, AgentRequest)> {
+        if self.must_register {
+            return Some(self.registration());
+        }
+        if let Some(id) = self.predecessor.take() {
+            return Some((
+                ModelEffect::RevokePredecessor,
+                AgentRequest::Close(SessionKey { space: IdSpace::Etcd, id }),
+            ));
+        }
+        if now >= self.writes_until {
+            return None;
+        }
+        let (weight, is_on) = (rng.random_range(2..100), rng.random_bool(0.7));
+        let (effect, change) = match (rng.random_range(0..20), self.kind) {
+            (0..4, _) => return Some(self.registration()),
+            _ if !self.is_wanted => return None,
+            (4..7, _) => return Some(self.removal(rng)),
+            (7..9, ClientKind::Session) => {
+                self.predecessor = Some(self.session);
+                self.session += 1;
+                return Some(self.registration());
+            }
+            (7..9, ClientKind::Heartbeat) => {
+                (ModelEffect::Override(is_on), FieldChange::Override(is_on.then_some(StatusOverride::OutOfService)))
+            }
+            (9..11, _) => (ModelEffect::Weight(weight), FieldChange::Weight(weight)),
+            (11..14, _) => {
+                let maintenance = is_on.then(|| AppliedMaintenance { reason: REASON.into(), until_ms: None });
+                (ModelEffect::Maintenance(is_on), FieldChange::Maintenance(maintenance))
+            }
+            _ => return None,
+        };
+        Some((effect, AgentRequest::Change(self.id(), change)))
+    }
+
+    fn registration(&mut self) -> (ModelEffect, AgentRequest) {
+        self.version += 1;
+        (self.is_wanted, self.must_register) = (true, true);
+        let (key, value) = match self.kind {
+            ClientKind::Lasting => (ETCD_LEASE, "0/0".to_owned()),
+            ClientKind::Session => (ETCD_LEASE, format!("{:x}/{SESSION_TTL_S}", self.session)),
+            ClientKind::Heartbeat => (EUREKA, r#"{"duration_s":90,"status":"UP"}"#.to_owned()),
+        };
+        let instance =
+            Instance::new(SERVICE, SocketAddr::from(([10, 1, 0, 1], self.version))).expect("the name is valid");
+        let instance = instance.with_id(self.key.as_str()).with_meta(key, value);
+        (ModelEffect::Register(self.version), AgentRequest::Register(Box::new(instance)))
+    }
+
+    fn removal(&mut self, rng: &mut Xoshiro256PlusPlus) -> (ModelEffect, AgentRequest) {
+        let request = match (self.kind, self.session().filter(|_| rng.random_bool(0.5))) {
+            (_, Some(session)) => AgentRequest::Close(session),
+            (ClientKind::Lasting, _) if rng.random_bool(0.3) => {
+                AgentRequest::Remove(Removal::Prefix(SharedId::prefix(IdSpace::Etcd, self.key.as_str())))
+            }
+            (ClientKind::Heartbeat, _) => AgentRequest::Remove(Removal::Id(self.id(), Retention::Brief)),
+            _ => AgentRequest::Remove(Removal::Id(self.id(), Retention::Lasting)),
+        };
+        self.is_wanted = false;
+        self.session += 1;
+        let is_revoked = matches!(request, AgentRequest::Close(_));
+        (if is_revoked { ModelEffect::Revoke(self.version) } else { ModelEffect::Remove }, request)
+    }
+
+    fn session(&self) -> Option<SessionKey> {
+        (self.kind == ClientKind::Session).then_some(SessionKey { space: IdSpace::Etcd, id: self.session })
+    }
+
+    fn id(&self) -> SharedId {
+        let space = if self.kind == ClientKind::Heartbeat { IdSpace::Eureka } else { IdSpace::Etcd };
+        SharedId::new(space, self.key.as_str(), None, None)
+    }
+}

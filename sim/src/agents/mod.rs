@@ -1,0 +1,197 @@
+//! Random histories of clients and operators that write at any agent, each checked against a model.
+//!
+//! The agents run the [ledger](tidings_core::ledger) and the journal of real agents on simulated nodes. An agent must
+//! read back what it has acknowledged. After the faults, all views must agree with the model, and exactly one agent
+//! must hold each instance.
+
+mod agent;
+mod client;
+mod disk;
+mod fleet;
+mod model;
+mod plan;
+
+use std::collections::BTreeSet;
+use std::fmt::Write as _;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::time::Duration;
+
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt as _, SeedableRng as _};
+use rayon::prelude::*;
+use tidings_core::time::Time;
+
+use self::client::{ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
+use self::fleet::{AgentFleet, GivenAnswer};
+use self::model::ModelEffect;
+use self::plan::{BUSY_FOR, HistoryPlan};
+use crate::report::panic_message;
+use crate::trace::DisplayTime;
+use agent::AgentAnswer;
+
+/// The number of clients in a history.
+const CLIENTS: usize = 12;
+
+/// How long after the faults the members must have found each other.
+const SETTLED_WITHIN: Duration = Duration::from_secs(120);
+
+/// The result of one history.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct HistoryOutcome {
+    /// The seed, which repeats the history.
+    pub seed: u64,
+    /// The first violation, with the requests and faults that led to it.
+    pub violation: Option<String>,
+    /// The number of writes that agents have acknowledged.
+    pub acknowledged: usize,
+    /// The number of faults.
+    pub faults: usize,
+    /// Whether a wall clock was an hour ahead or behind.
+    pub has_wrong_clocks: bool,
+    /// See [`World::hash`](crate::World::hash).
+    pub hash: u64,
+}
+
+/// Runs the histories of `count` seeds from `first` on, on all cores.
+pub fn run_histories(first: u64, count: u64) -> Vec<HistoryOutcome> {
+    (0..count).into_par_iter().map(|offset| run_history(first.wrapping_add(offset))).collect()
+}
+
+fn run_history(seed: u64) -> HistoryOutcome {
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
+    let plan = HistoryPlan::draw(&mut rng);
+    let clients = (0..CLIENTS).map(|number| draw_client(number, &plan, &mut rng)).collect();
+    let mut run = HistoryRun { fleet: AgentFleet::new(seed, &plan), clients, rng, log: Vec::new(), acknowledged: 0 };
+    let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan)));
+    let violation = result.unwrap_or_else(|panic| Err(panic_message(panic.as_ref()))).err();
+    HistoryOutcome {
+        seed,
+        violation: violation.map(|text| format!("{text}\n  clocks ahead by {:?} s", plan.clock_errors)),
+        acknowledged: run.acknowledged,
+        faults: plan.faults,
+        has_wrong_clocks: plan.has_wrong_clocks(),
+        hash: run.fleet.world().hash(),
+    }
+}
+
+fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) -> SimulatedClient {
+    let kind = match number % 4 {
+        // An instance without a lease needs the data directory of its agent.
+        0 if plan.has_disks => ClientKind::Lasting,
+        1 => ClientKind::Heartbeat,
+        _ => ClientKind::Session,
+    };
+    let mut client = SimulatedClient::new(number, kind, Time::from(BUSY_FOR.mul_f64(rng.random_range(0.3..1.0))));
+    if plan.has_wrong_clocks() {
+        client.is_modelled = rng.random_bool(0.75);
+        client.informed = client.is_modelled.then(|| (0..plan.agents).collect());
+    }
+    client
+}
+
+struct HistoryRun {
+    fleet: AgentFleet,
+    clients: Vec<SimulatedClient>,
+    rng: Xoshiro256PlusPlus,
+    /// What has happened, each with its time and its client. A fault has no client.
+    log: Vec<(Time, Option<usize>, String)>,
+    acknowledged: usize,
+}
+
+impl HistoryRun {
+    fn run(&mut self, plan: &HistoryPlan) -> Result<(), String> {
+        for (at, fault) in &plan.steps {
+            self.run_until(*at)?;
+            self.log.push((*at, None, format!("{fault:?}")));
+            self.fleet.inject(fault);
+            self.hear_answers()?;
+        }
+        self.run_until(self.fleet.now().max(BUSY_FOR.into()))?;
+        self.fleet.end_loss();
+        let limit = self.fleet.now() + SETTLED_WITHIN;
+        while !self.fleet.has_settled() {
+            if self.fleet.now() > limit {
+                return Err(self.with_history(None, "the members have not found each other"));
+            }
+            self.run_until(self.fleet.now() + Duration::from_secs(1))?;
+        }
+        // The leases that are no longer renewed run out.
+        self.run_until(self.fleet.now() + Duration::from_secs(SESSION_TTL_S + 4))?;
+        self.clients.iter_mut().for_each(|client| client.next_at = limit + SETTLED_WITHIN);
+        self.run_until(self.fleet.now() + Duration::from_secs(1))?;
+        (0..CLIENTS).try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))
+    }
+
+    fn run_until(&mut self, end: Time) -> Result<(), String> {
+        while self.fleet.now() < end {
+            let free = self.clients.iter().enumerate().filter(|(_, client)| !client.is_waiting());
+            match free.map(|(number, client)| (client.next_at, number)).min() {
+                Some((at, number)) if at <= self.fleet.now() => self.ask(number),
+                next => self.fleet.step(next.map_or(end, |(at, _)| at.min(end))),
+            }
+            self.hear_answers()?;
+        }
+        Ok(())
+    }
+
+    fn ask(&mut self, number: usize) {
+        let any = self.rng.random_range(0..self.fleet.agents_len());
+        let client = &mut self.clients[number];
+        if let Some(informed) = &mut client.informed {
+            *informed = self.fleet.with_same_records(informed);
+        }
+        if let Some((agent, request)) = client.ask(self.fleet.now(), any, &mut self.rng) {
+            self.fleet.request(agent, number, request);
+        }
+    }
+
+    fn hear_answers(&mut self) -> Result<(), String> {
+        for GivenAnswer { agent, client: number, answer } in self.fleet.take_answers() {
+            let client = &mut self.clients[number];
+            let effect = client.hear(answer, agent, (agent + 1) % self.fleet.agents_len());
+            let is_routine = effect == ModelEffect::Renew && answer == AgentAnswer::Done;
+            if !is_routine || self.fleet.now() < BUSY_FOR.into() {
+                self.log.push((self.fleet.now(), Some(number), format!("{effect:?} at {agent}: {answer:?}")));
+            }
+            if answer != AgentAnswer::Done || is_routine {
+                continue;
+            }
+            self.acknowledged += 1;
+            let listed = self.fleet.serving(agent).map(|agent| agent.listed(SERVICE, &client.key));
+            if client.is_modelled && listed.is_some_and(|listed| !effect.is_read_back(listed.first())) {
+                return Err(self.with_history(Some(number), "is not read back as it was acknowledged"));
+            }
+        }
+        let ended: BTreeSet<_> = self.fleet.take_ended();
+        for informed in
+            self.clients.iter_mut().filter_map(|client| client.informed.as_mut()).filter(|_| !ended.is_empty())
+        {
+            *informed = &*informed - &ended;
+        }
+        Ok(())
+    }
+
+    fn check(&self, number: usize) -> Result<(), String> {
+        let client = &self.clients[number];
+        let held: Vec<_> = self.fleet.members().filter_map(|member| member.held(&client.key)).collect();
+        if held.len() > 1 {
+            return Err(format!("is held by {} agents", held.len()));
+        }
+        for (host, member) in self.fleet.members().enumerate() {
+            let listed = member.listed(SERVICE, &client.key);
+            if listed != held {
+                return Err(format!("is listed at {host} as {listed:?}, and held as {held:?}"));
+            }
+        }
+        client.check(held.first())
+    }
+
+    fn with_history(&self, client: Option<usize>, what: &str) -> String {
+        let mut text = client.map_or_else(|| what.to_owned(), |number| format!("{} {what}", self.clients[number].key));
+        for (at, _, line) in self.log.iter().filter(|(_, of, _)| of.is_none() || *of == client) {
+            write!(text, "\n  {} {line}", DisplayTime(*at)).expect("a string takes any text");
+        }
+        text
+    }
+}

@@ -1,0 +1,132 @@
+//! What a seed draws: the agents, their clocks and disks, and the faults.
+
+use std::time::Duration;
+
+use rand::RngExt as _;
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::seq::{IndexedRandom as _, SliceRandom as _};
+use tidings_core::ledger::BRIEF_KEPT;
+use tidings_core::time::Time;
+
+use crate::world::HostIndex;
+
+/// Clients write for at most this time, and faults begin within it.
+pub(super) const BUSY_FOR: Duration = Duration::from_secs(24);
+
+/// How long an agent takes no writes before an end that would lose those that have not spread.
+const RETIRING: Duration = Duration::from_secs(2);
+
+/// How long a member that leaves needs until its process has ended.
+const ENDING: Duration = Duration::from_millis(1_100);
+
+#[derive(Clone, Debug)]
+pub(super) enum AgentFault {
+    /// Clients avoid the agent until its next start.
+    Retire(HostIndex),
+    Kill(HostIndex),
+    /// The host loses its power.
+    Crash(HostIndex),
+    Stop(HostIndex),
+    AnnounceRestart(HostIndex),
+    Leave(HostIndex),
+    Start(HostIndex),
+    Pause(HostIndex),
+    Continue(HostIndex),
+    CutOff(Vec<HostIndex>),
+    Heal,
+}
+
+#[derive(Debug)]
+pub(super) struct HistoryPlan {
+    pub(super) agents: usize,
+    pub(super) has_disks: bool,
+    /// How far each wall clock is ahead, in seconds.
+    pub(super) clock_errors: Vec<i64>,
+    pub(super) loss: f64,
+    /// In the order of their times.
+    pub(super) steps: Vec<(Time, AgentFault)>,
+    pub(super) faults: usize,
+}
+
+impl HistoryPlan {
+    pub(super) fn draw(rng: &mut Xoshiro256PlusPlus) -> Self {
+        let agents = rng.random_range(3..=6);
+        let has_wrong_clocks = rng.random_bool(0.3);
+        let clock_errors =
+            (0..agents).map(|_| rng.random_range(-1..=1) * 3_600 * i64::from(has_wrong_clocks)).collect();
+        let mut plan = Self { agents, has_disks: true, clock_errors, loss: 0.0, steps: Vec::new(), faults: 0 };
+        match rng.random_range(0..50) {
+            0 => plan.draw_long_absence(rng),
+            1..6 => plan.draw_replacement_of_all(rng),
+            _ => plan.draw_overlapping_faults(rng),
+        }
+        plan.steps.sort_by_key(|(at, _)| *at);
+        plan
+    }
+
+    pub(super) fn has_wrong_clocks(&self) -> bool {
+        self.clock_errors.iter().any(|error| *error != 0)
+    }
+
+    /// One agent returns after the brief removals are forgotten.
+    fn draw_long_absence(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        let (host, at) = (rng.random_range(0..self.agents), Time::from(BUSY_FOR / 3));
+        self.steps.push((at, AgentFault::Retire(host)));
+        self.draw_restart(host, at + RETIRING, BRIEF_KEPT.mul_f64(1.3), rng);
+    }
+
+    /// Agents without a data directory are replaced one by one.
+    fn draw_replacement_of_all(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        self.has_disks = false;
+        let mut at = Time::from(BUSY_FOR / 4);
+        for host in 0..self.agents {
+            self.steps.push((at, AgentFault::Retire(host)));
+            at = self.draw_restart(host, at + RETIRING, Duration::ZERO, rng) + RETIRING;
+        }
+    }
+
+    fn draw_overlapping_faults(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        self.loss = if rng.random_bool(0.3) { 0.05 } else { 0.0 };
+        let (mut at, mut free_at) = (Time::from(Duration::from_secs(3)), vec![Time::ZERO; self.agents]);
+        while at < Time::from(BUSY_FOR) {
+            let millis = [0, 50, 300, 1_000, 1_000, 2_000, 2_000, 4_000, 4_000, 4_000, 8_000, 40_000].choose(rng);
+            let lasts = Duration::from_millis(*millis.expect("the list is not empty"));
+            let host = rng.random_range(0..self.agents);
+            match rng.random_range(0..7) {
+                0..2 => self.draw_partition(at, lasts, rng),
+                _ if at <= free_at[host] => {}
+                2 => {
+                    self.steps.extend([(at, AgentFault::Pause(host)), (at + lasts, AgentFault::Continue(host))]);
+                    self.faults += 1;
+                    free_at[host] = at + lasts;
+                }
+                _ => free_at[host] = self.draw_restart(host, at, lasts, rng),
+            }
+            at = at + Duration::from_millis(rng.random_range(100..4_000));
+        }
+    }
+
+    fn draw_partition(&mut self, at: Time, lasts: Duration, rng: &mut Xoshiro256PlusPlus) {
+        let mut side: Vec<_> = (0..self.agents).collect();
+        side.shuffle(rng);
+        side.truncate(rng.random_range(1..=self.agents / 2));
+        self.steps.extend([(at, AgentFault::CutOff(side)), (at + lasts, AgentFault::Heal)]);
+        self.faults += 1;
+    }
+
+    /// Returns when the agent starts again.
+    fn draw_restart(&mut self, host: HostIndex, at: Time, away: Duration, rng: &mut Xoshiro256PlusPlus) -> Time {
+        let (end, takes) = match rng.random_range(0..3 + usize::from(self.has_disks)) {
+            0 => (AgentFault::Kill(host), Duration::ZERO),
+            1 => (AgentFault::Crash(host), Duration::ZERO),
+            2 => (AgentFault::Stop(host), ENDING),
+            _ => {
+                self.steps.push((at + Duration::from_millis(100), AgentFault::Leave(host)));
+                (AgentFault::AnnounceRestart(host), ENDING)
+            }
+        };
+        self.steps.extend([(at, end), (at + takes + away, AgentFault::Start(host))]);
+        self.faults += 1;
+        at + takes + away
+    }
+}
