@@ -1,22 +1,22 @@
 //! The keys that follow from the view, each with the revision at which it last changed here.
 //!
-//! Only the latest state of each key is kept, so a slow watcher costs no memory. Revisions are microseconds since the
-//! Unix epoch, so that they go on growing after a restart.
+//! Only the latest state of each key is kept, so a slow watcher costs no memory.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::{Bound, RangeBounds};
+use std::ops::{BitXor, Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::sync::watch;
 
 use super::messages::{KeyValue, ResponseHeader};
+use super::revision::{self, KeySetHash, KeySetStamp};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
 use crate::formats::etcd_entry::stated_status;
 use crate::formats::etcd_keys::KeySource;
 use crate::formats::prefixes::{PREFIX_BYTES_MAX, PrefixTable};
+use tidings_core::membership::NodeId;
 use tidings_core::records::InstanceStatus;
 use tidings_core::records::limits::{HOST_BYTES_MAX, NAME_BYTES_MAX};
 use tidings_core::view::scope::LookupScope;
@@ -25,8 +25,14 @@ use tidings_core::view::{Service, ViewReader};
 /// Maximum number of deleted keys that are remembered for watchers that return.
 const DELETED_KEYS_MAX: usize = 16_384;
 
-/// How many of its latest revisions the agent can tell from those of other agents.
-const REVISIONS_KEPT: usize = 16_384;
+/// How many of its latest changes the agent can tell from those of other agents. It must remember all their keys.
+const REVISIONS_KEPT: usize = DELETED_KEYS_MAX;
+
+/// The agent recognizes at least this many of the stamped revisions that it gave out last, and at most twice as many.
+const STAMPED_KEPT: usize = 16_384;
+
+/// How many sets of keys of each kind are compared with the stamp of a watcher. Each matches by accident once in 2^18.
+const GUESSES_MAX: usize = 64;
 
 /// The longest key is a generated one.
 const KEY_BYTES_MAX: usize = PREFIX_BYTES_MAX + NAME_BYTES_MAX + HOST_BYTES_MAX + "/:65535".len();
@@ -43,11 +49,12 @@ impl SharedKeyspace {
     pub(super) fn start(http: &HttpState) -> Arc<Self> {
         let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
         let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
-        let mut keyspace = Keyspace { header, prefixes: http.apis.prefixes.clone(), ..Keyspace::default() };
-        keyspace.next_revision();
+        let (prefixes, nonce) = (http.apis.prefixes.clone(), http.registry.peer().nonce);
+        let mut keyspace = Keyspace { header, prefixes, nonce, ..Keyspace::default() };
+        keyspace.next_revision(None);
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
-        keyspace.update(saved.unwrap_or_default());
+        keyspace.restore(saved.unwrap_or_default(), http.reader.services(), http.registry.id());
         let revision = watch::Sender::new(0);
         let shared = Arc::new(Self {
             reader: http.reader.clone(),
@@ -102,7 +109,15 @@ pub(super) struct Keyspace {
     by_revision: BTreeMap<i64, Vec<u8>>,
     /// The revisions of the deleted keys.
     deleted: BTreeSet<i64>,
-    latest_revisions: VecDeque<i64>,
+    /// The revision of the latest deletion that is no longer remembered.
+    forgotten_until: i64,
+    /// Each with its key, if the change has created or deleted that key.
+    latest_revisions: VecDeque<(i64, Option<Box<[u8]>>)>,
+    /// The stamped revisions that were given out lately, and those before them.
+    stamped: [BTreeSet<i64>; 2],
+    /// The revision at which the keys were those that the last start has saved.
+    restored_at: i64,
+    nonce: u64,
     /// The snapshots from which the keys are derived.
     services: BTreeMap<Arc<str>, Arc<Service>>,
     cursor: ChangeCursor,
@@ -117,9 +132,58 @@ impl Keyspace {
         self.header.revision
     }
 
-    /// Whether this is a recent revision of this agent. Any other number says nothing about what a client has seen.
+    pub(super) const fn forgotten_until(&self) -> i64 {
+        self.forgotten_until
+    }
+
+    /// Whether this is a recent revision of this agent. The time in any other says nothing about what a client has
+    /// seen.
     pub(super) fn has_issued(&self, revision: i64) -> bool {
-        self.latest_revisions.binary_search(&revision).is_ok()
+        self.stamped.iter().any(|stamped| stamped.contains(&revision))
+            || self.latest_revisions.binary_search_by_key(&revision, |(at, _)| *at).is_ok()
+    }
+
+    /// Issues the form of `revision` for a client that has these keys.
+    pub(super) fn stamp(&mut self, revision: i64, keys: KeySetHash) -> i64 {
+        if self.stamped[0].len() == STAMPED_KEPT {
+            self.stamped[1] = std::mem::take(&mut self.stamped[0]);
+        }
+        let stamped = keys.stamp().on(revision);
+        self.stamped[0].insert(stamped);
+        stamped
+    }
+
+    /// The hash of the keys of a range that exist.
+    pub(super) fn hash(&self, range: &KeyRange) -> KeySetHash {
+        self.range(range).map(|stored| KeySetHash::of(&stored.kv.key)).fold(KeySetHash::default(), BitXor::bitxor)
+    }
+
+    /// How the hash of a range has changed since a revision; `None` if that is too long ago.
+    pub(super) fn difference_since(&self, revision: i64, range: &KeyRange) -> Option<KeySetHash> {
+        let is_recent = self.latest_revisions.front()?.0 <= revision;
+        is_recent.then(|| self.created_or_deleted(revision, range).fold(KeySetHash::default(), BitXor::bitxor))
+    }
+
+    /// Whether each key behind a stamp exists here, or is remembered as deleted. A stamp can only confirm a guess, so
+    /// this tries the sets that a watcher is likely to have.
+    pub(super) fn knows_all(&self, stamp: KeySetStamp, range: &KeyRange) -> bool {
+        let present = self.hash(range);
+        if [present, KeySetHash::default()].iter().any(|keys| keys.stamp() == stamp) {
+            return true;
+        }
+        let restored = self.difference_since(self.restored_at, range);
+        let earlier = self.created_or_deleted(0, range).take(GUESSES_MAX).scan(KeySetHash::default(), |undone, key| {
+            *undone = *undone ^ key;
+            Some(*undone)
+        });
+        // Another agent may have seen the latest changes in another order.
+        let latest = self.by_revision.values().rev().filter(|key| range.contains(key));
+        let single: Vec<_> = latest.take(GUESSES_MAX).map(|key| KeySetHash::of(key)).collect();
+        let combined =
+            single.iter().take(GUESSES_MAX.ilog2() as usize).fold(vec![KeySetHash::default()], |sets, key| {
+                sets.into_iter().flat_map(|set| [set, set ^ *key]).collect()
+            });
+        earlier.chain(restored).chain(single).chain(combined).any(|difference| (present ^ difference).stamp() == stamp)
     }
 
     /// The keys of a range that exist, in order.
@@ -131,6 +195,24 @@ impl Keyspace {
     pub(super) fn changed_after(&self, revision: i64, range: &KeyRange) -> impl Iterator<Item = &StoredKey> {
         let changed = self.by_revision.range((Bound::Excluded(revision), Bound::Unbounded));
         changed.filter(|(_, key)| range.contains(key)).map(|(_, key)| &self.keys[key])
+    }
+
+    /// The key of each recent creation or deletion in a range after a revision, the latest first.
+    fn created_or_deleted(&self, revision: i64, range: &KeyRange) -> impl Iterator<Item = KeySetHash> {
+        let later = self.latest_revisions.iter().rev().take_while(move |(at, _)| *at > revision);
+        later.filter_map(|(_, key)| key.as_deref()).filter(|key| range.contains(key)).map(KeySetHash::of)
+    }
+
+    /// Passes through the keys of the last start on the way to the `present` ones. The saved view lacks those of `me`.
+    fn restore(&mut self, saved: Vec<Arc<Service>>, present: Vec<Arc<Service>>, me: NodeId) {
+        self.update(saved);
+        let prefixes = self.prefixes.clone();
+        let own = present.iter().flat_map(listed).filter(|listed| listed.member.peer.id == me && has_its_key(listed));
+        for (key, source) in own.flat_map(|listed| KeySource::all_of(&listed.one.instance, &prefixes)) {
+            self.set(key.as_bytes(), Some(source));
+        }
+        self.restored_at = self.revision();
+        self.update(present);
     }
 
     /// Takes the present snapshots of services that may have changed.
@@ -171,7 +253,7 @@ impl Keyspace {
     }
 
     /// Stores a key, or its deletion if `source` is `None`. That takes a revision only if clients see a difference.
-    fn set(&mut self, key: &[u8], source: Option<KeySource<'_>>) {
+    pub(super) fn set(&mut self, key: &[u8], source: Option<KeySource<'_>>) {
         let is_generated = source.is_some_and(KeySource::is_generated);
         let entry = source.map(KeySource::value_and_lease);
         let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
@@ -182,7 +264,7 @@ impl Keyspace {
             return;
         }
         let previous = self.remove(key).filter(|stored| !stored.is_deleted).map(|stored| stored.kv);
-        let revision = self.next_revision();
+        let revision = self.next_revision((previous.is_some() != content.is_some()).then_some(key));
         let mut kv = KeyValue { key: key.to_vec(), mod_revision: revision, ..KeyValue::default() };
         if let Some((value, lease)) = content {
             (kv.value, kv.lease) = (value.to_vec(), lease);
@@ -197,6 +279,7 @@ impl Keyspace {
 
     fn note_deletion(&mut self, revision: i64) {
         if let Some(oldest) = self.deleted.first().filter(|_| self.deleted.len() == DELETED_KEYS_MAX) {
+            self.forgotten_until = *oldest;
             self.remove(&self.by_revision[oldest].clone());
         }
         self.deleted.insert(revision);
@@ -209,14 +292,12 @@ impl Keyspace {
         Some(stored)
     }
 
-    #[expect(clippy::disallowed_methods, reason = "revisions must grow across restarts")]
-    fn next_revision(&mut self) -> i64 {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_micros() as i64);
-        self.header.revision = now.max(self.header.revision + 1);
+    fn next_revision(&mut self, created_or_deleted: Option<&[u8]>) -> i64 {
+        self.header.revision = revision::next(self.header.revision, self.nonce);
         if self.latest_revisions.len() == REVISIONS_KEPT {
             self.latest_revisions.pop_front();
         }
-        self.latest_revisions.push_back(self.header.revision);
+        self.latest_revisions.push_back((self.header.revision, created_or_deleted.map(Into::into)));
         self.header.revision
     }
 }

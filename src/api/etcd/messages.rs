@@ -195,6 +195,8 @@ pub struct WatchResponse {
     pub created: bool,
     #[prost(bool, tag = "4")]
     pub canceled: bool,
+    #[prost(int64, tag = "5")]
+    pub compact_revision: i64,
     #[prost(string, tag = "6")]
     pub cancel_reason: String,
     #[prost(message, repeated, tag = "11")]

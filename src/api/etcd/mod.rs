@@ -10,10 +10,12 @@ pub mod entry {
 
     pub use crate::formats::etcd_entry::EtcdEntry;
 }
+mod key_watch;
 mod keyspace;
 mod kv;
 mod lease;
 pub mod messages;
+mod revision;
 mod watch;
 
 use std::sync::Arc;
@@ -29,8 +31,10 @@ use tokio::time::Instant;
 use tonic::Status;
 
 use self::agents::EtcdAgents;
-use self::keyspace::SharedKeyspace;
-use self::messages::{AuthenticateRequest, AuthenticateResponse, MemberListResponse, StatusResponse};
+use self::keyspace::{KeyRange, SharedKeyspace};
+use self::messages::{
+    AuthenticateRequest, AuthenticateResponse, MemberListResponse, RangeRequest, RangeResponse, StatusResponse,
+};
 use super::state::HttpState;
 use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
@@ -85,7 +89,7 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
     }
     let origin = head.extensions.get::<ClientOrigin>().copied().unwrap_or_default();
     Ok(match method {
-        "KV/Range" => reply(&kv::range(&api, &request(&http.counters, body).await?)?),
+        "KV/Range" => reply(&api.stamped_range(&request(&http.counters, body).await?)?),
         "KV/Put" => reply(&kv::put(&api, &request(&http.counters, body).await?).await?),
         "KV/DeleteRange" => {
             reply(&kv::delete_range(&api, &request(&http.counters, body).await?, Instant::now()).await?)
@@ -143,6 +147,19 @@ impl EtcdApi {
             }
         };
         Ok(AuthenticateResponse { header: self.keyspace.read().header(), token })
+    }
+
+    /// Reads a range, with a revision from which the client can watch that range at any agent.
+    fn stamped_range(&self, request: &RangeRequest) -> Result<RangeResponse, Status> {
+        let mut response = kv::range(self, request)?;
+        let (mut keyspace, range) = (self.keyspace.read(), KeyRange::new(&request.key, &request.range_end));
+        if let Some(header) = &mut response.header
+            && let Some(since) = keyspace.difference_since(header.revision, &range)
+        {
+            let keys = keyspace.hash(&range) ^ since;
+            header.revision = keyspace.stamp(header.revision, keys);
+        }
+        Ok(response)
     }
 
     fn status(&self) -> StatusResponse {
