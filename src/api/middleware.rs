@@ -108,7 +108,8 @@ fn as_json(response: Response) -> Response {
         ErrorResponse::new(response.status(), reason)
     });
     let mut told = refusal.as_json();
-    for kept in [header::ALLOW, header::WWW_AUTHENTICATE, header::CONNECTION] {
+    let index = header::HeaderName::from_static("x-tidings-index");
+    for kept in [header::ALLOW, header::WWW_AUTHENTICATE, header::CONNECTION, index] {
         if let Some(value) = response.headers().get(&kept) {
             told.headers_mut().insert(kept, value.clone());
         }

@@ -183,6 +183,15 @@ impl HttpState {
         self.reader.scoped(scope.clone())
     }
 
+    /// Where the change indexes of this start begin: the time in milliseconds, plus a number that follows from the name
+    /// of the member. Without that, agents that start together give the same index to different answers, and a client
+    /// that moves misses the difference. The sum has 13 digits, which Lua still prints in full.
+    pub(crate) fn first_index(&self) -> u64 {
+        let members = self.registry.members();
+        let me = members.iter().find(|member| member.peer.id == self.registry.id());
+        tidings::driver::unix_ms() + me.map_or(0, |me| xxhash_rust::xxh3::xxh3_64(me.name.as_bytes()) >> 24)
+    }
+
     /// Starts a task that keeps these indexes current. `local` tells of changes of data that only this agent has.
     pub(crate) fn follow(&self, indexes: &Arc<ChangeIndexes>, local: watch::Receiver<u64>) {
         let updater = ChangeIndexUpdater::new(&self.changes, local, Arc::clone(indexes));

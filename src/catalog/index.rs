@@ -221,7 +221,7 @@ impl SourceVersions {
 }
 
 impl ChangeIndexes {
-    /// Creates change indexes that start at `boot_ms`, the start time in milliseconds since the Unix epoch. So they do
+    /// Creates change indexes that start at `boot_ms`, which grows with the start time in milliseconds. So they do
     /// not go back when an agent is restarted, unless it gave out more than a thousand per second.
     pub(crate) fn new(reader: ViewReader, boot_ms: u64, digest: Box<ResponseHash>, local: LocalDataSource) -> Self {
         let first = boot_ms.max(1);

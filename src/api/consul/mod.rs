@@ -37,7 +37,6 @@ use digest::digest;
 use query::ConsulQuery;
 pub use register::consul_service;
 use summaries::ConsulSummaries;
-use tidings::driver::unix_ms;
 use tidings_core::view::Service;
 use warnings::RegistrationWarnings;
 
@@ -82,7 +81,7 @@ impl ConsulApi {
             has_local_data: Box::new(move |subject| local.is_local(subject)),
         };
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&hashed, subject));
-        let indexes = ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, local);
+        let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, local);
         let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
         http.follow(&indexes, http.services.changes());
         Self { http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }

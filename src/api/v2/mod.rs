@@ -40,7 +40,6 @@ use crate::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
 use crate::catalog::summaries::ServiceSummaries;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{QueryError, QueryString};
-use tidings::driver::unix_ms;
 use tidings_core::view::Status;
 
 /// Refuses query parameters that the operation does not have, because a request with a misspelt filter would
@@ -89,7 +88,8 @@ impl V2Api {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         http.registry.time_stalls_closely();
         let hash = digest::digest(http.reader.clone());
-        let indexes = Arc::new(ChangeIndexes::new(http.reader.clone(), unix_ms(), hash, LocalDataSource::none()));
+        let indexes =
+            Arc::new(ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, LocalDataSource::none()));
         // No response of `/v2` with an index has data that only this agent has.
         http.follow(&indexes, tokio::sync::watch::channel(0).1);
         let summaries = Arc::new(ServiceSummaries::new(&http.reader));

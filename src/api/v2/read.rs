@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode};
-use axum::response::Response;
+use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -182,7 +182,7 @@ pub(super) async fn service(
                  namespace=* asks for all"
             ),
         };
-        let mut response = ErrorResponse::not_found(known).as_json();
+        let mut response = ErrorResponse::not_found(known).into_response();
         response.headers_mut().insert("x-tidings-index", HeaderValue::from(index));
         return Ok(response);
     };

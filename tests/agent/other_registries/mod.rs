@@ -5,6 +5,7 @@ mod acknowledged;
 mod registries;
 mod same_answer;
 mod sources;
+mod watchers;
 
 use std::net::SocketAddr;
 use std::time::Duration;
