@@ -19,8 +19,8 @@ use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, Status, View, ViewReader};
 use tokio::sync::watch;
 
-/// How long an agent that was ready alone waits for the records of the members that it has found.
-const CATCH_UP_MAX: Duration = Duration::from_secs(2);
+/// How often an agent that was ready alone checks whether it has all records. No event tells that.
+const CATCH_UP_CHECK_EVERY: Duration = Duration::from_millis(10);
 
 /// The name of the member that the instances of the fixed list are shown with.
 const FIXED_MEMBER: &str = "fallback";
@@ -42,8 +42,8 @@ struct Sources {
 impl RefUnwindSafe for Sources {}
 
 impl Fallback {
-    /// Active until the member has reached others, if an earlier start knew some. With a `fixed` list, it is also
-    /// active until a join target has answered. Must be called within a tokio runtime.
+    /// Active until the member has the records of others, if an earlier start knew some. With a `fixed` list, it is
+    /// also active until a join target has answered. Must be called within a tokio runtime.
     pub fn start(registry: &Registry, fixed: &[Instance]) -> Self {
         let (events, had_members) = (registry.events(), registry.had_members());
         if (!had_members && fixed.is_empty()) || Progress::of(registry) == Progress::Known {
@@ -117,7 +117,9 @@ enum Progress {
     Joining,
     /// It is ready, but without the members that it expects.
     Alone,
-    /// It has reached other members, or is the first of a new cluster.
+    /// It was ready alone, and fetches the records of the members that it has found.
+    CatchingUp,
+    /// It has the records of other members, or is the first of a new cluster.
     Known,
 }
 
@@ -128,28 +130,26 @@ impl Progress {
         }
         let is_other = |member: &Arc<Member>| member.peer.id != registry.id() && member.state.is_present();
         let expects_others = registry.had_members() || registry.reader().is_alone();
-        if expects_others && !registry.members().iter().any(is_other) { Self::Alone } else { Self::Known }
+        if expects_others && !registry.members().iter().any(is_other) {
+            Self::Alone
+        } else if registry.reader().lacks_records() {
+            Self::CatchingUp
+        } else {
+            Self::Known
+        }
     }
 }
 
 /// Waits until the member knows its cluster, or has stopped.
 async fn until_known(member: WeakRegistry, mut events: EventStream) {
-    let mut was_alone = false;
-    while let Some(registry) = member.upgrade() {
-        match Progress::of(&registry) {
-            Progress::Joining => {}
-            Progress::Alone => was_alone = true,
-            Progress::Known => {
-                if was_alone {
-                    // Members arrive before their records, and a member that is ready already does not wait for those.
-                    let _ = registry.wait_for_agreement(1.0, CATCH_UP_MAX).await;
-                }
+    while let Some(progress) =
+        member.upgrade().map(|registry| Progress::of(&registry)).filter(|now| *now != Progress::Known)
+    {
+        tokio::select! {
+            report = events.next_report() => if report.is_none() {
                 return;
-            }
-        }
-        drop(registry);
-        if events.next_report().await.is_none() {
-            return;
+            },
+            () = tokio::time::sleep(CATCH_UP_CHECK_EVERY), if progress == Progress::CatchingUp => {}
         }
     }
 }

@@ -69,7 +69,7 @@ pub enum Input<'a> {
     /// takes; see [`Node::propagation`](crate::node::Node::propagation).
     Canary,
     /// No seed has answered for as long as the program waits. The node becomes ready without other members, and goes on
-    /// looking for them.
+    /// looking for them. A node that is fetching the records of a member completes that first.
     StartAlone,
     /// The program takes no new work. The node publishes that for all its instances, and sends it to every member
     /// directly, until all reachable ones have confirmed it or this time is over. The result is an

@@ -261,7 +261,7 @@ impl Node {
         Responder {
             me: self.peer(),
             own_status: self.own_status(),
-            is_ready: self.is_ready(),
+            is_ready: self.has_all_records(),
             roster: &self.roster,
             table: &self.table,
         }
@@ -310,7 +310,7 @@ impl Node {
                 let brought = self.take_page(now, with, deltas, out);
                 self.pull_rest(now, with, rest, next_round(rounds, brought), out);
             }
-            (OpenRequest::Pull { .. } | OpenRequest::PullRest { .. }, _) => self.pull_later(now),
+            (OpenRequest::Pull { with, .. } | OpenRequest::PullRest { with, .. }, _) => self.on_pull_failure(now, with),
             (OpenRequest::Compare { with, salt }, Some(FrameResponse::Differs { buckets, digests, members })) => {
                 self.on_differences(now, with, salt, buckets, &digests, members, out);
             }

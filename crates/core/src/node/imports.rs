@@ -114,7 +114,8 @@ impl Node {
     /// What has changed since the last call in the imports that this member shows. Call it after each input; it costs
     /// nothing in a cluster without sources. `unix_ms` is the same moment as `now`, by the wall clock.
     pub fn take_import_changes(&mut self, now: Time, unix_ms: impl FnOnce() -> u64) -> ImportChanges {
-        let mut changes = ImportChanges::default();
+        let mut changes =
+            ImportChanges { lacks_records: self.joining.take_lack_of_records(), ..ImportChanges::default() };
         if std::mem::take(&mut self.imports.has_new_datacenters) {
             changes.datacenters = Some(self.stated_datacenters());
         }

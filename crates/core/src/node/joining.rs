@@ -23,6 +23,9 @@ const PULL_AGAIN_AFTER: Duration = Duration::from_millis(150);
 /// got as complete.
 const PULLS_FROM_JOINING_MAX: u32 = 4;
 
+/// The same limit while a reachable member has failed to answer. That member may be ready, and only busy.
+const PULLS_BESIDE_BUSY_MAX: u32 = 20;
+
 /// How many random members are asked for the next page. Then every second attempt goes to the last source.
 const RANDOM_SOURCES_FIRST: u32 = 3;
 
@@ -66,6 +69,14 @@ pub(super) struct Joining {
     progress: Option<PullProgress>,
     /// How often records were fetched from a member that was itself still joining.
     pulls_from_joining: u32,
+    /// The first member that has failed to answer a pull, and has not said since that it is joining.
+    busy_source: Option<Peer>,
+    /// Whether this member expects others, and has never fetched all records. It may be ready, if it started alone.
+    lacks_records: bool,
+    /// What the view was last told of `lacks_records`.
+    is_lack_reported: bool,
+    /// Whether the program no longer waits for a seed.
+    may_start_alone: bool,
     /// Whether this member has joined. It is also ready, unless a member with the same name may still answer.
     is_joined: bool,
     ready_at: Option<Time>,
@@ -83,6 +94,10 @@ impl Joining {
             pull_candidates: Vec::new(),
             progress: None,
             pulls_from_joining: 0,
+            busy_source: None,
+            lacks_records: true,
+            is_lack_reported: false,
+            may_start_alone: false,
             is_joined: false,
             ready_at: None,
             namesakes: BTreeMap::new(),
@@ -110,8 +125,14 @@ impl Joining {
         self.progress = None;
     }
 
+    /// Whether this member lacks the records of its cluster, if that has changed since the last call.
+    pub(super) fn take_lack_of_records(&mut self) -> Option<bool> {
+        (std::mem::replace(&mut self.is_lack_reported, self.lacks_records) != self.lacks_records)
+            .then_some(self.lacks_records)
+    }
+
     fn end_pull(&mut self) {
-        self.needs_pull = false;
+        (self.needs_pull, self.lacks_records, self.busy_source) = (false, false, None);
         self.pull_candidates.clear();
         self.progress = None;
     }
@@ -194,6 +215,23 @@ impl Node {
         self.joining.pull_at = now + PULL_AGAIN_AFTER.mul_f64(self.rng.random_range(0.5..1.5));
     }
 
+    pub(super) fn on_pull_failure(&mut self, now: Time, with: Peer) {
+        self.joining.busy_source = self.busy_source().or(Some(with));
+        self.pull_later(now);
+    }
+
+    fn busy_source(&self) -> Option<Peer> {
+        let is_reachable =
+            |peer: &Peer| self.roster.get(peer.id).is_some_and(|entry| entry.state == MemberState::Reachable);
+        self.joining.busy_source.filter(is_reachable)
+    }
+
+    /// Whether a joining member may take the pages of this one for complete. One that started alone has all there is
+    /// while it knows only the asker.
+    pub(super) fn has_all_records(&self) -> bool {
+        self.is_ready() && (!self.joining.lacks_records || self.roster.present_len() <= 1)
+    }
+
     fn ask_for_page(&mut self, with: Peer, after: Option<NodeId>, rest: Vec<DeltaRequest>, out: &mut Outbox) {
         let owner = self.owner();
         let is_first = after.is_none();
@@ -240,10 +278,15 @@ impl Node {
             }
             return;
         }
-        if !is_ready && self.joining.pulls_from_joining < PULLS_FROM_JOINING_MAX {
+        self.joining.busy_source = self.busy_source().filter(|busy| busy.id != with.id);
+        let pulls_max = self.joining.busy_source.map_or(PULLS_FROM_JOINING_MAX, |_| PULLS_BESIDE_BUSY_MAX);
+        if !is_ready && self.joining.pulls_from_joining < pulls_max {
             // The member that sent the page is itself joining, and may know no more than this one. Another member may
             // know everything.
             self.joining.pulls_from_joining += 1;
+            if self.joining.pulls_from_joining > PULLS_FROM_JOINING_MAX {
+                self.joining.pull_candidates.extend(self.joining.busy_source);
+            }
             self.pull_later(now);
             return;
         }
@@ -277,25 +320,32 @@ impl Node {
     /// Makes this member the first of its cluster, if there is no member to join and the configuration allows it. Warns
     /// the operator if no seed answers.
     pub(super) fn become_first(&mut self, now: Time, out: &mut Outbox) {
+        if self.joining.may_start_alone {
+            self.start_alone(out);
+        }
         if self.joining.is_ready() || self.roster.present_len() > 0 {
             return;
         }
         let (seeds, tries) = (self.contacts.seeds().count(), self.contacts.seed_rounds);
         let has_looked = !self.contacts.has_remembered() || self.clock.uptime(now) >= REMEMBERED_SEARCH;
         if seeds == 0 && !self.config.must_join && has_looked {
-            self.start_alone(out);
+            if self.config.remembered.is_empty() {
+                self.joining.end_pull();
+            }
+            self.become_joined(out);
         } else if seeds > 0 && tries >= SEED_ROUNDS_BEFORE_WARNING && !self.joining.has_warned {
             self.joining.has_warned = true;
             out.events.push(Event::Warning(Warning::NoSeedAnswers { seeds, tries }));
         }
     }
 
-    /// Becomes ready without records of other members. The node fetches them once a member answers.
+    /// Becomes ready without records of other members. The node fetches them once it knows a member. If it reaches one
+    /// already, it has a part of the records, and stays joining until it has all or reaches no member.
     pub(super) fn start_alone(&mut self, out: &mut Outbox) {
-        if self.roster.present_len() == 0 {
-            self.joining.needs_pull = false;
-        }
-        if !self.joining.is_joined {
+        self.joining.may_start_alone = true;
+        // A joining member publishes no failure, so a source that has died stays a suspect.
+        let reaches_none = || self.roster.present().all(|entry| entry.state != MemberState::Reachable);
+        if !self.joining.is_joined && (self.is_cut_off() || reaches_none()) {
             self.become_joined(out);
         }
     }

@@ -28,6 +28,8 @@ pub(super) struct TestNodes {
     errors: Vec<InputError>,
     /// Nodes that pretend to be of a newer version.
     newer: Vec<SocketAddr>,
+    /// Nodes that take datagrams, but no requests.
+    busy: Vec<SocketAddr>,
 }
 
 pub(super) fn addr(n: u16) -> SocketAddr {
@@ -66,6 +68,7 @@ impl TestNodes {
             asks: Vec::new(),
             errors: Vec::new(),
             newer: Vec::new(),
+            busy: Vec::new(),
         }
     }
 
@@ -130,7 +133,8 @@ impl TestNodes {
 
     fn deliver(&mut self, at: SocketAddr, input: Input<'_>) -> Option<(SocketAddr, Outbox)> {
         let mut out = Outbox::default();
-        let node = self.nodes.get_mut(&at)?;
+        let is_refused = self.busy.contains(&at) && matches!(input, Input::Request { .. });
+        let node = self.nodes.get_mut(&at).filter(|_| !is_refused)?;
         if let Err(error) =
             future_version::with_version(self.newer.contains(&at), || node.handle(self.now, input, &mut out))
         {
@@ -537,6 +541,54 @@ fn a_member_that_starts_alone_is_ready_and_joins_later() {
     nodes.run(Duration::from_secs(5));
     assert!(nodes.is_agreed());
     assert_eq!(nodes.node(1).digest().live_records, 3);
+}
+
+#[test]
+fn a_member_does_not_start_alone_until_its_pull_ends_or_its_source_is_gone() {
+    for is_gone in [false, true] {
+        let mut nodes = TestNodes::joined(1);
+        nodes.busy.push(addr(1));
+        nodes.start(config(2, 1, &[1]));
+        nodes.run(Duration::from_secs(1));
+        nodes.handle_input(addr(2), Input::StartAlone).expect("it may");
+        assert!(!nodes.node(2).is_ready());
+        if is_gone {
+            nodes.stop(1)
+        } else {
+            nodes.busy.clear()
+        }
+        nodes.run(Duration::from_secs(120));
+        assert!(nodes.node(2).is_ready(), "{is_gone}");
+    }
+}
+
+#[test]
+fn joining_members_wait_for_a_busy_seed_but_not_for_ever() {
+    let mut nodes = TestNodes::joined(1);
+    nodes.busy.push(addr(1));
+    (2..=6).for_each(|n| nodes.start(config(n, 1, &[1])));
+    nodes.run(Duration::from_secs(3));
+    assert!((2..=6).all(|n| !nodes.node(n).is_ready()), "they have only each other's records");
+    nodes.run(Duration::from_secs(7));
+    assert!((2..=6).all(|n| nodes.node(n).is_ready()));
+}
+
+#[test]
+fn a_member_that_started_alone_is_alone_until_it_has_all_records() {
+    let (mut nodes, mut view) = (TestNodes::new(), crate::view::View::new());
+    nodes.start(config(1, 1, &[2]));
+    view.start_alone();
+    nodes.handle_input(addr(1), Input::StartAlone).expect("it may");
+    nodes.start(config(2, 1, &[]));
+    for is_busy in [true, false] {
+        nodes.busy = is_busy.then(|| addr(2)).into_iter().collect();
+        nodes.run(Duration::from_secs(5));
+        nodes.events_of(1).for_each(|event| view.apply(event));
+        let now = nodes.now();
+        view.apply_imports(&nodes.node_mut(1).take_import_changes(now, || 0));
+        view.publish();
+        assert_eq!((view.reader().is_alone(), view.reader().lacks_records()), (is_busy, is_busy));
+    }
 }
 
 #[test]

@@ -57,11 +57,17 @@ pub struct ImportChanges {
     pub sources: Option<Vec<SourceStatus>>,
     /// The data centres that members have stated, if they have changed.
     pub datacenters: Option<Vec<Arc<str>>>,
+    /// Whether the member has yet to fetch the records of its cluster, imported or not, if that has changed.
+    pub lacks_records: Option<bool>,
 }
 
 impl ImportChanges {
     /// Whether nothing has changed.
     pub const fn is_empty(&self) -> bool {
-        self.local.is_empty() && self.abroad.is_empty() && self.sources.is_none() && self.datacenters.is_none()
+        self.local.is_empty()
+            && self.abroad.is_empty()
+            && self.sources.is_none()
+            && self.datacenters.is_none()
+            && self.lacks_records.is_none()
     }
 }

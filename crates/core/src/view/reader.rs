@@ -259,8 +259,14 @@ impl ViewReader {
         })
     }
 
-    /// Whether the member started although no join target answered, and none has answered since. Its view contains only
-    /// its own instances.
+    /// Whether the member expects others, and has not fetched all their records since its start.
+    #[doc(hidden)]
+    pub fn lacks_records(&self) -> bool {
+        self.shared.status.lacks_records()
+    }
+
+    /// Whether the member started although no join target answered, and has not completed a join since. Its view may
+    /// contain only its own instances.
     pub fn is_alone(&self) -> bool {
         self.shared.status.is_alone()
     }

@@ -57,6 +57,7 @@ pub(super) const STOPPED: u8 = 2;
 pub(super) struct StatusCell {
     phase: AtomicU8,
     is_alone: AtomicBool,
+    lacks_records: AtomicBool,
     is_isolated: AtomicBool,
     stopped: ArcSwapOption<StopReason>,
 }
@@ -90,6 +91,14 @@ impl StatusCell {
     pub(super) fn set_ready(&self) {
         // The exchange fails if the member is ready already or has stopped. It then stays in that state.
         let _ = self.phase.compare_exchange(JOINING, READY, Ordering::AcqRel, Ordering::Acquire);
+    }
+
+    pub(super) fn lacks_records(&self) -> bool {
+        self.lacks_records.load(Ordering::Acquire)
+    }
+
+    pub(super) fn set_lacks_records(&self, lacks_records: bool) {
+        self.lacks_records.store(lacks_records, Ordering::Release);
     }
 
     pub(super) fn set_alone(&self, is_alone: bool) {

@@ -36,6 +36,7 @@ pub struct View {
     by_owner: BTreeMap<NodeId, OwnedInstances>,
     changed: BTreeSet<Arc<str>>,
     members_changed: bool,
+    lacks_records: bool,
     now: Time,
     /// Mass drops that began or ended since [`View::take_mass_drop_events`] was last called.
     mass_drop_events: Vec<Event>,
@@ -63,6 +64,7 @@ impl View {
             by_owner: BTreeMap::new(),
             changed: BTreeSet::new(),
             members_changed: false,
+            lacks_records: false,
             now: Time::ZERO,
             mass_drop_events: Vec::new(),
             preserved: 0,
@@ -152,6 +154,7 @@ impl View {
 
     /// Applies the changes of imports. Readers see them after the next [`publish`](Self::publish).
     pub fn apply_imports(&mut self, changes: &ImportChanges) {
+        self.lacks_records = changes.lacks_records.unwrap_or(self.lacks_records);
         changes.local.iter().for_each(|report| self.apply_report(report));
         changes.abroad.iter().for_each(|(region, report)| self.regions.apply(region, report));
         changes.sources.iter().for_each(|sources| self.regions.set_sources(sources));
@@ -183,9 +186,6 @@ impl View {
     /// Makes all applied events visible to readers. Returns the services that changed, as they are now.
     pub fn publish(&mut self) -> Vec<Arc<Service>> {
         if std::mem::take(&mut self.members_changed) {
-            if self.members.len() > 1 {
-                self.shared.status.set_alone(false);
-            }
             self.shared.members.store(Arc::new(self.by_name.clone()));
         }
         let mut edited = EditedShards::default();
@@ -194,7 +194,16 @@ impl View {
         self.shared.directory.store(edited);
         self.regions.publish(&self.shared, &now, self.now);
         self.shared.published.fetch_add(1, Ordering::Release);
+        // This comes last, so that a reader that trusts the view finds the services in it.
+        self.shared.status.set_lacks_records(self.lacks_records);
+        if self.knows_others() {
+            self.shared.status.set_alone(false);
+        }
         now
+    }
+
+    fn knows_others(&self) -> bool {
+        self.members.len() > 1 && !self.lacks_records
     }
 
     /// Publishes one service. Changes to the service directory are only collected in `edited`.
@@ -244,9 +253,9 @@ impl View {
         self.shared.status.set_ready();
     }
 
-    /// Marks the member as started without its join targets, unless it knows another member by now.
+    /// Marks the member as started without its join targets, unless it has the records of other members by now.
     pub fn start_alone(&mut self) {
-        self.shared.status.set_alone(self.members.len() <= 1);
+        self.shared.status.set_alone(!self.knows_others());
     }
 
     /// Sets whether the member is cut off from all others. Lookups still work; those without a healthy instance fail

@@ -35,6 +35,9 @@ pub const ALONE_AFTER: Duration = Duration::from_secs(10);
 /// long gossip takes to reach them.
 pub const CANARY_EVERY: Duration = Duration::from_secs(60);
 
+/// How much longer a start with [`JoinPolicy::Warn`] waits for a join that is under way.
+const JOIN_UNDER_WAY_WAIT: Duration = Duration::from_secs(5);
+
 /// What a start does while no join target answers. Without join targets, every start completes at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum JoinPolicy {
@@ -45,6 +48,9 @@ pub enum JoinPolicy {
     Background,
     /// Wait until the member has joined, but no longer than this time. Then the member is ready and
     /// [alone](super::ViewReader::is_alone), and joining continues in the background.
+    ///
+    /// If a member has answered, but not yet with all records, the start waits up to 5 s longer. After that it
+    /// completes, and the member is [joining](super::Status::Joining) until it has the records.
     Warn(Duration),
 }
 
@@ -276,7 +282,10 @@ impl Builder {
                 tracing::warn!(target: NODE_LOG, ?join,
                     "no join target has answered within {wait:?}; starting alone, and still trying to join");
                 registry.driver().send(DriverCommand::StartAlone).map_err(StartError::Stopped)?;
-                registry.ready().await.map_err(StartError::Stopped)?;
+                tokio::select! {
+                    ready = registry.ready() => ready.map_err(StartError::Stopped)?,
+                    over = registry.driver().sleep(JOIN_UNDER_WAY_WAIT) => over.map_err(StartError::Stopped)?,
+                }
                 Ok(registry)
             }
         }
@@ -466,7 +475,13 @@ mod tests {
         let b = soon(Registry::builder(cluster(), "b").bind(seed).start()).await.unwrap();
         soon(b.register(web(80))).await.unwrap().keep();
         until(&mut watch, |web| web.healthy().len() == 1).await;
-        assert!(!a.reader().is_alone());
+        // Gossip may bring the instance before the join is complete.
+        soon(async {
+            while a.reader().is_alone() {
+                tokio::task::yield_now().await;
+            }
+        })
+        .await;
     }
 
     #[tokio::test]
