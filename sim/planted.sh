@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
-# Tests the checks of the simulator. Adds five bugs to a copy of the core, one at a time (the patches in sim/planted),
+# Tests the checks of the simulator. Adds bugs to a copy of the core, one at a time (the patches in sim/planted),
 # and runs the simulator on each: a check must notice every bug. Exits with 0 if all were noticed, and with 1 otherwise.
 #
 #     sim/planted.sh [PATCH ...]
 #
 # Each bug takes a build and at most SEEDS random trials (default 200). It is noticed at the first seed that fails.
+# A patch named agents-* is tried with the command `agents`, and the others with `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -23,10 +24,13 @@ build() {
 
 # Tries the seeds in batches, so that a bug that fails early takes little time. Prints the first line of the failure.
 first_failure() {
-    local from last said
+    local from last said trial=(fuzz --dir "$work")
+    if [[ "$1" == agents* ]]; then
+        trial=(agents)
+    fi
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))
-        if ! said="$("$CARGO_TARGET_DIR/debug/tidings-sim" fuzz --from "$from" --seeds "$batch" --dir "$work" 2>/dev/null)"; then
+        if ! said="$("$CARGO_TARGET_DIR/debug/tidings-sim" "${trial[@]}" --from "$from" --seeds "$batch" 2>/dev/null)"; then
             grep -m 1 '^FAILED' <<<"$said" || echo "FAILED within seeds $from to $last"
             return
         fi
@@ -38,7 +42,7 @@ if [ $# -eq 0 ]; then
 fi
 echo "as it is:"
 build
-clean="$(first_failure)"
+clean="$(first_failure fuzz)$(first_failure agents)"
 if [ -n "$clean" ]; then
     echo "  without any bug a seed fails already: $clean" >&2
     exit 1
@@ -49,7 +53,7 @@ for patch in "$@"; do
     echo "$(basename "$patch" .patch): $(head -n 1 "$patch")"
     git -C "$work/tree" apply "$PWD/$patch"
     build
-    caught="$(first_failure)"
+    caught="$(first_failure "$(basename "$patch")")"
     git -C "$work/tree" apply --reverse "$PWD/$patch"
     if [ -n "$caught" ]; then
         echo "  caught: ${caught#FAILED }"
