@@ -133,7 +133,7 @@ pub(super) fn open<T: JournalEntry>(
     Ok((journal, found))
 }
 
-/// Whether `bytes` are an undamaged file of registered services or of statements that this version can read. For fuzzing.
+/// Whether `bytes` are an undamaged file of services or of statements that this version can read. For fuzzing.
 #[doc(hidden)]
 pub fn can_decode(bytes: &[u8]) -> bool {
     replays_whole::<SavedInstance>(bytes) || replays_whole::<SavedStatement>(bytes)

@@ -51,7 +51,7 @@ impl<'a> IdHistory<'a> {
         closings.any(|closing| self.stated_session_at(closing.rank).is_some_and(|(rank, _)| rank == stated.rank))
     }
 
-    /// Of the copies of one registration, one whose holder or client is silent says nothing against one that is renewed.
+    /// Of the copies of one registration, one whose holder or client is silent says nothing against a renewed one.
     fn latest(&self) -> Option<&'a KnownCopy> {
         self.copies.iter().max_by_key(|copy| (copy.rank, !copy.has_departed(), copy.is_renewed(), copy.seniority()))
     }

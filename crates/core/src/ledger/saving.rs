@@ -139,7 +139,7 @@ impl Ledger {
         }
     }
 
-    /// The first registration creates the journal. Without one, a start takes the copies for those of an earlier release.
+    /// The first registration creates the journal. Without one, a start takes the copies for those of an old release.
     pub(super) fn note_registration(&mut self) {
         if !std::mem::replace(&mut self.saving.has_registered, true) {
             self.note_unsaved_clock();

@@ -184,7 +184,7 @@ fn at_the_limits_only_new_lasting_instances_are_refused() {
     let [ledger] = &mut all;
     assert!(ledger.statements_len() <= 2 * REMOVALS_MAX + 1_000);
     assert!(ledger.store.after(None).all(|kept| ledger.publishing.has(&kept.statement.slot())));
-    assert!(matches!(ledger.publishing.horizons_us(), [1.., 0]));
+    assert!(matches!(ledger.publishing.horizons_us(), [(1..), 0]));
     assert_eq!(ledger.duty(&in_view), CopyDuty::Withdraw);
     assert_eq!(ledger.register(&mut key("web/new", 0)), Err(WriteRefusal::TooManyRemovals));
     assert_eq!(ledger.register(&mut key("web/new", 7)).and(ledger.register(&mut key("web/lasting", 0))), Ok(()));
@@ -224,7 +224,7 @@ fn arrive(ledger: &mut Ledger, time: usize, kind: u8) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { rng_seed: proptest::test_runner::RngSeed::Fixed(1), ..Default::default() })]
 
     #[test]
     fn the_order_of_arrival_does_not_matter(

@@ -553,9 +553,9 @@ fn a_member_does_not_start_alone_until_its_pull_ends_or_its_source_is_gone() {
         nodes.handle_input(addr(2), Input::StartAlone).expect("it may");
         assert!(!nodes.node(2).is_ready());
         if is_gone {
-            nodes.stop(1)
+            nodes.stop(1);
         } else {
-            nodes.busy.clear()
+            nodes.busy.clear();
         }
         nodes.run(Duration::from_secs(120));
         assert!(nodes.node(2).is_ready(), "{is_gone}");

@@ -476,12 +476,7 @@ mod tests {
         soon(b.register(web(80))).await.unwrap().keep();
         until(&mut watch, |web| web.healthy().len() == 1).await;
         // Gossip may bring the instance before the join is complete.
-        soon(async {
-            while a.reader().is_alone() {
-                tokio::task::yield_now().await;
-            }
-        })
-        .await;
+        eventually("the join is complete", async || !a.reader().is_alone()).await;
     }
 
     #[tokio::test]
