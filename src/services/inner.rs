@@ -20,6 +20,7 @@ use super::registered_instance::RegisteredInstance;
 use super::saver::{SaveScope, ServicesSaver, UnsavedChanges};
 use super::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 use super::session::lease;
+use super::shared::RemovalReach;
 use super::shared::duties::follow_ledger;
 use super::shared::registration::keep_rule_keys;
 use super::state::LocalServicesState;
@@ -425,11 +426,16 @@ impl LocalServicesInner {
         }
     }
 
-    pub(super) async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
+    pub(super) async fn drain(
+        &self,
+        id: &Key,
+        timeout: Duration,
+        reach: RemovalReach,
+    ) -> Result<DrainedInstance, LocalServiceError> {
         let began = self.clock.now();
         // The removal of a shared instance ranks before all that is registered during the drain.
         let removal =
-            self.shared_copy(id).map(|copy| self.write(id, Ledger::next_rank).map(|rank| (copy, rank))).transpose()?;
+            self.shared_copy(id).map(|copy| self.removal_rank(&copy, reach).map(|rank| (copy, rank))).transpose()?;
         let drained = {
             let mut guards = self.registrations.write().await;
             let set = self.change(|state| state.set_draining(id, true));

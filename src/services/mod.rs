@@ -206,7 +206,8 @@ impl LocalServices {
     /// [`LocalServiceError::MemberStopped`] the draining could not be published, and the instance stays as it was.
     pub async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
         let id = id.clone();
-        self.run_to_completion(|shared| async move { shared.drain(&id, timeout).await }).await
+        self.run_to_completion(|shared| async move { shared.drain(&id, timeout, shared::RemovalReach::UntilNow).await })
+            .await
     }
 
     /// Changes anything of an instance but its id. The closure sees the instance as it was registered: its

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::shared::RemovalReach;
 use super::{LocalServiceError, LocalServices, Maintenance};
 use crate::compat::holders;
 use tidings::driver::operator::{
@@ -111,7 +112,12 @@ impl LocalServices {
                 return Ok(ChangedInstance::withdrawn(record, None));
             }
             InstanceChange::Drain(timeout) => {
-                return Ok(ChangedInstance::withdrawn(record()?, Some(self.drain(id, timeout).await?)));
+                let (record, id) = (record()?, id.clone());
+                let drained =
+                    self.run_to_completion(
+                        |shared| async move { shared.drain(&id, timeout, RemovalReach::ThisCopy).await },
+                    );
+                return Ok(ChangedInstance::withdrawn(record, Some(drained.await?)));
             }
             InstanceChange::Deregister => {
                 return Ok(ChangedInstance::withdrawn(Instance::clone(&self.deregister(id).await?.instance), None));

@@ -9,6 +9,7 @@ pub(super) mod duties;
 pub(super) mod registration;
 mod statements;
 
+pub(super) use statements::RemovalReach;
 use tokio::time::Instant;
 
 use super::inner::LocalServicesInner;

@@ -18,6 +18,15 @@ use tidings_core::records::{Instance, Key};
 const HOLDER_WAIT_MAX: Duration = Duration::from_secs(1);
 const HOLDER_POLL_EVERY: Duration = Duration::from_millis(2);
 
+/// Which registrations a holder ends when it removes its copy.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::services) enum RemovalReach {
+    /// All so far, seen or not.
+    UntilNow,
+    /// None after the copy. A request that was passed on may arrive late, and its sender states a removal of its own.
+    ThisCopy,
+}
+
 impl LocalServices {
     /// Deletes ids at all agents, whether this agent sees a copy or not.
     ///
@@ -98,6 +107,24 @@ impl LocalServicesInner {
     /// A client of this agent, or another member whose rights this agent has checked.
     pub(in crate::services) fn own_asker(&self) -> Asker {
         Asker { has_token: self.registry.operator_desk().guards_changes() }
+    }
+
+    pub(in crate::services) fn removal_rank(
+        &self,
+        copy: &Instance,
+        reach: RemovalReach,
+    ) -> Result<Rank, LocalServiceError> {
+        self.write(&copy.id, |ledger| {
+            let now = ledger.next_rank()?;
+            let current = SharedId::of(copy).and_then(|id| ledger.current(&id));
+            Ok(match reach {
+                RemovalReach::UntilNow => now,
+                RemovalReach::ThisCopy if current.is_some_and(|one| one.rank == Rank::of(copy)) => {
+                    ledger.rank_to_remove(copy)
+                }
+                RemovalReach::ThisCopy => Rank::of(copy),
+            })
+        })
     }
 
     /// Deletes the id of one of this agent's copies, up to this rank.

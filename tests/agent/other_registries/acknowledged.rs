@@ -1,9 +1,9 @@
 //! What an agent has acknowledged of a shared instance stays true. `tidings-sim agents` has the random histories.
 
-use tidings::driver::operator::{OwnerError, OwnerRefusalKind};
+use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
 use tidings_core::journal::{JournalText, JournalWrite};
-use tidings_core::ledger::SavedStatement;
+use tidings_core::ledger::{CopyDuty, SavedStatement};
 
 use crate::other_registries::*;
 use crate::support::members::web;
@@ -168,4 +168,18 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
     eventually("the operator finds it", is_kept).await;
     a.put("web/lasting", "h:2", 0).await.unwrap();
     b.until_web_at(&["a"]).await;
+}
+
+#[tokio::test]
+async fn a_drain_that_reaches_the_holder_late_ends_no_later_registration() {
+    let [a, b, _c] = three_agents().await;
+    a.put("web/1", "h:1", 0).await.unwrap();
+    b.until_web_at(&["a"]).await;
+    // This registration is ranked before the drain arrives, and is published after it.
+    let mut later = (*a.services.instances()[0].instance).clone();
+    b.registry.with_ledger(|ledger| ledger.register(&mut later)).unwrap();
+    let drain = OperatorChange::Drain { timeout_ms: 100 };
+    soon(b.registry.change_at(a.registry.id(), &later.id, drain, false)).await.unwrap();
+    a.until_it_holds_nothing().await;
+    assert!(matches!(a.registry.with_ledger(|ledger| ledger.duty(&later)), CopyDuty::Serve(_)));
 }
