@@ -210,7 +210,9 @@ pub(super) async fn deregister(
         };
     }
     let service_id = body.text("serviceid")?;
-    if *node != **http.registry.name() {
+    // To another agent, this agent's node is an external one.
+    let has_shared = || !http.services.current_with_prefix(&SharedId::prefix_of_node(node, None)).is_empty();
+    if *node != **http.registry.name() || has_shared() {
         // At an agent, the id begins with the name of the node. Clients may name the instance by that id too.
         let short_id = service_id.and_then(|id| id.strip_prefix(node)?.strip_prefix('/'));
         let ids = [service_id].into_iter().chain(short_id.map(Some));

@@ -183,3 +183,13 @@ async fn a_drain_that_reaches_the_holder_late_ends_no_later_registration() {
     a.until_it_holds_nothing().await;
     assert!(matches!(a.registry.with_ledger(|ledger| ledger.duty(&later)), CopyDuty::Serve(_)));
 }
+
+#[tokio::test]
+async fn an_agent_removes_what_another_has_registered_in_the_catalog_under_its_name() {
+    let [a, b, _c] = three_agents().await;
+    let entry = json!({ "Node": "a", "Address": "10.0.0.1", "Service": { "Service": "web", "Port": 1 } });
+    assert_eq!(b.call("PUT", "/v1/catalog/register", entry).await.0, 200);
+    a.until_web_at(&["b"]).await;
+    assert_eq!(a.call("PUT", "/v1/catalog/deregister", json!({ "Node": "a", "ServiceID": "web" })).await.0, 200);
+    b.until_it_holds_nothing().await;
+}

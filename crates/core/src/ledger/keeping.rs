@@ -30,6 +30,9 @@ const REVIEW_STEP_EVERY: Duration = Duration::from_secs(1);
 /// The pause between two reviews of all statements.
 const REVIEW_PAUSE: Duration = Duration::from_secs(5);
 
+/// A smaller jump of the hybrid clock may shorten a maintenance.
+const CLOCK_JUMP_MIN: Duration = Duration::from_secs(2);
+
 /// How far the review of all statements has come.
 #[derive(Default, Debug)]
 pub(super) struct Keeping {
@@ -156,6 +159,23 @@ impl Ledger {
             }
         }
         self.choose_publication(slot);
+        self.restate_after_clock_jump(slot);
+    }
+
+    /// A maintenance states its length from its rank. After a jump of the hybrid clock, a member that starts would take
+    /// it for older than it is. So the keepers, which count on their monotonic clocks, add the jump to its length.
+    fn restate_after_clock_jump(&mut self, slot: &StatementSlot) {
+        let Some(kept) = self.store.at(slot) else { return };
+        let (Some(ends_at), Some(seeming_end)) = (kept.ends_at, self.maintenance_end(&kept.statement)) else { return };
+        if ends_at <= seeming_end + CLOCK_JUMP_MIN || !self.is_keeper() || self.is_ended_change(&kept.statement) {
+            return;
+        }
+        let length = self.age_of(&kept.statement) + ends_at.since(self.clock.now());
+        let mut restated = RankedStatement { rank: kept.statement.rank.edited(), ..kept.statement.clone() };
+        if let Claim::Maintenance(Some(maintenance)) = &mut restated.claim {
+            maintenance.for_ms = Some(length.as_millis() as u64);
+        }
+        self.state(restated);
     }
 
     fn follow_agents(&mut self, slot: &StatementSlot, is_listed: bool) {

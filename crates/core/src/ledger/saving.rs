@@ -32,6 +32,9 @@ pub struct SavedStatement {
     key: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     statement: Option<RankedStatement>,
+    /// When the statement's retention began. A derived one has the rank of a registration, which may be much older.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    kept_since_us: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<SavedClock>,
 }
@@ -79,9 +82,11 @@ impl Ledger {
         }
         let joined_with: Vec<_> = self.store.after(None).map(|kept| kept.statement.slot()).collect();
         joined_with.iter().for_each(|slot| self.note_unsaved(slot));
-        for statement in saved.into_iter().filter_map(|entry| entry.statement) {
+        for entry in saved {
+            let Some(statement) = entry.statement else { continue };
+            let kept_since_us = entry.kept_since_us.unwrap_or(statement.rank.time_us);
             // The time without this agent does not count. All agents may have been stopped.
-            let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(statement.rank.time_us));
+            let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(kept_since_us));
             self.note_unsaved(&statement.slot());
             self.learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
@@ -116,14 +121,23 @@ impl Ledger {
         if !std::mem::take(&mut self.saving.is_clock_unsaved) {
             return Vec::new();
         }
-        let entry = |slot: StatementSlot| {
-            let statement = self.store.at(&slot).map(|kept| kept.statement.clone());
-            (slot.text(), statement.map(|one| SavedStatement { key: slot.text(), statement: Some(one), clock: None }))
+        let unsaved = std::mem::take(&mut self.saving.unsaved);
+        let mut entries: Vec<_> = unsaved.iter().map(|slot| (slot.text(), self.entry_to_save(slot))).collect();
+        let clock = SavedStatement {
+            key: CLOCK_KEY.into(),
+            statement: None,
+            kept_since_us: None,
+            clock: Some(self.clock_to_save()),
         };
-        let mut entries: Vec<_> = std::mem::take(&mut self.saving.unsaved).into_iter().map(entry).collect();
-        let clock = SavedStatement { key: CLOCK_KEY.into(), statement: None, clock: Some(self.clock_to_save()) };
         entries.push((CLOCK_KEY.into(), Some(clock)));
         entries
+    }
+
+    fn entry_to_save(&self, slot: &StatementSlot) -> Option<SavedStatement> {
+        let kept = self.store.at(slot)?;
+        let spent = kept.statement.retention.kept().saturating_sub(kept.needed_until.since(self.clock.now()));
+        let kept_since_us = Some(self.clock.time_us().saturating_sub(spent.as_micros() as u64));
+        Some(SavedStatement { key: slot.text(), statement: Some(kept.statement.clone()), kept_since_us, clock: None })
     }
 
     pub(super) fn note_unsaved(&mut self, slot: &StatementSlot) {

@@ -191,6 +191,30 @@ fn at_the_limits_only_new_lasting_instances_are_refused() {
 }
 
 #[test]
+fn the_end_of_an_old_registration_is_kept_for_its_whole_time_over_a_restart() {
+    let old = registered(&mut agent(1), "web/1", 0);
+    let mut before = started(2, 2 * LASTING_KEPT, Vec::new());
+    before.supersede(&old);
+    let mut all = [started(2, 2 * LASTING_KEPT, saved(&mut before))];
+    run(&mut all, LASTING_KEPT / 2);
+    assert_eq!(all[0].duty(&old), CopyDuty::Withdraw);
+}
+
+#[test]
+fn a_timed_maintenance_keeps_its_length_when_a_fast_clock_joins() {
+    let (minute, mut first) = (Duration::from_secs(60), agent(1));
+    let copy = registered(&mut first, "web/1", 0);
+    let half_an_hour = AppliedMaintenance { reason: "disk".into(), until_ms: Some(BEGIN_US / 1_000 + 1_800_000) };
+    first.change(&id("web/1"), FieldChange::Maintenance(Some(half_an_hour)), false).unwrap();
+    let mut all = [first, started(2, 60 * minute, Vec::new())];
+    run(&mut all, minute);
+    run(&mut all, 28 * minute);
+    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).maintenance.is_some()));
+    run(&mut all, 5 * minute);
+    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).maintenance.is_none()));
+}
+
+#[test]
 fn the_journal_has_the_format_that_later_releases_must_read() {
     let mut ledger = agent(1);
     remove(&mut ledger, "web/1", Retention::Lasting);
@@ -201,6 +225,7 @@ fn the_journal_has_the_format_that_later_releases_must_read() {
     });
     let clock = serde_json::json!({ "time_us": BEGIN_US + 2, "horizons_us": [0, 0], "informed_until_us": 0 });
     assert_eq!((&entries[0]["statement"], &entries[1]["clock"]), (&statement, &clock));
+    assert_eq!(entries[0]["kept_since_us"], BEGIN_US + 2);
 }
 
 /// Lets a ledger learn the write with this time. `kind` chooses what it says.

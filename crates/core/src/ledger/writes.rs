@@ -227,7 +227,7 @@ impl Ledger {
             Removal::Prefix(prefix) => RankedStatement::new(prefix, rank, Retention::Lasting, Claim::PrefixRemoved),
             Removal::Id(id, if_unknown) => {
                 let stated = self.store.about(id.clone()).map(|one| one.retention).max();
-                let known = self.copies.of(id).iter().map(KnownCopy::retention).max().or(stated);
+                let known = self.copies.of(id).iter().map(KnownCopy::retention).max().max(stated);
                 RankedStatement::new(id, rank, known.unwrap_or(*if_unknown), Claim::Removed)
             }
         }
