@@ -213,6 +213,19 @@ impl OwnerRecords {
         true
     }
 
+    /// Deletes the older half of the tombstones up to the watermark, and returns their number. A floor above the
+    /// watermark would hide the records that are still missing.
+    pub(super) fn thin_out_tombstones(&mut self) -> usize {
+        let gone = self.entries.iter().filter(|held| held.is_gone()).map(|held| held.version);
+        let mut versions: Vec<_> = gone.filter(|version| *version <= self.watermark()).collect();
+        versions.sort_unstable();
+        let Some(&middle) = versions.get(versions.len() / 2) else { return 0 };
+        let before = self.len();
+        self.entries.retain(|held| !held.is_gone() || held.version > middle);
+        self.floor = self.floor.max(middle);
+        before - self.len()
+    }
+
     /// Deletes tombstones that are older than `kept`. Returns the time of the oldest one that is left.
     pub(super) fn forget_tombstones(&mut self, now: Time, kept: Duration) -> Option<Time> {
         let mut oldest: Option<Time> = None;

@@ -259,7 +259,14 @@ impl RecordTable {
         let is_added = known.is_none();
         let is_full = owned.len() >= RECORDS_PER_OWNER_MAX || self.records >= RECORDS_MAX;
         if is_added && is_full && !record.key.is_member() {
-            return MergeResult::TooMany;
+            // The owner makes room by deleting tombstones, so every member must do that too.
+            let may_make_room = owned.len() >= RECORDS_PER_OWNER_MAX && owned.has_tombstones();
+            if !may_make_room {
+                return MergeResult::TooMany;
+            }
+            let removed = self.owners.get_mut(record.owner.id).map_or(0, OwnerRecords::thin_out_tombstones);
+            self.records -= removed;
+            return if removed > 0 { self.merge(record, now) } else { MergeResult::TooMany };
         }
         let held = match &record.body {
             RecordBody::Gone => {
@@ -624,10 +631,12 @@ mod tests {
         for n in 0..RECORDS_PER_OWNER_MAX as Version {
             table.merge(&gone(&n.to_string(), n + 1), Time::ZERO);
         }
-        assert!(matches!(table.merge(&live("new", 90_000), Time::ZERO), MergeResult::TooMany));
         assert!(table.make_room(OWNER.id));
         assert!(matches!(table.merge(&live("new", 90_000), Time::ZERO), MergeResult::New { .. }));
         assert!(matches!(table.merge(&live("0", 1), Time::ZERO), MergeResult::Known), "it stays withdrawn");
+        let received = table.merge(&live("next", 90_001), Time::ZERO);
+        assert!(matches!(received, MergeResult::New { .. }), "a member other than the owner makes room too");
+        assert!(matches!(table.merge(&live("5", 5), Time::ZERO), MergeResult::Known));
     }
 
     /// Fills the table with two million records. Each owner has as many as one owner may have.
