@@ -418,7 +418,8 @@ impl EffectRunner {
     fn publish_through_ledger(&mut self) {
         let mut ledger = self.shared.ledger.lock();
         ledger.follow(&mut self.node, self.events.unpublished());
-        self.ledger_wake = ledger.next_wake();
+        // A time in the past would count as a stall.
+        self.ledger_wake = ledger.next_wake().map(|at| at.max(self.shared.clock.now()));
         if ledger.take_news() {
             self.shared.ledger.news.notify_one();
         }

@@ -402,7 +402,7 @@ impl Driver {
             self.stalls.note_wake_up(self.shared.clock.now(), due);
             self.operators.note_wake_up(self.shared.clock.now(), due);
             self.effects.stats.turns += 1;
-            let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers());
+            let stop = self.drain().or_else(|| self.handle_event(turn)).or_else(|| self.handle_timers(due));
             if let Some(reason) = stop.or_else(|| self.effects.take_stop()) {
                 self.end(&reason).await;
                 return reason;
@@ -491,10 +491,11 @@ impl Driver {
         None
     }
 
-    fn handle_timers(&mut self) -> Option<StopReason> {
+    fn handle_timers(&mut self, waited_for: Option<Time>) -> Option<StopReason> {
         let now = self.shared.clock.now();
         if let Some(due) = self.effects.next_wake().filter(|due| *due <= now) {
-            self.effects.stats.note_wake(now.since(due));
+            // An input can start a timer whose time is long past, such as the pull of a member that was alone.
+            self.effects.stats.note_wake(now.since(waited_for.map_or(due, |at| at.max(due))));
             let _ = self.effects.handle_input(Input::Wake);
         }
         self.owners.catch_up(now, &mut self.effects);
