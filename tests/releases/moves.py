@@ -214,9 +214,8 @@ def remove_or_refuse(cluster: MixedCluster, client: Client, first: Endpoint, sec
 
 
 def remove_while_holder_is_stopped(cluster: MixedCluster) -> None:
-    # ZooKeeper refuses the deletion of a node that is not listed. 0.1.2 gives a restored entry of the catalog a new
-    # time, so no agent can tell it from a new registration; the upgrade guide says so.
-    held = [kind(LONG_TTL_S) for kind in ALL_KINDS if kind not in (clients.Node, clients.Catalog)]
+    # ZooKeeper refuses the deletion of a node that is not listed.
+    held = [kind(LONG_TTL_S) for kind in ALL_KINDS if kind is not clients.Node]
     kept, removed = clients.Key(LONG_TTL_S), []
     for client in [*held, kept]:
         client.register(cluster.old)
