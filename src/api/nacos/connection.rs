@@ -94,14 +94,18 @@ struct HostSubscription {
 }
 
 impl NacosConnection {
-    fn new() -> Self {
+    fn new(api: &NacosApi) -> Self {
         let wishes = ConnectionWishes {
             heard_at: Instant::now(),
             is_authorized: false,
             subscriptions: BTreeMap::new(),
             interfaces: BTreeMap::new(),
         };
-        Self { wishes: Mutex::new(wishes), wishes_changed: Notify::new(), instances: ConnectionInstances::new() }
+        Self {
+            wishes: Mutex::new(wishes),
+            wishes_changed: Notify::new(),
+            instances: ConnectionInstances::new(&api.http.registry.peer()),
+        }
     }
 
     pub(super) fn note_heard(&self) {
@@ -211,7 +215,7 @@ struct NacosStream {
 
 impl NacosStream {
     fn new(api: Arc<NacosApi>, number: u64, stream: GrpcStream) -> Self {
-        let connection = Arc::new(NacosConnection::new());
+        let connection = Arc::new(NacosConnection::new(&api));
         let mapping_cursor = api.mapping.pairs_len();
         api.connections.0.send_modify(|all| drop(all.insert(number, Arc::clone(&connection))));
         Self { api, number, connection, stream, cursor: ChangeCursor::default(), mapping_cursor, pushes: 0 }

@@ -5,6 +5,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use super::NacosApi;
 use super::instance::NacosInstance;
@@ -12,12 +13,16 @@ use super::name::NacosName;
 use crate::http::error_response::ErrorResponse;
 use crate::services::session::{SessionId, SessionTerms};
 use tidings_core::collect::CollectTree as _;
-use tidings_core::ledger::{Removal, Retention, SharedId};
+use tidings_core::ledger::{KnownCopy, Removal, Retention, SharedId};
+use tidings_core::membership::Peer;
 use tidings_core::records::{Instance, Key};
 
 /// The stream notices a silent client sooner. This time is for an instance that a restarted agent has restored: the
 /// client for Python needs up to 30 s after a reconnect to register it again.
 const RESTORED_TTL: Duration = Duration::from_secs(45);
+
+/// These bits of a session's id are those of its agent's epoch. So every agent can tell a restored session.
+const EPOCH_BITS: u64 = 0xffff;
 
 pub(super) struct ConnectionInstances {
     session: SessionId,
@@ -34,8 +39,9 @@ struct StatedInstance {
 }
 
 impl ConnectionInstances {
-    pub(super) fn new() -> Self {
-        Self { session: RandomState::new().hash_one(0).cast_signed(), stated: Mutex::default() }
+    pub(super) fn new(agent: &Peer) -> Self {
+        let session = (RandomState::new().hash_one(0) & !EPOCH_BITS) | (agent.epoch() & EPOCH_BITS);
+        Self { session: session.cast_signed(), stated: Mutex::default() }
     }
 
     pub(super) const fn terms(&self) -> SessionTerms {
@@ -80,9 +86,10 @@ impl ConnectionInstances {
         if self.stated.lock().await.values().any(|one| one.name == *name) {
             return self.replace(api, name, Vec::new()).await;
         }
-        // The client has registered it over an earlier connection, whose lease may not have run out yet.
+        // The client may have registered it over an earlier connection, which may have ended just now.
+        api.http.services.wait_for_gossip(Instant::now()).await;
         let id = named.shared_id(name);
-        if api.http.services.current(&id).is_none_or(|copy| copy.lease.is_some()) {
+        if api.http.services.current(&id).is_none_or(|copy| has_lost_its_client(api, &copy)) {
             api.http.services.remove(vec![Removal::Id(id, Retention::Brief)], api.http.asker()).await?;
         }
         Ok(())
@@ -127,4 +134,14 @@ impl ConnectionInstances {
     fn own_ids(&self, api: &NacosApi) -> BTreeSet<Key> {
         api.sessions.instance_ids(self.session).into_iter().collect_tree()
     }
+}
+
+/// Whether a leased instance has no client any more: its lease has run out, or its connection has ended with an earlier
+/// start of its agent. As in Nacos, a connection cannot deregister what another client still renews.
+fn has_lost_its_client(api: &NacosApi, copy: &KnownCopy) -> bool {
+    let Some((lease, session)) = copy.lease.zip(copy.session()) else { return false };
+    let members = api.http.reader.members();
+    let holder = members.iter().find(|member| member.peer.id == copy.holder);
+    let is_restored = holder.is_none_or(|one| one.peer.epoch() & EPOCH_BITS != session.id.cast_unsigned() & EPOCH_BITS);
+    !copy.is_renewed() || (copy.is_holder_bound && lease.ttl == RESTORED_TTL && is_restored)
 }
