@@ -204,6 +204,7 @@ impl Changes {
     }
 }
 
+#[cfg_attr(not(feature = "zookeeper"), allow(dead_code, reason = "only optional interfaces keep a copy of the view"))]
 impl ChangedServices {
     /// The present snapshots of the services, for a reader that has `known` ones. One that has gone is empty.
     pub(crate) fn snapshots<'k>(

@@ -46,6 +46,7 @@ pub(crate) fn services_with(reader: &ViewReader, is_such: impl Fn(&PackedEntry) 
 }
 
 /// Whether the lease of an instance has run out.
+#[cfg(any(feature = "etcd", feature = "eureka", feature = "nacos", feature = "zookeeper"))]
 pub(crate) fn has_lost_its_lease(instance: &Instance) -> bool {
     instance.meta.contains_key(Instance::LEASE_EXPIRED)
 }
