@@ -10,7 +10,9 @@ use tokio::time::Instant;
 use crate::services::owner::{Asker, ChangeError, InstanceChange};
 use crate::services::{LocalServices, SERVICES_LOG};
 use tidings::driver::operator::CopyWithdrawal;
-use tidings_core::ledger::{KnownCopy, Ledger, NamedLease, Rank, Removal, Retention, SharedId, WriteRefusal};
+use tidings_core::ledger::{
+    KnownCopy, Ledger, NamedLease, Rank, Removal, Retention, SharedId, StrayCopy, WriteRefusal,
+};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Instance;
 
@@ -83,9 +85,9 @@ struct StrayRequest {
 impl StrayRequests {
     /// Asks the holders whose turn it is. Returns when to call this again; `None` if no holder has such a copy.
     pub(crate) fn send_due(&mut self, services: &LocalServices) -> Option<Duration> {
-        let mut by_holder: BTreeMap<NodeId, Vec<KnownCopy>> = BTreeMap::new();
-        for copy in services.registry().with_ledger(Ledger::stray_copies) {
-            by_holder.entry(copy.holder).or_default().push(copy);
+        let mut by_holder: BTreeMap<NodeId, Vec<StrayCopy>> = BTreeMap::new();
+        for stray in services.registry().with_ledger(Ledger::stray_copies) {
+            by_holder.entry(stray.copy.holder).or_default().push(stray);
         }
         self.0.retain(|holder, _| by_holder.contains_key(holder));
         for (holder, copies) in by_holder {
@@ -101,9 +103,16 @@ impl StrayRequests {
     }
 }
 
-async fn withdraw_strays(services: LocalServices, copies: Vec<KnownCopy>, warns: bool) {
-    // A removal ends a guarded copy only if its agent has checked a token.
-    if let (Err(error), true) = (ask_to_withdraw(&services, &copies, Asker { has_token: true }).await, warns) {
+async fn withdraw_strays(services: LocalServices, mut copies: Vec<StrayCopy>, warns: bool) {
+    // A refusal for want of a token must not hold up the other requests.
+    copies.sort_by_key(|stray| !stray.has_token);
+    let ask_all = async {
+        for StrayCopy { copy, has_token } in &copies {
+            ask_to_withdraw(&services, std::slice::from_ref(copy), Asker { has_token: *has_token }).await?;
+        }
+        Ok::<_, ChangeError>(())
+    };
+    if let (Err(error), true) = (ask_all.await, warns) {
         tracing::warn!(target: SERVICES_LOG, %error, count = copies.len(),
             "a member keeps instances that were removed; members of 0.1.2 and before still list them");
     }

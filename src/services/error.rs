@@ -135,6 +135,12 @@ pub enum LocalServiceError {
     /// The agent has not seen the writes at other agents yet.
     #[error("the agent has not joined its cluster yet; try again")]
     Joining,
+    /// The request needs the agent that holds a shared instance, or one that has seen the instance.
+    #[error("{name:?} is registered at an agent that has left; try again when it is back, or let a client delete it")]
+    HolderAway {
+        /// The id of the instance, or the name of its external node.
+        name: String,
+    },
     /// The agent is draining, so the write might not reach the other agents.
     #[error("the agent is leaving its cluster; try again at another agent")]
     Leaving,
@@ -193,6 +199,7 @@ impl LocalServiceError {
             Self::TooMany { .. }
             | Self::TooManyRemovals { .. }
             | Self::Joining
+            | Self::HolderAway { .. }
             | Self::Leaving
             | Self::Refused(_)
             | Self::MemberStopped(_)

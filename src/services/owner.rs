@@ -136,7 +136,7 @@ impl LocalServices {
 
     /// Only agents of 0.1.2 ask for this.
     async fn withdraw_copy(&self, copy: &Instance, which: CopyWithdrawal) -> Result<(), LocalServiceError> {
-        let Some(id) = SharedId::of(copy) else { return self.deregister(&copy.id).await.map(drop) };
+        let id = SharedId::of(copy).ok_or_else(|| LocalServiceError::unknown(&copy.id))?;
         self.shared.write(&copy.id, |ledger| holders::state_withdrawal(ledger, id, copy, which))?;
         self.run_to_completion(|shared| async move { shared.commit().await }).await
     }

@@ -52,6 +52,9 @@ pub(super) struct SavedInstance {
     pub(super) maintenance: Option<Maintenance>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) set_weight: Option<WeightOverride>,
+    /// Marks a shared instance whose agent keeps the file of statements up to date. Earlier releases drop the mark.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_statements: bool,
 }
 
 impl JournalEntry for SavedInstance {
@@ -73,6 +76,7 @@ impl SavedInstance {
             checks,
             maintenance: None,
             set_weight: None,
+            has_statements: false,
         }
     }
 
@@ -180,6 +184,7 @@ mod tests {
             checks: kinds.map(check).to_vec(),
             maintenance: None,
             set_weight: None,
+            has_statements: false,
         };
         let ends = Maintenance { until_ms: Some(1_700_000_000_000), ..Maintenance::new("disk") };
         let set_weight = Some(WeightOverride { weight: 0, instead_of: 1 });

@@ -247,6 +247,11 @@ def roll_back_data(cluster: MixedCluster) -> None:
                 if instances:
                     resume(client, agent)
                 cluster.expect(step, client, *instances)
+                if instances == [Listed(1, 7, False)]:
+                    # The file of statements does not get these changes.
+                    agent.set_weight(client.id, 3)
+                    agent.set_maintenance(client.id, False)
+                    wanted[client] = [Listed(1, 3)]
     print(f"{cluster.commit}: ran roll_back_data", flush=True)
 
 

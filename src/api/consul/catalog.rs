@@ -27,7 +27,7 @@ use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
-use tidings_core::ledger::{Removal, SharedId};
+use tidings_core::ledger::{KnownCopy, Removal, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::view::scope::LookupScope;
@@ -237,7 +237,11 @@ pub(super) async fn deregister(
 
 /// Only the agent that runs a check knows of it. Another one must not say that the check is gone.
 fn check_no_other_holder(http: &HttpState, node: &str, check: &str) -> Result<(), ErrorResponse> {
-    let on_node = http.services.current_with_prefix(&SharedId::prefix_of_node(node, None));
+    let prefix = SharedId::prefix_of_node(node, None);
+    let on_node = http.services.current_with_prefix(&prefix);
+    if on_node.iter().any(KnownCopy::has_departed) || http.registry.with_ledger(|ledger| ledger.has_unseen(&prefix)) {
+        return Err(LocalServiceError::HolderAway { name: node.to_owned() }.into());
+    }
     let Some(copy) = on_node.iter().find(|copy| copy.holder != http.registry.id()) else { return Ok(()) };
     let holder = http.services.member_name(copy.holder);
     let text = format!("this agent has no check {check:?}; remove it at {holder}, which checks services of {node:?}");

@@ -97,6 +97,7 @@ impl NacosApi {
             found.extend(of_stopped_agent.map(|copy| (copy.holder, copy.instance.unpack())));
         }
         if found.is_empty() {
+            self.http.services.check_not_unseen(&stated.id(name))?;
             return Err(no_such_instance(name, stated));
         }
         let (services, asker) = (&self.http.services, self.http.asker());
@@ -213,6 +214,7 @@ fn changes(
             edit.meta.push((NACOS.into(), details.text().into()));
         }
     }
-    changes.extend((edit != InstanceEdit::default()).then_some(InstanceChange::Edit(edit)));
-    Ok(changes)
+    // Only the edit needs the holder. It comes first, so that a request without the holder changes nothing.
+    let edit = (edit != InstanceEdit::default()).then_some(InstanceChange::Edit(edit));
+    Ok(edit.into_iter().chain(changes).collect())
 }

@@ -42,12 +42,18 @@ pub(super) async fn change_instance(
         None => only_owner(http, &id, &shared)?,
     };
     let name = http.services.member_name(owner);
-    let changed = match shared.iter().find(|copy| copy.holder == owner) {
+    let copy = shared.iter().find(|copy| copy.holder == owner);
+    let changed = match copy {
         Some(copy) => http.services.change_shared(copy, change, http.asker()).await?,
         None => http.services.change_at(owner, &id, change, http.asker()).await?,
     };
+    let done = match (copy.is_some_and(KnownCopy::has_departed), changed.is_withdrawn) {
+        (true, true) => format!("instance {:?} of a stopped agent is withdrawn", id.as_str()),
+        (true, false) => format!("instance {:?} of a stopped agent has this change when it returns", id.as_str()),
+        (false, _) => format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),
+    };
     Ok(ok(&ChangedInstanceJson {
-        done: format!("instance {:?} of {name} {}", id.as_str(), outcome(&changed)),
+        done,
         member: name.into(),
         member_id: owner.to_string(),
         record: record(&Arc::new(changed.record)),
@@ -100,7 +106,10 @@ fn only_owner(http: &HttpState, id: &Key, shared: &[KnownCopy]) -> Result<NodeId
                 let text = format!("the instance {shown:?} is imported from {}; change it there", origin.source);
                 ErrorResponse::new(StatusCode::CONFLICT, text)
             }
-            None => ErrorResponse::not_found(format!("no member has an instance {shown:?}")),
+            None => {
+                http.services.check_not_unseen(id)?;
+                ErrorResponse::not_found(format!("no member has an instance {shown:?}"))
+            }
         }),
         [(only, _)] => Ok(*only),
         several => {

@@ -21,8 +21,14 @@ impl LocalServicesInner {
     pub(in crate::services) fn restore_shared(&self, saved: Option<Vec<SavedStatement>>) {
         self.registry.with_ledger(|ledger| ledger.start_agent(saved));
         let copies = self.state().rank_restored_copies(unix_ms());
+        let of_earlier_release = self.state().take_copies_of_earlier_release();
         for copy in copies {
-            self.carry_out(&copy.id, self.registry.with_ledger(|ledger| ledger.restore(&copy)));
+            let restore = if of_earlier_release.contains(&copy.id) {
+                Ledger::restore_from_earlier_release
+            } else {
+                Ledger::restore
+            };
+            self.carry_out(&copy.id, self.registry.with_ledger(|ledger| restore(ledger, &copy)));
         }
         self.warn_of_withheld();
     }

@@ -29,6 +29,12 @@ impl LocalServices {
         self.registry().with_ledger(|ledger| ledger.current_with_prefix(prefix))
     }
 
+    /// Call this before "not found". It fails if the instance is at an agent that had left before this one started.
+    pub(crate) fn check_not_unseen(&self, key: &Key) -> Result<(), LocalServiceError> {
+        let is_unseen = self.registry().with_ledger(|ledger| ledger.has_unseen_key(key));
+        if is_unseen { Err(LocalServiceError::HolderAway { name: key.to_string() }) } else { Ok(()) }
+    }
+
     /// Waits until what a client has told another agent before `asked_at` should be known here.
     pub(crate) async fn wait_for_gossip(&self, asked_at: Instant) {
         if self.registry().members().len() > 1 {

@@ -55,6 +55,9 @@ impl LocalServices {
             InstanceChange::Weight(weight) if copy.is_holder_bound => FieldChange::Weight(weight),
             InstanceChange::Maintenance(set) if copy.is_holder_bound => FieldChange::Maintenance(set.map(Into::into)),
             // Only the holder can edit its copy, and one of an earlier release reads no statements.
+            _ if copy.has_departed() => {
+                return Err(LocalServiceError::HolderAway { name: instance.id.to_string() }.into());
+            }
             change => return self.change_at(copy.holder, &instance.id, change, asker).await,
         };
         Ok(ChangedInstance::published(self.state_change(instance, change, asker).await?))

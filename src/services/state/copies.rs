@@ -1,5 +1,6 @@
 //! What the state does only for copies of shared instances.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use super::LocalServicesState;
@@ -48,6 +49,10 @@ impl LocalServicesState {
             }
         }
         copies
+    }
+
+    pub(in crate::services) fn take_copies_of_earlier_release(&mut self) -> BTreeSet<Key> {
+        std::mem::take(&mut self.copies_of_earlier_release)
     }
 
     /// Moves an instance to the file of withheld ones. `member` is the present address of the member.

@@ -47,6 +47,8 @@ pub(super) struct LocalServicesState {
     unsaved_instances: BTreeSet<Key>,
     /// The entries that are yet to be written to the file of withheld instances.
     unsaved_withheld: Vec<SavedInstance>,
+    /// The restored copies that an earlier release has saved, until the ledger has them.
+    copies_of_earlier_release: BTreeSet<Key>,
     /// The checks whose entry in the file of levels may be outdated.
     unsaved_levels: BTreeSet<Arc<str>>,
     /// The checks that were added, removed or redefined since the tasks that run them were last adjusted.
@@ -344,6 +346,7 @@ impl LocalServicesState {
                 checks: entry.map_or_else(waiting, |entry| of_clients(&entry.checks)),
                 maintenance: self.maintenance.of_instance(id).cloned(),
                 set_weight: self.set_weights.get(id).copied(),
+                has_statements: registered.is_some_and(RegisteredInstance::is_shared),
             }
         };
         (!saved.is_empty()).then_some(saved)
@@ -384,8 +387,17 @@ impl LocalServicesState {
     }
 
     fn restore_instance(&mut self, saved: SavedInstance, now: Time) {
-        let SavedInstance { id, instance, wildcards, external, warning_weight, checks, maintenance, set_weight } =
-            saved;
+        let SavedInstance {
+            id,
+            instance,
+            wildcards,
+            external,
+            warning_weight,
+            checks,
+            maintenance,
+            set_weight,
+            has_statements,
+        } = saved;
         self.restore_weight(&id, set_weight);
         self.maintenance.set(Some(&id), maintenance);
         let Some(mut instance) = instance else {
@@ -395,6 +407,8 @@ impl LocalServicesState {
         // With a new time, an instance would replace the one that its client has registered elsewhere since.
         if IdSpace::of(&instance).is_none() && external.is_none() {
             instance.registered_at = 0;
+        } else if !has_statements {
+            self.copies_of_earlier_release.insert(id.clone());
         }
         let checks = checks.into_iter().map(|saved| (Arc::clone(&saved.check.id), self.restored_check(saved, now)));
         let entry = RegisteredInstance {

@@ -11,6 +11,7 @@ import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
+from urllib.parse import quote
 
 from harness import etcd, zookeeper
 from harness.endpoint import Failed
@@ -351,7 +352,43 @@ def nacos_reconnect(cluster):
         wait_for(agents, OLD)
 
 
+@case()
+def unseen_is_not_denied(cluster):
+    """An agent starts after the holder of an entry has left. It gets requests that it cannot carry out."""
+    a, b, c = agents = cluster.start()
+    c.catalog_register("web", "db1", OLD)
+    wait_for(agents, OLD)
+    [instance] = [one["record"]["id"] for one in a.instances()]
+    b.stop("term")
+    c.stop("term")
+    b.start()
+
+    def statuses():
+        maintenance = b.ask("PUT", f"/v2/registrations/{quote(instance, safe='')}/maintenance?member=*", {})
+        return maintenance.status, b.ask("PUT", "/v1/catalog/deregister", {"Node": "db1", "CheckID": "up"}).status
+
+    assert statuses() == (503, 503), statuses()
+    b.call("PUT", "/v1/catalog/deregister", {"Node": "db1"})
+    assert statuses() == (404, 200), statuses()
+
+
 # Leases
+
+
+@case()
+def nacos_other_connection(cluster):
+    """A connection deregisters an address that another one has registered, before and after the end of that one."""
+    a, b = agents = cluster.start(2)
+    with contextlib.closing(NacosConnection(a)) as first, contextlib.closing(NacosConnection(b)) as second:
+        first.register("web", OLD)
+        wait_for(agents, OLD)
+        second.deregister("web", OLD)
+        expect(agents, OLD, after_s=1)
+        a.stop("usr2")
+        a.start()
+        expect(agents, OLD, after_s=1)
+        second.deregister("web", OLD)
+        expect(agents, after_s=1)
 
 
 @case()

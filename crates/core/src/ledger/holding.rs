@@ -18,6 +18,10 @@ use crate::time::Time;
 
 /// The time in which gossip usually brings a change to all members.
 pub const GOSSIP_WAIT: Duration = Duration::from_millis(250);
+/// Statements that are made ahead of need count as changes. Operators keep half of the limit for themselves, and
+/// absent holders leave room for sessions.
+const SESSIONS_STATED_BELOW: usize = CHANGES_MAX / 2;
+const ABSENCES_STATED_BELOW: usize = CHANGES_MAX / 4;
 
 /// What an agent must do with one of its copies.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,6 +32,23 @@ pub enum CopyDuty {
     Withdraw,
     /// Stop publishing it, but keep it for the operator. It may have been removed while the agent was away.
     Withhold,
+}
+
+/// A removed copy at a holder of an earlier release.
+#[derive(Clone, Debug)]
+pub struct StrayCopy {
+    /// The copy.
+    pub copy: KnownCopy,
+    /// Whether a token was checked for its removal. The request to the holder has the same rights.
+    pub has_token: bool,
+}
+
+impl StrayCopy {
+    /// `None` unless a statement ends the copy.
+    pub(super) fn of(copy: &KnownCopy, history: &IdHistory<'_>) -> Option<Self> {
+        let has_token = history.endings_of(copy).map(|ending| ending.has_token).max()?;
+        Some(Self { copy: copy.clone(), has_token })
+    }
 }
 
 /// The copies that need a look.
@@ -108,17 +129,19 @@ impl Ledger {
     }
 
     /// The ended copies at holders of earlier releases. This agent must ask those to withdraw them.
-    pub fn stray_copies(&mut self) -> Vec<KnownCopy> {
+    pub fn stray_copies(&mut self) -> Vec<StrayCopy> {
         let mut ids = std::mem::take(&mut self.holding.stray);
         ids.retain(|id| !self.stray_copies_of(id).is_empty());
         let copies = ids.iter().flat_map(|id| self.stray_copies_of(id)).collect();
         self.holding.stray = ids;
-        if self.is_keeper() { copies } else { Vec::new() }
+        let mut copies = if self.is_keeper() { copies } else { Vec::new() };
+        copies.extend(self.stray_unranked_entries());
+        copies
     }
 
-    fn stray_copies_of(&self, id: &SharedId) -> Vec<KnownCopy> {
+    fn stray_copies_of(&self, id: &SharedId) -> Vec<StrayCopy> {
         let unbound = self.copies.of(id).iter().filter(|copy| copy.is_answered_for() && !copy.is_holder_bound);
-        unbound.filter(|copy| self.history(id).endings_of(copy).next().is_some()).cloned().collect()
+        unbound.filter_map(|copy| StrayCopy::of(copy, &self.history(id))).collect()
     }
 
     /// Notes which copies of an id need a look, after its copies or statements have changed.
@@ -143,12 +166,11 @@ impl Ledger {
 
     /// The statements that tell which session each copy is in. They decide later whether the closing of a session has
     /// ended an operator's change. An id that passes from one session to another gets them ahead of need, because a
-    /// change may be hidden behind a partition; operators keep half of the limit for themselves.
+    /// change may be hidden behind a partition.
     pub(super) fn unstated_sessions(&self, id: &SharedId, history: &IdHistory<'_>) -> Vec<RankedStatement> {
-        let has_room = self.store.units(StatementClass::Changes) < CHANGES_MAX / 2;
         let passes_on = history.copies.windows(2).any(|pair| pair[0].session() != pair[1].session());
         let has_change = history.statements.iter().any(|one| one.claim.is_change());
-        if !(has_change || (passes_on && has_room)) {
+        if !(has_change || (passes_on && self.store.units(StatementClass::Changes) < SESSIONS_STATED_BELOW)) {
             return Vec::new();
         }
         let stated = |copy: &KnownCopy| history.stated_session_at(copy.rank).and_then(|(_, session)| session);
@@ -172,6 +194,9 @@ impl Ledger {
                 derived.push(state(Claim::Superseded));
             }
         }
+        let has_room = self.store.units(StatementClass::Changes) < ABSENCES_STATED_BELOW;
+        let away = winner.filter(|copy| copy.has_departed() && copy.lease.is_none() && has_room);
+        derived.extend(away.map(|copy| RankedStatement::new(id, copy.rank, Retention::Lasting, Claim::HolderAway)));
         let latest = winner.map(|winner| winner.rank);
         let is_useless = |copy: &KnownCopy| copy.has_departed() && Some(copy.rank) != latest;
         if history.copies.iter().any(is_useless) {

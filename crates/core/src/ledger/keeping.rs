@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::copies::KnownCopy;
 use super::merge::ends;
 use super::other_agents::KEEPERS;
 use super::statement::{BRIEF_KEPT, Claim, RankedStatement, Retention, StatementSlot};
@@ -129,7 +130,11 @@ impl Ledger {
         let (ids, is_ending) = (self.ids_touched_by(&kept.statement), kept.statement.claim.is_ending());
         self.showing.move_maintenance_end(&slot.subject, kept.ends_at, None);
         for id in &ids {
-            let ended = self.store.about(id.clone()).filter(|one| is_ending && self.is_ended_change(one));
+            let is_ended = |one: &RankedStatement| match one.claim {
+                Claim::HolderAway => self.history(id).ends_rank(one.rank),
+                _ => self.is_ended_change(one),
+            };
+            let ended = self.store.about(id.clone()).filter(|one| is_ending && is_ended(one));
             ended.map(RankedStatement::slot).collect::<Vec<_>>().iter().for_each(|change| self.forget(change));
             self.look_at_own_copies(id);
         }
@@ -195,6 +200,7 @@ impl Ledger {
         let history = self.history(&statement.subject);
         let is_registered = self.current(&statement.subject).is_some();
         match statement.claim {
+            Claim::HolderAway => history.winner().is_some_and(KnownCopy::has_departed),
             Claim::InSession(_) if !history.statements.iter().any(|one| one.claim.is_change()) => false,
             Claim::InSession(_) => {
                 history.decides_a_closing(statement) || (is_registered && history.is_last_session(statement))

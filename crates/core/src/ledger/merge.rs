@@ -24,6 +24,12 @@ impl<'a> IdHistory<'a> {
         self.statements.iter().copied().filter(move |statement| ends(statement, copy))
     }
 
+    /// Whether a statement ends a registration without a session that has this rank.
+    pub(super) fn ends_rank(&self, rank: Rank) -> bool {
+        let is_of_id = |claim: &Claim| claim.is_ending() && !matches!(claim, Claim::SessionClosed(_));
+        self.statements.iter().any(|one| is_of_id(&one.claim) && rank <= one.rank)
+    }
+
     /// The operator's changes that hold: those after the last removal of the id.
     pub(super) fn changes(&self) -> impl Iterator<Item = &'a RankedStatement> {
         let removed_at = self.statements.iter().filter(|one| self.removes(one)).map(|one| one.rank).max();

@@ -54,12 +54,15 @@ impl IdSpace {
 impl SharedId {
     /// The id of a shared instance; `None` for any other instance.
     pub fn of(instance: &Instance) -> Option<Self> {
-        let space = IdSpace::of(instance)?;
-        let named = |name: &str| Self::new(space, name, instance.namespace.as_deref(), instance.group.as_deref());
-        Some(match space {
-            IdSpace::Catalog => named(&name_on_node(text(instance, EXTERNAL_NODE), text(instance, EXTERNAL_ID))),
-            _ => named(instance.id.as_str()),
+        Some(match IdSpace::of(instance)? {
+            IdSpace::Catalog => Self::in_catalog(instance),
+            space => Self::new(space, instance.id.as_str(), instance.namespace.as_deref(), instance.group.as_deref()),
         })
+    }
+
+    pub(super) fn in_catalog(instance: &Instance) -> Self {
+        let name = name_on_node(text(instance, EXTERNAL_NODE), text(instance, EXTERNAL_ID));
+        Self::new(IdSpace::Catalog, &name, instance.namespace.as_deref(), instance.group.as_deref())
     }
 }
 

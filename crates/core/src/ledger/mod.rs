@@ -11,6 +11,7 @@
 //! - `holding`: what an agent must do with its own copies
 //! - `keeping`: how long a statement is kept, and which agents publish it; `publishing`: the pages that carry it
 //! - `saving`: the data directory, and an agent that was away for too long
+//! - `unranked`: the entries of Consul's catalog at agents of 0.1.2
 
 mod changes;
 mod copies;
@@ -30,13 +31,14 @@ mod statement;
 mod store;
 #[cfg(test)]
 mod tests;
+mod unranked;
 mod writes;
 
 use std::time::Duration;
 
 pub use changes::{AppliedMaintenance, OperatorChanges, StatusOverride, WeightOverride};
 pub use copies::{CopyPresence, KnownCopy};
-pub use holding::{CopyDuty, GOSSIP_WAIT};
+pub use holding::{CopyDuty, GOSSIP_WAIT, StrayCopy};
 pub use keeping::{CHANGES_MAX, REMOVALS_MAX};
 pub use metadata::NamedLease;
 pub use other_agents::KEEPERS;
@@ -74,6 +76,7 @@ pub struct Ledger {
     publishing: publishing::Publishing,
     saving: saving::Saving,
     sessions: sessions::LocalSessions,
+    unranked: unranked::UnrankedEntries,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -110,6 +113,7 @@ impl Ledger {
             publishing: publishing::Publishing::default(),
             saving: saving::Saving::default(),
             sessions: sessions::LocalSessions::default(),
+            unranked: unranked::UnrankedEntries::default(),
         }
     }
 
@@ -160,6 +164,23 @@ impl Ledger {
         ids.filter_map(|(id, _)| self.current(id)).cloned().collect()
     }
 
+    /// Whether an id with this prefix is registered at an agent that had left before this one started. This agent
+    /// cannot show or change that instance, and must not deny it.
+    pub fn has_unseen(&self, prefix: &SharedId) -> bool {
+        let stated = self.store.starting_at(prefix).take_while(|one| one.subject.starts_with(prefix));
+        stated.filter(|one| one.claim == Claim::HolderAway).any(|away| {
+            let history = self.history(&away.subject);
+            history.copies.is_empty() && !history.ends_rank(away.rank)
+        })
+    }
+
+    /// Like [`has_unseen`](Self::has_unseen), for the key of an instance in any protocol.
+    pub fn has_unseen_key(&self, key: &Key) -> bool {
+        let on_node = key.as_str().split_once('/').map(|(node, id)| SharedId::prefix_of_node(node, Some(id)));
+        let named = [IdSpace::Etcd, IdSpace::Nacos].map(|space| SharedId::prefix_of_name(space, key.as_str()));
+        named.iter().chain(&on_node).any(|prefix| self.has_unseen(prefix))
+    }
+
     /// The operator's changes that hold for this copy.
     pub fn changes_for(&self, instance: &Instance) -> OperatorChanges {
         SharedId::of(instance).map(|id| self.changes_in(&self.history(&id), instance)).unwrap_or_default()
@@ -201,7 +222,8 @@ impl Ledger {
             Claim::PrefixRemoved => {
                 let stated = self.store.starting_at(&statement.subject);
                 let stated = stated.take_while(|one| one.subject.starts_with(&statement.subject));
-                let changed = stated.filter(|one| one.claim.is_change()).map(|one| &one.subject);
+                let changed = stated.filter(|one| one.claim.is_change() || one.claim == Claim::HolderAway);
+                let changed = changed.map(|one| &one.subject);
                 self.copies.ids_with_prefix(&statement.subject).chain(changed).cloned().collect()
             }
             Claim::SessionClosed(session) => {

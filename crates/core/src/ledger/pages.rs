@@ -15,7 +15,7 @@ pub(super) const HEADER_PAGE: u16 = 0;
 /// The pages from 1 to this number are the ring.
 const RING_PAGES: u16 = 32;
 
-/// An agent has this many records to spare beside its instances. The limits on statements keep it below that.
+/// The most pages of one agent. They fit into its records beside its instances, and hold all statements at the limits.
 pub(crate) const PAGES_MAX: u16 = 900;
 
 /// A unit takes at most 190 bytes, so a page fits into a record.

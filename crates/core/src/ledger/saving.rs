@@ -64,6 +64,8 @@ pub(super) struct Saving {
     foreign_horizons: Option<([u64; 2], Time)>,
     /// For each retention, the time up to which the earlier start knew all endings.
     knew_until_us: Option<[u64; 2]>,
+    /// The ranks of the operators' changes that were in the journal at the start.
+    saved_changes: BTreeSet<Rank>,
     /// The restored copies that no client has written since, each with its time.
     restored: BTreeMap<Key, u64>,
 }
@@ -88,6 +90,7 @@ impl Ledger {
             // The time without this agent does not count. All agents may have been stopped.
             let age_us = clock.map_or(0, |clock| clock.time_us.saturating_sub(kept_since_us));
             self.note_unsaved(&statement.slot());
+            self.saving.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
             self.learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
         self.distrust_what_is_too_old();
@@ -98,14 +101,30 @@ impl Ledger {
     /// Takes in a copy from the data directory, as it would be published. It keeps its rank, so it wins over nothing
     /// that was written since. Returns what the agent must do with it.
     pub fn restore(&mut self, instance: &Instance) -> CopyDuty {
+        self.saving.restored.insert(instance.id.clone(), instance.registered_at);
+        self.restore_with_changes(instance, false)
+    }
+
+    /// Like [`restore`](Self::restore), for a copy that an earlier release has saved. A journal of statements is then
+    /// from before a rollback: the copy has later changes, and the agent was not away for as long as the journal says.
+    pub fn restore_from_earlier_release(&mut self, instance: &Instance) -> CopyDuty {
+        self.restore_with_changes(instance, true)
+    }
+
+    /// States the changes that were saved only with the copy.
+    fn restore_with_changes(&mut self, instance: &Instance, is_journal_outdated: bool) -> CopyDuty {
         let rank = Rank::of(instance);
         self.observe(rank.time_us);
         self.note_registration();
-        self.saving.restored.insert(instance.id.clone(), instance.registered_at);
         if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
-            // An earlier release has saved its changes only with the copy.
+            let is_outdated = |statement: &RankedStatement| {
+                is_journal_outdated && self.saving.saved_changes.contains(&statement.rank)
+            };
+            let outdated = self.store.about(id.clone()).filter(|one| is_outdated(one));
+            let rank = outdated.map(|one| one.rank).fold(rank, Rank::max);
             let mut unstated = self.unstated_changes(&id, instance, rank.edited());
-            unstated.retain(|statement| self.store.at(&statement.slot()).is_none());
+            unstated
+                .retain(|statement| self.store.at(&statement.slot()).is_none_or(|kept| is_outdated(&kept.statement)));
             unstated.into_iter().for_each(|statement| self.learn(statement, LearnedFrom::Disk, Duration::ZERO));
         }
         self.duty(instance)
@@ -182,6 +201,7 @@ impl Ledger {
             self.saving.foreign_horizons.is_some_and(|(_, since)| self.clock.now() > since + 2 * HEADERS_WAIT);
         if is_settled && self.saving.knew_until_us.take().is_some() {
             self.saving.restored.clear();
+            self.saving.saved_changes.clear();
             self.note_unsaved_clock();
         }
     }

@@ -55,6 +55,9 @@ impl Ledger {
     }
 
     pub(super) fn rewrite(&mut self, reports: &mut Vec<Report>) {
+        if self.is_agent() {
+            self.follow_unranked_entries(reports);
+        }
         let concerns_ledger = |report: &Report| match report {
             Report::Event(_) => true,
             Report::Up { instance, .. } | Report::Down { instance, .. } => instance.is_shared(),

@@ -37,6 +37,10 @@ pub struct RankedStatement {
     pub has_token: bool,
     /// What it says.
     pub claim: Claim,
+    /// Whether a removal is lasting only because its agent may not have seen all instances. Deployments make such
+    /// removals, so they never cause a refusal.
+    #[serde(default)]
+    pub is_precaution: bool,
 }
 
 /// What a statement says. The order of the variants is a part of the wire format.
@@ -59,6 +63,8 @@ pub enum Claim {
     Maintenance(Option<StatedMaintenance>),
     /// An operator has set or ended an override.
     Override(Option<StatusOverride>),
+    /// The lasting registration with this rank has vanished with its holder, and may return with it.
+    HolderAway,
 }
 
 /// A maintenance as all agents read it, whatever their clocks say.
@@ -131,7 +137,7 @@ impl Claim {
 impl RankedStatement {
     /// A statement that holds whatever tokens an agent requires.
     pub(super) fn new(subject: &SharedId, rank: Rank, retention: Retention, claim: Claim) -> Self {
-        Self { subject: subject.clone(), rank, retention, has_token: true, claim }
+        Self { subject: subject.clone(), rank, retention, has_token: true, claim, is_precaution: false }
     }
 
     pub(super) fn slot(&self) -> StatementSlot {
@@ -146,6 +152,7 @@ impl RankedStatement {
             Claim::Weight(_) => (5, 0),
             Claim::Maintenance(_) => (6, 0),
             Claim::Override(_) => (7, 0),
+            Claim::HolderAway => (8, 0),
         };
         StatementSlot { subject: self.subject.clone(), kind, variant }
     }

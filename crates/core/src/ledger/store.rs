@@ -64,6 +64,8 @@ pub(super) struct StatementStore {
     /// The ids that a statement places in a session.
     by_session: IdIndex<SessionKey>,
     units: [usize; 3],
+    /// The part of the lasting endings that are precautions.
+    precaution_units: usize,
 }
 
 impl StatementStore {
@@ -73,6 +75,11 @@ impl StatementStore {
 
     pub(super) const fn units(&self, class: StatementClass) -> usize {
         self.units[class.index()]
+    }
+
+    /// The size of the endings of instances that are known to have been lasting ones.
+    pub(super) const fn units_of_lasting_instances(&self) -> usize {
+        self.units(StatementClass::Endings(Retention::Lasting)).saturating_sub(self.precaution_units)
     }
 
     pub(super) fn at(&self, slot: &StatementSlot) -> Option<&KeptStatement> {
@@ -117,6 +124,9 @@ impl StatementStore {
         let statement = &kept.statement;
         self.remove(&statement.slot());
         self.units[StatementClass::of(statement).index()] += statement.units();
+        if statement.is_precaution {
+            self.precaution_units += statement.units();
+        }
         if statement.claim == Claim::PrefixRemoved {
             self.prefix_lengths.insert(statement.subject.as_str().len());
         }
@@ -129,6 +139,9 @@ impl StatementStore {
     pub(super) fn remove(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.by_slot.remove(slot) else { return };
         self.units[StatementClass::of(&kept.statement).index()] -= kept.statement.units();
+        if kept.statement.is_precaution {
+            self.precaution_units -= kept.statement.units();
+        }
         if let Some(session) = stated_session(&kept.statement) {
             let is_stated_again = self.about(slot.subject.clone()).any(|one| stated_session(one) == Some(session));
             self.by_session.set(session, &slot.subject, is_stated_again);

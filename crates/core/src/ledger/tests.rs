@@ -178,7 +178,10 @@ fn at_the_limits_only_new_lasting_instances_are_refused() {
     registered(&mut all[0], "web/lasting", 0);
     remove(&mut all[0], "web/in-view", Retention::Brief);
     for number in 0..REMOVALS_MAX + 1_000 {
+        let lasting = key(&format!("Lasting/{number}"), 0);
+        see(&mut all[0], NodeId(2), &lasting);
         Retention::BOTH.into_iter().for_each(|one| remove(&mut all[0], &format!("{one:?}/{number}"), one));
+        lose(&mut all[0], NodeId(2), &lasting, GoneReason::Withdrawn);
     }
     run(&mut all, Duration::from_secs(1));
     let [ledger] = &mut all;
@@ -188,6 +191,57 @@ fn at_the_limits_only_new_lasting_instances_are_refused() {
     assert_eq!(ledger.duty(&in_view), CopyDuty::Withdraw);
     assert_eq!(ledger.register(&mut key("web/new", 0)), Err(WriteRefusal::TooManyRemovals));
     assert_eq!(ledger.register(&mut key("web/new", 7)).and(ledger.register(&mut key("web/lasting", 0))), Ok(()));
+}
+
+#[test]
+fn deletions_of_unknown_keys_cause_no_refusal() {
+    let mut ledger = agent(1);
+    (0..=REMOVALS_MAX).for_each(|number| remove(&mut ledger, &format!("web/{number}"), Retention::Lasting));
+    assert_eq!(ledger.register(&mut key("web/new", 0)), Ok(()));
+}
+
+#[test]
+fn an_agent_knows_of_a_lasting_instance_whose_holder_had_left_before_its_start() {
+    let copy = registered(&mut agent(1), "web/1", 0);
+    let mut all = [agent(2), agent(3)];
+    see(&mut all[0], NodeId(1), &copy);
+    lose(&mut all[0], NodeId(1), &copy, GoneReason::OwnerLeft);
+    run(&mut all, LASTING_KEPT / 2);
+    assert!(all[1].has_unseen_key(&copy.id));
+    assert!(!all[0].has_unseen_key(&copy.id) && !all[1].has_unseen_key(&Key::from("web/")));
+    remove(&mut all[1], "web/1", Retention::Brief);
+    for _ in 0..20 {
+        run(&mut all, LASTING_KEPT / 10);
+        assert!(all.iter().all(|ledger| !ledger.has_unseen_key(&copy.id)));
+    }
+    assert!(all.iter().all(|ledger| ledger.statements_len() == 0));
+}
+
+#[test]
+fn an_entry_of_an_old_agent_is_stray_only_if_it_was_removed_while_it_was_away() {
+    let entry = Instance::on_port("web", 80).unwrap().with_id("db/1").with_meta(metadata::EXTERNAL_NODE, "db");
+    let mut ledger = agent(2);
+    for is_removed in [true, false] {
+        see(&mut ledger, NodeId(1), &entry);
+        lose(&mut ledger, NodeId(1), &entry, GoneReason::OwnerLeft);
+        if is_removed {
+            let rank = ledger.next_rank().unwrap();
+            ledger.remove(&[Removal::Prefix(SharedId::prefix_of_node("db", None))], rank, false).unwrap();
+        }
+        see(&mut ledger, NodeId(1), &entry);
+        assert_eq!(ledger.stray_copies().len(), usize::from(is_removed));
+        lose(&mut ledger, NodeId(1), &entry, GoneReason::Withdrawn);
+    }
+}
+
+#[test]
+fn a_change_that_was_taken_back_after_a_rollback_does_not_return() {
+    let mut before = agent(1);
+    let copy = registered(&mut before, "web/1", 0);
+    before.change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
+    let (disk, unchanged) = (saved(&mut before), CopyDuty::Serve(OperatorChanges::default()));
+    assert_ne!(started(1, BRIEF_KEPT, disk.clone()).restore(&copy), unchanged);
+    assert_eq!(started(1, BRIEF_KEPT, disk).restore_from_earlier_release(&copy), unchanged);
 }
 
 #[test]
@@ -221,7 +275,8 @@ fn the_journal_has_the_format_that_later_releases_must_read() {
     let entries = serde_json::to_value(saved(&mut ledger)).unwrap();
     let rank = serde_json::json!({ "time_us": BEGIN_US + 1, "writer": 1, "edits": 0 });
     let statement = serde_json::json!({
-        "subject": "e:web/1\t\t", "rank": rank, "retention": "lasting", "has_token": false, "claim": "removed"
+        "subject": "e:web/1\t\t", "rank": rank, "retention": "lasting", "has_token": false, "claim": "removed",
+        "is_precaution": true
     });
     let clock = serde_json::json!({ "time_us": BEGIN_US + 2, "horizons_us": [0, 0], "informed_until_us": 0 });
     assert_eq!((&entries[0]["statement"], &entries[1]["clock"]), (&statement, &clock));

@@ -76,7 +76,7 @@ impl Ledger {
         let rank = self.next_rank()?;
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
-        let is_full = self.store.units(StatementClass::Endings(Retention::Lasting)) >= REMOVALS_MAX;
+        let is_full = self.store.units_of_lasting_instances() >= REMOVALS_MAX;
         if is_full && Retention::of(instance) == Retention::Lasting && self.current(&id).is_none() {
             return Err(WriteRefusal::TooManyRemovals);
         }
@@ -138,8 +138,11 @@ impl Ledger {
     pub fn remove(&mut self, removals: &[Removal], rank: Rank, has_token: bool) -> Result<(), WriteRefusal> {
         self.next_rank()?;
         let checked = removals.iter().map(|removal| {
-            let has_token = self.check_rights(&self.removed_by(removal), has_token)?;
-            Ok(RankedStatement { has_token, ..self.removal_statement(removal, rank) })
+            let (removed, statement) = (self.removed_by(removal), self.removal_statement(removal, rank));
+            let has_token = self.check_rights(&removed, has_token)?;
+            let is_precaution =
+                statement.retention == Retention::Lasting && removed.iter().all(|copy| copy.lease.is_some());
+            Ok(RankedStatement { has_token, is_precaution, ..statement })
         });
         checked.collect::<Result<Vec<_>, _>>()?.into_iter().for_each(|statement| self.state(statement));
         Ok(())

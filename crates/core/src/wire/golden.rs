@@ -364,14 +364,21 @@ fn pages_of_statements_are_as_released() {
         Claim::Weight(Some(WeightOverride { weight: 5, instead_of: 1 })),
         Claim::Maintenance(Some(StatedMaintenance { reason: "disk".into(), for_ms: Some(1_000) })),
         Claim::Override(Some(StatusOverride::OutOfService)),
+        Claim::HolderAway,
     ];
     let subject = SharedId::new(IdSpace::Etcd, "web/1", Some("n"), Some("g"));
     let rank = Rank { time_us: 1_700_000_000_000_000, writer: NodeId(3), edits: 2 };
     let header = LedgerHeader { clock_us: rank.time_us, horizons_us: [1, 2], has_disk: true };
     let pages = claims.map(|claim| {
         let what = name(&claim);
-        let one =
-            RankedStatement { subject: subject.clone(), rank, retention: Retention::Lasting, has_token: true, claim };
+        let one = RankedStatement {
+            subject: subject.clone(),
+            rank,
+            retention: Retention::Lasting,
+            has_token: true,
+            claim,
+            is_precaution: false,
+        };
         (what, LedgerPage { number: 1, header: None, statements: vec![one] })
     });
     let mut vectors = Vectors::default();
