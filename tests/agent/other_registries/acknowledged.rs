@@ -56,7 +56,8 @@ async fn a_lease_outlasts_its_agent_and_an_operator_needs_no_running_holder() {
     a.shut_down().await;
     b.until_web_at(&[]).await;
     let (status, text) = b.call("PUT", "/v2/registrations/web%2F1/maintenance?member=*", json!({})).await;
-    assert!(status == 200 && text.contains("has the status maintenance"), "{text}");
+    assert!(status == 200 && text.contains(r#""state":"maintenance""#), "{text}");
+    assert!(text.contains("of a stopped agent has this change when it returns"), "{text}");
     assert_eq!(b.keep_alive(lease).await, 60);
     assert_eq!(b.services.instances()[0].instance.status.as_str(), "maintenance");
 }
