@@ -170,7 +170,7 @@ impl Ledger {
     pub(super) fn unstated_sessions(&self, id: &SharedId, history: &IdHistory<'_>) -> Vec<RankedStatement> {
         let passes_on = history.copies.windows(2).any(|pair| pair[0].session() != pair[1].session());
         let has_change = history.statements.iter().any(|one| one.claim.is_change());
-        if !(has_change || (passes_on && self.store.units(StatementClass::Changes) < SESSIONS_STATED_BELOW)) {
+        if !(has_change || (passes_on && self.may_state_sessions_ahead())) {
             return Vec::new();
         }
         let stated = |copy: &KnownCopy| history.stated_session_at(copy.rank).and_then(|(_, session)| session);
@@ -178,6 +178,10 @@ impl Ledger {
         unstated
             .map(|copy| RankedStatement::new(id, copy.rank, Retention::Brief, Claim::InSession(copy.session())))
             .collect()
+    }
+
+    pub(super) const fn may_state_sessions_ahead(&self) -> bool {
+        self.store.units(StatementClass::Changes) < SESSIONS_STATED_BELOW
     }
 
     /// States what the copies of an id show now, and what must still be known when they are gone.

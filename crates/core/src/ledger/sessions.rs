@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::Ledger;
 use super::changes::OperatorChanges;
 use super::copies::KnownCopy;
-use super::shared_id::{IdSpace, SessionKey};
+use super::shared_id::{IdSpace, SessionKey, SharedId};
 use super::statement::{Claim, RankedStatement, Retention};
 use super::writes::WriteRefusal;
 use crate::membership::NodeId;
@@ -17,6 +17,8 @@ use crate::time::Time;
 
 /// Maximum number of sessions of one protocol at one agent.
 pub const SESSIONS_MAX: usize = 32_768;
+/// An id with this many statements gets none for a further closed session. Each write of the id reads them all.
+const CLOSINGS_STATED_MAX: usize = 64;
 
 /// Why a session cannot be opened or used.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -151,7 +153,15 @@ impl Ledger {
         let has_token = self.check_rights(&copies, has_token)?;
         let closed = RankedStatement::new(&key.subject(), rank, Retention::Brief, Claim::SessionClosed(key));
         self.state(RankedStatement { has_token, ..closed });
-        copies.iter().for_each(|copy| self.supersede(&copy.instance.unpack()));
+        for copy in &copies {
+            let instance = copy.instance.unpack();
+            self.supersede(&instance);
+            // Agents behind a partition may have an operator's change of the id, and will never see this copy.
+            let has_room = |id: &SharedId| self.store.about(id.clone()).count() < CLOSINGS_STATED_MAX;
+            if let Some(id) = SharedId::of(&instance).filter(|id| has_room(id) && self.may_state_sessions_ahead()) {
+                self.state(RankedStatement::new(&id, copy.rank, Retention::Brief, Claim::InSession(Some(key))));
+            }
+        }
         self.sessions.of(key.space).entry(key.id).and_modify(|session| session.renewed_at = None);
         Ok(())
     }

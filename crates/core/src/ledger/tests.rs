@@ -163,6 +163,18 @@ fn the_revocation_by_a_predecessor_never_ends_a_change() {
 }
 
 #[test]
+fn a_session_that_came_and_went_behind_a_partition_ends_an_earlier_change() {
+    let mut all = [agent(1), started(2, Duration::from_secs(1), Vec::new())];
+    registered(&mut all[0], "web/1", 7);
+    all[0].change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
+    let unseen = registered(&mut all[1], "web/1", 8);
+    all[1].close_session(SessionKey { space: IdSpace::Etcd, id: 8 }, false).unwrap();
+    lose(&mut all[1], NodeId(2), &unseen, GoneReason::Withdrawn);
+    run(&mut all, Duration::from_secs(1));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&key("web/1", 9)).weight.is_none()));
+}
+
+#[test]
 fn a_removal_without_a_token_does_not_end_a_guarded_copy_that_it_has_not_seen() {
     let mut guarded = key("web/1", 0).with_meta(metadata::GUARDED, "");
     agent(1).register(&mut guarded).unwrap();
