@@ -1,7 +1,7 @@
 //! Finds out why a member cannot join. It tries a small datagram, a large one and a TCP connection at its seeds.
 
 use std::io::ErrorKind;
-use std::net::SocketAddr;
+use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +13,8 @@ use tokio::time::{sleep, timeout};
 use super::SharedDriverState;
 use crate::NODE_LOG;
 use crate::net::hello_probe::{HelloProbe, HelloSize};
+use crate::net::streams::expired_peers::HAS_EXPIRED;
+use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
 use tidings_core::view::Status;
 
@@ -34,6 +36,15 @@ const CONNECTS_WITHIN: Duration = Duration::from_secs(1);
 /// What stands between this member and one seed.
 #[derive(Debug, thiserror::Error)]
 enum Obstacle {
+    #[error(
+        "is on another machine, but this member listens only on loopback, at {0}; give it an address that others \
+         reach, such as --bind 0.0.0.0:7900 (TIDINGS_BIND, Builder::bind)"
+    )]
+    OwnLoopback(SocketAddr),
+    #[error("cannot accept this member's certificate, which expired at {0}; renew it and restart this member")]
+    OwnCertificateExpired(CertificateEnd),
+    #[error("{}", HAS_EXPIRED)]
+    CertificateExpired,
     #[error(
         "answers small UDP datagrams, but not large ones; the path needs an MTU of at least 1,228 bytes (1,248 with \
          IPv6)"
@@ -62,6 +73,9 @@ pub(super) async fn diagnose_while_joining(
     seeds: watch::Receiver<Vec<SocketAddr>>,
 ) {
     let is_joining = || shared.reader.status() == Status::Joining;
+    // This obstacle is certain without a probe, so it is told at once.
+    let remote = seeds.borrow().iter().copied().find(|seed| is_beyond_loopback(shared.local, *seed));
+    publish(&shared, remote.map(|seed| format!("{seed} {}", Obstacle::OwnLoopback(shared.local))));
     let mut wait = EXAMINE_AFTER_MIN;
     loop {
         sleep(wait).await;
@@ -74,11 +88,15 @@ pub(super) async fn diagnose_while_joining(
             continue;
         }
         let addrs = seeds.borrow().clone();
-        let found = diagnose(&shared, &trust, addrs).await.filter(|_| is_joining()).map(Arc::new);
-        let before = shared.join_diagnosis.swap(found.clone());
-        if let Some(found) = found.filter(|found| before.as_ref() != Some(found)) {
-            tracing::warn!(target: NODE_LOG, "not joined yet: {found}");
-        }
+        publish(&shared, diagnose(&shared, &trust, addrs).await.filter(|_| is_joining()));
+    }
+}
+
+fn publish(shared: &SharedDriverState, found: Option<String>) {
+    let found = found.map(Arc::new);
+    let before = shared.join_diagnosis.swap(found.clone());
+    if let Some(found) = found.filter(|found| before.as_ref() != Some(found)) {
+        tracing::warn!(target: NODE_LOG, "not joined yet: {found}");
     }
 }
 
@@ -100,6 +118,15 @@ async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) ->
     if shared.faults.is_cut(seed) {
         return Some(Obstacle::Silent);
     }
+    if is_beyond_loopback(shared.local, seed) {
+        return Some(Obstacle::OwnLoopback(shared.local));
+    }
+    if let Some(end) = shared.certificate_end.filter(|end| end.has_passed()) {
+        return Some(Obstacle::OwnCertificateExpired(end));
+    }
+    if shared.expired_peers.contains(seed) {
+        return Some(Obstacle::CertificateExpired);
+    }
     let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), seed).ok()?;
     Some(match probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await {
         Ok(id) if id == shared.peer().id => return None,
@@ -110,6 +137,16 @@ async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) ->
         Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,
         Err(error) => Obstacle::Unreachable(error),
     })
+}
+
+/// Whether `local` is on loopback and `seed` on another machine. Loopback does reach the other addresses of its own
+/// machine, which are those that can be bound.
+fn is_beyond_loopback(local: SocketAddr, mut seed: SocketAddr) -> bool {
+    let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
+    seed.set_port(0);
+    is_loopback(local)
+        && !is_loopback(seed)
+        && UdpSocket::bind(seed).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
 }
 
 /// Members listen for their [neighbours](super::neighbours) at the port number of their gossip.

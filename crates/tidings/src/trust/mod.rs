@@ -1,5 +1,6 @@
 //! What keeps other processes out of a cluster: its keys, the encryption of datagrams, and the certificates of streams.
 
+pub mod expiry;
 pub mod key_file;
 pub mod keys;
 pub mod rotate;

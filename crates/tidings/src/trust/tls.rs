@@ -5,7 +5,6 @@ use std::fmt;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
 use quinn::crypto::HmacKey;
 use quinn::crypto::rustls::{NoInitialCipherSuite, QuicClientConfig, QuicServerConfig};
@@ -31,6 +30,8 @@ use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
 use zeroize::Zeroizing;
 
+use super::expiry::CertificateEnd;
+pub use super::expiry::EXPIRES_SOON;
 use super::keys::ClusterKey;
 pub use super::keys::DEVELOPMENT_KEY;
 use tidings_core::text_file::read_text_bytes;
@@ -80,10 +81,6 @@ impl From<ring::error::Unspecified> for TlsError {
     }
 }
 
-/// Remaining validity below which a certificate from files causes a warning. The member must be restarted with a new
-/// certificate before the old one expires.
-pub const EXPIRES_SOON: Duration = Duration::from_secs(7 * 24 * 60 * 60);
-
 /// The TLS configuration of one start of a member: TLS 1.3, with certificates on both sides.
 ///
 /// The cluster key gives a certificate authority that is the same, byte for byte, on all members. Each start uses it to
@@ -95,7 +92,7 @@ pub struct ClusterTls {
     client: Arc<QuicClientConfig>,
     name: String,
     reset: hkdf::Prk,
-    expires_soon: bool,
+    end: Option<CertificateEnd>,
 }
 
 impl ClusterTls {
@@ -147,6 +144,7 @@ impl ClusterTls {
             roots.add(authority).map_err(|error| file_error(&files.authority, "authority")(&error))?;
         }
         let chain = certificates(&files.certificate, "certificate")?;
+        let end = CertificateEnd::of_chain(&chain);
         let key = private_key(&files.key)?;
         let reset = derive_from(key.secret_der(), b"stateless reset")?;
         let certified = CertifiedKey::from_der(chain.clone(), key, &provider)
@@ -158,16 +156,17 @@ impl ClusterTls {
             .build()
             .map_err(TlsError::from)?;
         let name = member_name();
-        verifier
-            .verify_server_cert(&chain[0], &chain[1..], &name, &[], UnixTime::now())
-            .map_err(|error| file_error(&files.certificate, "certificate")(&error))?;
-        let soon = UnixTime::since_unix_epoch(Duration::from_secs(UnixTime::now().as_secs()) + EXPIRES_SOON);
-        let expires_soon = verifier.verify_server_cert(&chain[0], &chain[1..], &name, &[], soon).is_err();
+        verifier.verify_server_cert(&chain[0], &chain[1..], &name, &[], UnixTime::now()).map_err(|error| match end
+            .filter(|end| end.has_passed())
+        {
+            Some(end) => PemError::expired(&files.certificate, end),
+            None => file_error(&files.certificate, "certificate")(&error),
+        })?;
         let leaf =
             LeafCertificate { name: MEMBER_NAME.to_owned(), subjects: Vec::new(), certified: Arc::new(certified) };
         let leaves = LeafCertificates(vec![leaf]);
         let tls = Self::assemble(roots, leaves, MEMBER_NAME.to_owned(), reset, provider, cluster_tag)?;
-        Ok(Self { expires_soon, ..tls })
+        Ok(Self { end, ..tls })
     }
 
     fn assemble(
@@ -198,18 +197,17 @@ impl ClusterTls {
         client.alpn_protocols = alpn;
         client.resumption = Resumption::disabled();
 
-        Ok(Self {
-            server: Arc::new(server.try_into()?),
-            client: Arc::new(client.try_into()?),
-            name,
-            reset,
-            expires_soon: false,
-        })
+        Ok(Self { server: Arc::new(server.try_into()?), client: Arc::new(client.try_into()?), name, reset, end: None })
     }
 
-    /// Whether a certificate from files was valid for less than [`EXPIRES_SOON`] when it was read.
-    pub const fn expires_soon(&self) -> bool {
-        self.expires_soon
+    /// Whether a certificate from files is valid for less than [`EXPIRES_SOON`].
+    pub fn expires_soon(&self) -> bool {
+        self.end.is_some_and(CertificateEnd::is_near)
+    }
+
+    /// When the certificate expires; `None` unless it is from files.
+    pub const fn end(&self) -> Option<CertificateEnd> {
+        self.end
     }
 
     /// The server name to request in a handshake.
@@ -380,6 +378,14 @@ pub enum PemError {
     /// The certificates do not work together.
     #[error(transparent)]
     Tls(#[from] TlsError),
+}
+
+impl PemError {
+    /// The error for a file with a certificate that has expired.
+    #[doc(hidden)]
+    pub fn expired(path: &Path, end: CertificateEnd) -> Self {
+        file_error(path, "certificate")(&format!("it expired at {end}; renew it, or correct this machine's clock"))
+    }
 }
 
 fn file_error(path: &Path, what: &'static str) -> impl Fn(&dyn fmt::Display) -> PemError + use<> {

@@ -17,6 +17,7 @@
 
 mod code;
 mod config;
+pub(crate) mod expired_peers;
 mod inbound;
 mod outbound;
 mod request_attempt;
@@ -158,6 +159,10 @@ impl Streams {
             inbound.iter().for_each(|connection| connection.close(code::RENEWED, &[]));
         });
         Ok(())
+    }
+
+    pub(crate) fn expired_peers(&self) -> expired_peers::ExpiredPeers {
+        self.outbound.expired_peers()
     }
 
     /// Returns the counters and the number of open connections.

@@ -10,6 +10,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use super::config::{HandshakeConfig, StreamLimits};
+use super::expired_peers::ExpiredPeers;
 use super::request_attempt::{RequestAttemptError, exchange, failure_of};
 use super::tasks::StreamTasks;
 use super::{StreamStats, code};
@@ -27,6 +28,7 @@ pub(super) struct OutboundConnections {
     /// One permit for each further request that may be open.
     requests: Semaphore,
     counters: OutboundCounters,
+    expired: ExpiredPeers,
 }
 
 /// The fields of [`StreamStats`] describe the meaning of these counters.
@@ -55,6 +57,7 @@ impl OutboundConnections {
             tasks,
             table: Mutex::default(),
             counters: OutboundCounters::default(),
+            expired: ExpiredPeers::default(),
         }
     }
 
@@ -166,10 +169,16 @@ impl OutboundConnections {
             tracing::debug!(%to, %error, "cannot connect");
             StreamFailure::Connection
         })?;
-        connecting.await.map_err(|error| {
+        let connected = connecting.await;
+        self.expired.note_handshake(to, connected.as_ref().err());
+        connected.map_err(|error| {
             tracing::debug!(%to, %error, "handshake failed");
             failure_of(&error)
         })
+    }
+
+    pub(super) fn expired_peers(&self) -> ExpiredPeers {
+        self.expired.clone()
     }
 
     /// Uses this configuration for further handshakes.
