@@ -1,17 +1,21 @@
 //! The tasks that run checks. Each task runs one check at its interval, and never starts a run before the last one
 //! ended. A task holds only a weak reference to [`LocalServices`](super::LocalServices), and ends with it.
 
+mod descriptors;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use self::descriptors::CheckDescriptors;
 use super::inner::LocalServicesInner;
 use crate::checks::{self, AliasCheck, Check, CheckKind, CheckOutcome, Level, NotRun};
 use tidings::host::panics::Panics;
@@ -26,10 +30,14 @@ const FIRST_RUN_WITHIN: Duration = Duration::from_secs(1);
 /// Delay between a change and the next evaluation of an alias check, so that changes are handled together.
 const ALIAS_EVALUATION_DELAY: Duration = Duration::from_millis(10);
 
+/// A check is slow if its last run took this long, or timed out. A wait of this length for its turn is reported.
+const SLOW_AFTER: Duration = Duration::from_secs(1);
+
 /// The running tasks, by check id.
 #[derive(Debug, Default)]
 pub(super) struct CheckTasks {
     tasks: BTreeMap<Arc<str>, CheckTask>,
+    descriptors: Arc<CheckDescriptors>,
 }
 
 /// A check with the number of its definition.
@@ -80,7 +88,10 @@ impl CheckTasks {
                 CheckKind::Alias(alias) => {
                     runtime.spawn(panics.fatal("follows an alias check", follow_alias(reporter, alias.clone())))
                 }
-                _ => runtime.spawn(panics.clone().fatal("repeats a check", run_repeatedly(reporter, check, panics))),
+                _ => {
+                    let runs = run_repeatedly(reporter, check, Arc::clone(&self.descriptors), panics.clone());
+                    runtime.spawn(panics.fatal("repeats a check", runs))
+                }
             };
             self.tasks.insert(id, CheckTask { serial, task });
         }
@@ -107,7 +118,7 @@ impl CheckReporter {
         let Some(shared) = self.shared.upgrade() else { return false };
         if shared.state().note_not_run(&self.id, self.serial, why, shared.clock.now()) {
             tracing::warn!(target: super::SERVICES_LOG, check = %self.id, %why,
-                "health checks cannot be run and keep their levels; offers_not_run counts them");
+                "health checks cannot be run and keep their levels; agent_checks_not_run counts them");
         }
         true
     }
@@ -115,18 +126,33 @@ impl CheckReporter {
 
 /// Runs a check forever. The interval counts from start to start, so that a failure is known within interval and
 /// timeout.
-async fn run_repeatedly(reporter: CheckReporter, mut check: Arc<Check>, panics: Panics) {
+async fn run_repeatedly(
+    reporter: CheckReporter,
+    mut check: Arc<Check>,
+    descriptors: Arc<CheckDescriptors>,
+    panics: Panics,
+) {
     let (first, phase) = spread(&reporter.id, reporter.serial, check.interval);
     let mut next = Instant::now() + first;
     let mut wait = phase;
+    let mut is_slow = false;
     loop {
         tokio::time::sleep_until(next).await;
         if let Some((port, shared)) = check.port_at_member.zip(reporter.shared.upgrade()) {
             let address = SocketAddr::new(shared.registry.peer().addr.ip().to_canonical(), port);
             Arc::make_mut(&mut check).kind = CheckKind::Tcp { addr: address.to_string() };
         }
+        let mut turn = pin!(descriptors.reserve(&check.kind, is_slow));
+        let reserved = match timeout(SLOW_AFTER, &mut turn).await {
+            Ok(reserved) => reserved,
+            Err(_) if reporter.could_not_run(&NotRun(descriptors.shortage())) => turn.await,
+            Err(_) => return,
+        };
+        let began = Instant::now();
         // The panic is contained: a service whose answer makes its check panic must not end the member.
         let ran = panics.clone().contained("runs a check", checks::run(&check)).await;
+        drop(reserved);
+        is_slow = began.elapsed() >= SLOW_AFTER.min(check.timeout);
         let is_heard = match ran.unwrap_or_else(|| Err(NotRun("its run panicked, which is a bug".to_owned()))) {
             Ok(outcome) => reporter.report(outcome).await,
             Err(not_run) => reporter.could_not_run(&not_run),
