@@ -17,6 +17,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
 
@@ -45,6 +46,7 @@ const THREADS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct HttpServer {
     addr: SocketAddr,
+    local_addr: Option<SocketAddr>,
     zookeeper_addr: Option<SocketAddr>,
     nacos_addr: Option<SocketAddr>,
     certificate: Option<Arc<ServerCertificate>>,
@@ -90,9 +92,8 @@ impl HttpServer {
         let handle = runtime.handle().clone();
         let threads = ServerRuntime(Some(runtime));
         let inside = handle.enter();
-        let failed = |error| HttpError::Bind { addr: config.bind, error };
-        let listener = listen(config.bind).map_err(failed)?;
-        let addr = listener.local_addr().map_err(failed)?;
+        let (listener, addr) = listen_for_http(config.bind)?;
+        let (local, local_addr) = config.local_bind.map(listen_for_http).transpose()?.unzip();
         let zookeeper = config.apis.zookeeper.map(listen_for_zookeeper).transpose()?;
         let nacos = config.apis.nacos.map(listen_for_nacos).transpose()?;
         let [zookeeper_addr, nacos_addr] = [&zookeeper, &nacos].map(|ports| ports.as_ref().map(|ports| ports.addr));
@@ -105,18 +106,25 @@ impl HttpServer {
         let counters = Arc::clone(&http.counters);
         let rules = Arc::clone(&http.config);
         let closed_by_all = Arc::new(closed_by_all);
+        if let Some(certificate) = &certificate {
+            certificate.publish_end(&counters);
+            let warn = Arc::clone(certificate).warn_of_expiry();
+            handle.spawn(panics.clone().contained("warns of the certificate's end", warn));
+        }
+        let routes = PortProtocol::Http(api::router(&http));
         let served = [
-            Some((vec![listener], PortProtocol::Http(api::router(&http)))),
-            zookeeper.and_then(|ports| Some((ports.listeners, api::zookeeper_protocol(&http)?))),
-            nacos.map(|ports| (ports.listeners, PortProtocol::Http(api::nacos_router(&http, ports.addr)))),
+            local.map(|local| (vec![local], routes.clone(), local_addr)),
+            Some((vec![listener], routes, None)),
+            zookeeper.and_then(|ports| Some((ports.listeners, api::zookeeper_protocol(&http)?, None))),
+            nacos.map(|ports| (ports.listeners, PortProtocol::Http(api::nacos_router(&http, ports.addr)), None)),
         ];
-        for (listeners, protocol) in served.into_iter().flatten() {
+        for (listeners, protocol, local_port) in served.into_iter().flatten() {
             let handler = ConnectionHandler {
                 connections: Arc::clone(&http.connections),
                 transport: http.transport(),
                 protocol,
-                certificate: certificate.clone(),
-                origin: ClientOrigin::default(),
+                certificate: certificate.clone().filter(|_| local_port.is_none()),
+                origin: ClientOrigin { local_port, ..ClientOrigin::default() },
             };
             for listener in listeners {
                 let accepting = handler.clone().accept(listener, Arc::clone(&closed_by_all));
@@ -126,6 +134,7 @@ impl HttpServer {
         drop(inside);
         Ok(Self {
             addr,
+            local_addr,
             zookeeper_addr,
             nacos_addr,
             certificate,
@@ -141,6 +150,11 @@ impl HttpServer {
     /// The address on which the server listens.
     pub fn addr(&self) -> SocketAddr {
         self.addr
+    }
+
+    /// The second address, on loopback and without TLS; `None` if there is none.
+    pub fn local_addr(&self) -> Option<SocketAddr> {
+        self.local_addr
     }
 
     /// The address for clients of ZooKeeper; `None` if that API is closed.
@@ -168,8 +182,8 @@ impl HttpServer {
     /// one; open connections continue. Does nothing without HTTPS.
     ///
     /// # Errors
-    /// The files cannot be used, or do not belong together. The previous certificate stays in use. The failure is
-    /// logged and counted.
+    /// The files cannot be used, do not belong together, or would replace a valid certificate by an expired one. The
+    /// previous certificate stays in use. The failure is logged and counted.
     pub fn reload_certificate(&self) -> Result<bool, HttpError> {
         self.certificate_reloader()()
     }
@@ -206,4 +220,12 @@ impl HttpServer {
         self.closing.send_replace(true);
         let _ = timeout(CLOSE_MAX, async { while self.closed.changed().await.is_ok() {} }).await;
     }
+}
+
+/// Returns a listener and the address that it has got.
+fn listen_for_http(bind: SocketAddr) -> Result<(TcpListener, SocketAddr), HttpError> {
+    let failed = |error| HttpError::Bind { addr: bind, error };
+    let listener = listen(bind).map_err(failed)?;
+    let addr = listener.local_addr().map_err(failed)?;
+    Ok((listener, addr))
 }

@@ -12,6 +12,7 @@ use axum::response::{IntoResponse as _, Response};
 
 use super::state::HttpState;
 use super::{Api, Style, ui};
+use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::{QueryError, QueryString};
@@ -218,6 +219,7 @@ fn basic_token(headers: &HeaderMap) -> Option<String> {
 /// Refuses requests of foreign web pages to an agent that needs no token. A browser on this machine lets every page
 /// send simple requests to any address. A page can also let its own host name resolve to this agent (DNS rebinding).
 fn refuse_foreign_pages(addr: SocketAddr, request: &Request) -> Result<(), ErrorResponse> {
+    let addr = request.extensions().get::<ClientOrigin>().and_then(|origin| origin.local_port).unwrap_or(addr);
     let headers = request.headers();
     let of = |name| headers.get(name).and_then(|value: &HeaderValue| value.to_str().ok());
     let host = of(header::HOST).or(request.uri().authority().map(axum::http::uri::Authority::as_str));

@@ -12,7 +12,8 @@ use tokio::time::Instant;
 use crate::catalog::changes::Changes;
 use crate::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
 use crate::catalog::index_updater::ChangeIndexUpdater;
-use crate::connections::{CONNECTIONS_MAX, ClientConnections, max_connections};
+use crate::catalog::outages::ServiceOutages;
+use crate::connections::{CONNECTIONS_MAX, ClientConnections, max_connections, until_early_answer};
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
 use crate::http::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
@@ -27,6 +28,7 @@ use crate::services::owner::Asker;
 use crate::sources::{ExportedServices, SourceCounters};
 use tidings::driver::operator::TokenRule;
 use tidings::registry::Registry;
+use tidings::trust::expiry::CertificateEnd;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Status, ViewReader};
 
@@ -42,6 +44,7 @@ pub(crate) struct HttpState {
     pub(crate) reader: ViewReader,
     pub(crate) fallback: Fallback,
     pub(crate) changes: Arc<Changes>,
+    pub(crate) outages: Arc<ServiceOutages>,
     pub(crate) cluster: Arc<str>,
     pub(crate) datacenter: Arc<str>,
     pub(crate) config: Arc<ReloadableConfig>,
@@ -80,6 +83,7 @@ impl HttpState {
             registry,
             services,
             fallback: config.fallback,
+            outages: ServiceOutages::new(&config.expected_services),
             cluster: config.cluster,
             datacenter: config.datacenter,
             config: ReloadableConfig::new(config.tokens, config.settings, config.drain_timeout),
@@ -209,19 +213,28 @@ impl HttpState {
         self.note_discovery(subject.subject);
         let _open = (query.index != 0).then(|| GaugeGuard::new(&self.counters.polls_open));
         let _urgency = (query.index != 0).then(|| self.changes.urgency());
-        let mut closing = self.closing.clone();
         let query = WaitFor { index: query.index, wait: query.wait };
         if !self.fallback.is_active() {
-            return indexes.wait_for_change(subject, query, &mut closing).await;
+            return self.wait_while_room(indexes, subject, query).await;
         }
         // A stale answer has the index before that of the view. So its client gets the first current answer at once,
         // even if the view itself does not change.
         let of_view = WaitFor { index: if query.index == 0 { 0 } else { query.index.saturating_add(1) }, ..query };
         let index = tokio::select! {
-            index = indexes.wait_for_change(subject, of_view, &mut closing) => index,
+            index = self.wait_while_room(indexes, subject, of_view) => index,
             () = self.fallback.ended() => indexes.current(subject),
         };
         index.saturating_sub(self.fallback.is_active().into())
+    }
+
+    /// Waits for a change, unless the server closes or needs the connection for another client.
+    async fn wait_while_room(&self, indexes: &ChangeIndexes, subject: ScopedSubject<'_>, query: WaitFor) -> u64 {
+        let mut closing = self.closing.clone();
+        tokio::select! {
+            biased;
+            index = indexes.wait_for_change(subject, query, &mut closing) => index,
+            () = until_early_answer() => indexes.current(subject),
+        }
     }
 
     /// Counts a request for the instances of a service.
@@ -236,6 +249,8 @@ impl HttpState {
         HttpStats {
             connections_open: self.connections.open(),
             connections_evicted: self.connections.evicted(),
+            polls_ended_early: self.connections.answered_early(),
+            member_certificate_end: self.registry.certificate_end().map_or(0, CertificateEnd::unix_seconds),
             log_lines_dropped: crate::log::lines_dropped(),
             ..self.counters.read()
         }

@@ -9,6 +9,7 @@ use tokio_rustls::TlsAcceptor;
 
 use super::config::{HTTP_LOG, HttpsFiles};
 use super::counters::HttpCounters;
+use tidings::trust::expiry::{CertificateEnd, warn_of_expiry};
 use tidings::trust::tls::{self, Https, PemError};
 
 /// The certificate in use, and the files it came from.
@@ -33,9 +34,9 @@ impl ServerCertificate {
     /// certificate that they began with.
     ///
     /// # Errors
-    /// The files cannot be used, or do not belong together. The previous certificate stays in use.
+    /// The files cannot be used, do not belong together, or have expired. The previous certificate stays in use.
     pub(crate) fn reload(&self, counters: &HttpCounters) -> Result<bool, PemError> {
-        match tls::https(&self.files.certificate, &self.files.key, self.client_authority.as_deref()) {
+        match self.read_replacement() {
             Ok(read) if read.chain == self.now.load().chain => {
                 // The authority of clients may have changed.
                 self.now.store(Arc::new(read));
@@ -43,6 +44,7 @@ impl ServerCertificate {
             }
             Ok(read) => {
                 self.now.store(Arc::new(read));
+                self.publish_end(counters);
                 counters.certificates_loaded.fetch_add(1, Ordering::Relaxed);
                 tracing::info!(target: HTTP_LOG, path = %self.files.certificate.display(), "a new certificate is in use");
                 Ok(true)
@@ -58,5 +60,30 @@ impl ServerCertificate {
     /// Returns an acceptor for the TLS handshake of the next connection. It uses the current certificate.
     pub(crate) fn acceptor(&self) -> TlsAcceptor {
         TlsAcceptor::from(Arc::clone(&self.now.load().config))
+    }
+
+    /// Sets the gauge with the end of the certificate in use.
+    pub(crate) fn publish_end(&self, counters: &HttpCounters) {
+        counters.certificate_end.store(self.end().map_or(0, CertificateEnd::unix_seconds), Ordering::Relaxed);
+    }
+
+    /// Warns in the log when the end of the certificate in use is near. Never returns.
+    pub(crate) async fn warn_of_expiry(self: Arc<Self>) {
+        let advice = "clients of HTTPS need it, so renew it and send SIGHUP";
+        warn_of_expiry(self.files.certificate.clone(), advice, || self.end()).await;
+    }
+
+    fn end(&self) -> Option<CertificateEnd> {
+        CertificateEnd::of_chain(&self.now.load().chain)
+    }
+
+    /// Reads the files. An expired certificate is an error as long as the one in use is valid.
+    fn read_replacement(&self) -> Result<Https, PemError> {
+        let read = tls::https(&self.files.certificate, &self.files.key, self.client_authority.as_deref())?;
+        let is_valid_now = !self.end().is_some_and(CertificateEnd::has_passed);
+        match CertificateEnd::of_chain(&read.chain) {
+            Some(end) if end.has_passed() && is_valid_now => Err(PemError::expired(&self.files.certificate, end)),
+            _ => Ok(read),
+        }
     }
 }

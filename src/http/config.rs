@@ -75,6 +75,8 @@ impl Default for OptionalApis {
 pub struct HttpServerConfig {
     /// The address to listen on; port 0 takes a free port.
     pub bind: SocketAddr,
+    /// A second address, which must be on loopback. It serves the same with the same tokens, but never with TLS.
+    pub local_bind: Option<SocketAddr>,
     /// The name of the cluster. It is only displayed.
     pub cluster: Arc<str>,
     /// The datacenter that `/v1` reports; `dc1` unless set.
@@ -93,6 +95,8 @@ pub struct HttpServerConfig {
     pub dns: Option<DnsCountersHandle>,
     /// The APIs of other registries; all are closed by default.
     pub apis: OptionalApis,
+    /// The services that must exist. One without an instance counts as an outage, whatever the cause.
+    pub expected_services: Vec<String>,
     /// What is answered while the agent knows nothing of its cluster.
     #[doc(hidden)]
     pub fallback: Fallback,
@@ -109,6 +113,7 @@ impl HttpServerConfig {
     pub fn new(bind: SocketAddr, cluster: &str) -> Self {
         Self {
             bind,
+            local_bind: None,
             cluster: Arc::from(cluster),
             datacenter: Arc::from(DATACENTER_DEFAULT),
             tokens: None,
@@ -118,6 +123,7 @@ impl HttpServerConfig {
             drain_timeout: Duration::from_secs(5),
             dns: None,
             apis: OptionalApis::default(),
+            expected_services: Vec::new(),
             fallback: Fallback::default(),
             exported: ExportedServices::default(),
             sources: SourceCounters::default(),
@@ -128,7 +134,7 @@ impl HttpServerConfig {
     ///
     /// # Errors
     /// [`HttpError::NotLoopback`] or [`HttpError::ApiNotLoopback`] if an address is not protected, and
-    /// [`HttpError::NotBuilt`].
+    /// [`HttpError::NotBuilt`]. [`HttpError::Bind`] if [`local_bind`](Self::local_bind) is not on loopback.
     pub fn check(&self) -> Result<(), HttpError> {
         for (feature, is_open, is_built) in [
             ("etcd", self.apis.etcd, cfg!(feature = "etcd")),
@@ -146,6 +152,10 @@ impl HttpServerConfig {
             |addr: &SocketAddr| !(addr.ip().to_canonical().is_loopback() || is_guarded || self.is_insecure);
         if is_exposed(&self.bind) {
             return Err(HttpError::NotLoopback { addr: self.bind });
+        }
+        if let Some(addr) = self.local_bind.filter(|addr| !addr.ip().to_canonical().is_loopback()) {
+            let error = io::Error::new(io::ErrorKind::InvalidInput, "the second address must be on loopback");
+            return Err(HttpError::Bind { addr, error });
         }
         for (api, addr) in [("ZooKeeper", self.apis.zookeeper), ("Nacos", self.apis.nacos)] {
             if let Some(addr) = addr.filter(is_exposed) {

@@ -34,9 +34,11 @@ counters! {
         unsupported: "http_unsupported" => Hidden,
         /// HTTP requests that are waiting for a change.
         polls_open: "http_polls_open" => Gauge,
+        /// Blocking queries that were answered early, because their connection was needed for another client.
+        polls_ended_early: "http_polls_ended_early" => Limit("http_polls"),
         /// Streams of events that are open.
         streams_open: "http_streams_open" => Gauge,
-        /// Event streams refused because too many were open.
+        /// Streams refused because too many were open.
         streams_refused: "http_streams_refused" => Limit("http_streams"),
         /// Gateways of other regions that read the export.
         peers_open: "http_peers_open" => Gauge,
@@ -84,6 +86,10 @@ counters! {
         certificates_loaded: "http_certificates_loaded" => Series(&CERTIFICATE_READINGS, "loaded"),
         /// Times that the files could not be used, so that the previous certificate stayed.
         certificates_refused: "http_certificates_refused" => Series(&CERTIFICATE_READINGS, "refused"),
+        /// When the certificate for HTTPS expires, in Unix seconds; 0 without one.
+        certificate_end: "http_certificate_end_seconds" => Gauge,
+        /// When the member's certificate from files expires, in Unix seconds; 0 without one.
+        member_certificate_end: "member_certificate_end_seconds" => Gauge,
         /// Log lines that could not be written to standard error.
         log_lines_dropped: "log_lines_dropped" => Counter,
     }

@@ -14,8 +14,9 @@ use axum::body::Bytes;
 use futures_util::future::BoxFuture;
 use http_body_util::BodyExt as _;
 use hyper::body::{Body, Frame, Incoming, SizeHint};
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::service::{Service as _, service_fn};
-use hyper::{Request, Response, Version};
+use hyper::{Request, Response, StatusCode, Version};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
@@ -27,10 +28,11 @@ use tokio::time::{sleep, timeout};
 use super::certificate::ServerCertificate;
 use super::config::HTTP_LOG;
 use super::counters::HttpCounters;
+use super::error_response::ErrorResponse;
 use super::slow_clients::MinimumSpeedStream;
 use super::unsent::UnsentResponses;
 use crate::compat;
-use crate::connections::{ClientConnection, ClientConnections, ClientOrigin};
+use crate::connections::{CURRENT_CONNECTION, ClientConnection, ClientConnections, ClientOrigin};
 use tidings::host::panics::Panics;
 
 /// Maximum number of connections that wait in the operating system's queue until they are accepted.
@@ -195,7 +197,7 @@ impl ConnectionHandler {
             first_request.notify_one();
             request.extensions_mut().insert(origin);
             request.extensions_mut().insert(Arc::clone(&counters));
-            respond(router.clone(), request, Arc::clone(&connection), unsent.clone())
+            respond(router.clone(), request, Arc::clone(&connection), unsent.clone(), Arc::clone(&counters))
         });
         let mut serving = pin!(builder.serve_connection(TokioIo::new(stream), service));
         let ended = tokio::select! {
@@ -204,6 +206,10 @@ impl ConnectionHandler {
             // The library has no time limit for the first bytes, which tell the version of HTTP.
             Err(_) = timeout(HEAD_WAIT_MAX, first_request.notified()) => return,
             () = until_closing(&mut self.transport.closing) => {
+                serving.as_mut().graceful_shutdown();
+                serving.await
+            }
+            () = connection.until_yielding() => {
                 serving.as_mut().graceful_shutdown();
                 serving.await
             }
@@ -222,6 +228,7 @@ fn respond(
     mut request: Request<Incoming>,
     connection: Arc<ClientConnection>,
     unsent: UnsentResponses,
+    counters: Arc<HttpCounters>,
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
     let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
     let old_keys = compat::routes::translate(&mut request);
@@ -231,9 +238,20 @@ fn respond(
     async move {
         // The connection is being evicted: its task is about to drop this future.
         let Some(answer) = answer else { return std::future::pending().await };
-        let answer = old_keys.add_to(answer.await?).await;
+        let answer = CURRENT_CONNECTION.scope(Arc::clone(&open.connection), answer).await?;
+        let mut answer = old_keys.add_to(answer).await;
         if !open.received() {
             return std::future::pending().await;
+        }
+        if UnsentResponses::size(&answer).is_none()
+            && let Err(error) = open.connection.begin_stream()
+        {
+            counters.streams_refused.fetch_add(1, Ordering::Relaxed);
+            answer = ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string()).as_json();
+        }
+        if !is_http2 && open.connection.is_yielding() {
+            // Otherwise the client would send its next query on this connection, and get an error.
+            answer.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         // An HTTP/2 client can hold a complete response back by flow control. That must not keep its connection in use.
         let (answer, under_way) = match UnsentResponses::size(&answer).filter(|_| is_http2) {

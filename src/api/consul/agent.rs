@@ -21,6 +21,7 @@ use crate::api::state::HttpState;
 use crate::api::warning_log::shortened;
 use crate::catalog::index::WatchedSubject;
 use crate::checks::{CheckOutcome, Level};
+use crate::connections::must_answer_early;
 use crate::formats::consul_instance::{MEMBER_MAINTENANCE, SERVICE_MAINTENANCE};
 use crate::formats::consul_original::nearest_name;
 use crate::http::body::JsonBody;
@@ -196,7 +197,7 @@ pub(super) async fn service(
         let text = serde_json::to_vec(&entry.service).expect("keys are text");
         let hash = format!("{:016x}", xxh3_64(&text));
         let left = deadline.saturating_duration_since(tokio::time::Instant::now());
-        let is_over = left < Duration::from_millis(1) || *api.http.closing.borrow();
+        let is_over = left < Duration::from_millis(1) || *api.http.closing.borrow() || must_answer_early();
         if asked.as_ref() != Some(&hash) || is_over {
             let datacenter = &*api.http.datacenter;
             let header = HeaderValue::from_str(&hash).expect("hexadecimal digits");

@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::query::with_index;
 use crate::api::state::HttpState;
+use crate::connections::until_early_answer;
 use crate::http::counters::GaugeGuard;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
@@ -22,7 +23,10 @@ pub(super) async fn read(State(http): State<Arc<HttpState>>, query: QueryString)
     if blocking.index >= KEYS_INDEX {
         let _open = GaugeGuard::new(&http.counters.polls_open);
         let mut closing = http.closing.clone();
-        let _ = tokio::time::timeout(blocking.wait, closing.wait_for(|is_closing| *is_closing)).await;
+        tokio::select! {
+            _ = tokio::time::timeout(blocking.wait, closing.wait_for(|is_closing| *is_closing)) => {}
+            () = until_early_answer() => {}
+        }
     }
     let mut response = with_index(KEYS_INDEX, Bytes::new());
     *response.status_mut() = StatusCode::NOT_FOUND;

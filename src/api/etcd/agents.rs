@@ -50,7 +50,8 @@ impl EtcdAgents {
 
     /// This agent, and the others that the client can use. `called` is the URL of its request.
     pub(super) async fn usable_by(&self, http: &HttpState, called: &Uri, origin: ClientOrigin) -> Vec<EtcdMember> {
-        let client = EtcdClient { agent: http.registry.peer(), listener: self.own, is_local: origin.is_loopback };
+        let listener = origin.local_port.map_or(self.own, |addr| EtcdListener { addr, has_tls: false, ..self.own });
+        let client = EtcdClient { agent: http.registry.peer(), listener, is_local: origin.is_loopback };
         let members = others_by_preference(http, &client);
         let mut asked = self.others.lock().await;
         let present: BTreeSet<_> = members.iter().map(|one| process_id(one)).collect_tree();
@@ -66,11 +67,11 @@ impl EtcdAgents {
         // The client for Go names its first endpoint in the requests to all of them.
         let is_of_another = |url: &String| members.iter().any(|one| url_of(one, &asked, &client).as_ref() == Some(url));
         let called = called.authority().filter(|authority| authority.port().is_some());
-        let called = called.map(|authority| self.own.url(authority)).filter(|url| !is_of_another(url));
-        let mut client_urls: Vec<_> = called.into_iter().chain(client.url_at(self.own, &client.agent)).collect();
+        let called = called.map(|authority| listener.url(authority)).filter(|url| !is_of_another(url));
+        let mut client_urls: Vec<_> = called.into_iter().chain(client.url_at(listener, &client.agent)).collect();
         client_urls.dedup();
         if client_urls.is_empty() {
-            client_urls.push(self.own.url(self.own.addr));
+            client_urls.push(listener.url(listener.addr));
         }
         let own = EtcdMember { id: client.agent.id.0, name: http.registry.name().to_string(), client_urls };
         [own].into_iter().chain(listed_others(&members, &asked, &client)).collect()

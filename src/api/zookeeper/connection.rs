@@ -123,6 +123,10 @@ impl ZooKeeperClient {
         if scope.is_some() && !std::mem::replace(&mut self.is_in_use, true) && !self.connection.request_received() {
             return Err(ConnectionEnd::ByAgent);
         }
+        if self.is_in_use && self.connection.begin_stream().is_err() {
+            self.api.http.counters.zookeeper_limited.fetch_add(1, Ordering::Relaxed);
+            return Err(ConnectionEnd::ByAgent);
+        }
         if self.session.renewed_at.elapsed() >= self.session.terms.ttl / RENEWALS_PER_TIMEOUT {
             self.renew().await?;
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use hyper::body::Bytes;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, DATE, HOST, HeaderValue};
 use hyper::{Method, Request, Response, StatusCode};
+use rustls::CertificateError;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tidings::host::machine::variable;
@@ -285,8 +286,7 @@ impl AgentClient {
             }
             ConnectError::ServerName(_, error) => CliFailure::new(Exit::Usage, format!("--api {address}: {error}")),
             ConnectError::Tls(error) => {
-                let (text, next) =
-                    (chain(&error), "name the authority that signed its certificate with --ca, or use http://");
+                let (text, next) = (chain(&error), tls_advice(&error));
                 CliFailure::new(Exit::Unreachable, format!("no TLS with the agent at {address}: {text}; {next}"))
             }
         })
@@ -360,6 +360,19 @@ impl AgentClient {
             Exit::Timeout,
             format!("the agent at {} did not answer within {within:?}; {next}", self.address),
         )
+    }
+}
+
+/// What to do about a failed handshake.
+fn tls_advice(error: &std::io::Error) -> &'static str {
+    match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+        Some(rustls::Error::InvalidCertificate(
+            CertificateError::Expired | CertificateError::ExpiredContext { .. },
+        )) => "its certificate has expired: renew the file of its --http-cert, and send it SIGHUP",
+        Some(rustls::Error::InvalidCertificate(CertificateError::NotValidYetContext { .. })) => {
+            "check the clocks of this machine and of the one that made the certificate"
+        }
+        _ => "name the authority that signed its certificate with --ca, or use http://",
     }
 }
 

@@ -133,7 +133,7 @@ pub(crate) async fn run(mut args: NodeArgs, mut settings: MemberSettings, output
         args.name = format!("{}-{}", args.name, std::process::id());
         set(&mut settings.shown, "name", args.name.clone());
     }
-    if let Some(http) = &mut args.http.http
+    if let Some(http) = args.http.http.first_mut()
         && config::is_default(&settings.shown, "http")
         && is_in_use(TcpListener::bind(*http))
     {

@@ -2,9 +2,12 @@
 //! reports what changed. If anything in the file is wrong, nothing changes.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tidings::trust::expiry::CertificateEnd;
+use tidings::trust::tls::{PemError, certificates};
 use tidings_agent::http::auth::Tokens;
 use tidings_agent::server::HttpServer;
 use tidings_agent::services::{ExistingInstance, LocalServiceError, LocalServices, Origin, ServiceDefinition};
@@ -27,6 +30,7 @@ pub(crate) const CHANGEABLE: &[&str] = &["service", "tags", "drain_timeout", "lo
 /// Settings that name files whose content is read again. A reload reports a changed content under these names.
 const TOKENS: &str = "http_tokens";
 const CERTIFICATE: &str = "http_cert";
+const MEMBER_CERTIFICATE: &str = "tls_cert";
 
 /// Pause before the first retry after a reload that partly failed. Each further pause is twice as long.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -110,6 +114,7 @@ impl NodeSettings {
             reloaded.changed.push(TOKENS.to_owned());
         }
         self.change_certificate(server, &mut reloaded).await;
+        self.notice_member_certificate(services, &mut reloaded).await;
         set_log_level(cli.log_level.as_ref());
         args.drain_timeout = new.drain_timeout;
         let in_effect: Vec<_> = shown.into_iter().filter(|one| CHANGEABLE.contains(&one.key.as_str())).collect();
@@ -119,6 +124,8 @@ impl NodeSettings {
             server.set_settings(in_effect);
         }
         args.service = new.service;
+        // An instance that was deregistered meanwhile is registered again, as at a restart.
+        self.registered.retain(|id, _| services.instance(id).is_some());
         self.change_services(args, services, &mut reloaded).await;
         self.change_tags(services, &mut reloaded).await;
         self.plan_retry(0, &mut reloaded);
@@ -189,6 +196,22 @@ impl NodeSettings {
             Ok(false) => {}
             Ok(true) => reloaded.changed.push(CERTIFICATE.to_owned()),
             Err(error) => reloaded.failed.push(format!("{CERTIFICATE}: {error}")),
+        }
+    }
+
+    /// Reports that the member's certificate was renewed in its file, because only a restart puts it to use.
+    async fn notice_member_certificate(&self, services: &LocalServices, reloaded: &mut Reloaded) {
+        let name = MEMBER_CERTIFICATE.to_owned();
+        let path = self.values.get(&name).and_then(|values| values.first()).map(PathBuf::from);
+        let Some(path) = path.filter(|_| !reloaded.needs_restart.contains(&name)) else { return };
+        let read = move || match CertificateEnd::of_chain(&certificates(&path, "certificate")?) {
+            Some(end) if end.has_passed() => Err(PemError::expired(&path, end)),
+            end => Ok(end),
+        };
+        match self.read_in_time(move || read().map_err(|error| CliFailure::caused(Exit::Failed, &error))).await {
+            Ok(end) if end == services.registry().certificate_end() => {}
+            Ok(_) => reloaded.needs_restart.push(name),
+            Err(error) => tracing::warn!("a restart would fail: {error}"),
         }
     }
 

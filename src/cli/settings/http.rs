@@ -13,12 +13,16 @@ use tidings_agent::http::prefixes::{PrefixRule, PrefixTable};
 use tidings_agent::server::{HttpError, HttpServer, HttpServerConfig, HttpsFiles};
 use tidings_agent::services::LocalServices;
 use tidings_core::grammar::parse_socket_addr;
+use tidings_core::records::check_name;
 
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::parse_span;
 
 /// The port of `--http` and `--api` if the address has none.
 pub(crate) const HTTP_PORT: u16 = 8500;
+
+/// Maximum number of services in `--expect-service`. Each has a series in `/metrics`.
+const EXPECTED_SERVICES_MAX: usize = 1_000;
 
 const ZOOKEEPER_PORT: u16 = 2181;
 const NACOS_PORT: u16 = 8848;
@@ -31,9 +35,10 @@ pub(crate) struct HttpArgs {
     ///
     /// Without tokens, every client that can reach the address can read and change everything.
     /// An address other than loopback needs --http-tokens, --http-cert and --http-key, or --insecure.
-    #[arg(long, env = "TIDINGS_HTTP", value_name = "ADDR")]
+    /// Give it twice, or with a comma, to add an address on loopback. That one has the same tokens, but no TLS.
+    #[arg(long, env = "TIDINGS_HTTP", value_name = "ADDR", value_delimiter = ',')]
     #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(HTTP_PORT)))]
-    pub(crate) http: Option<SocketAddr>,
+    pub(crate) http: Vec<SocketAddr>,
 
     /// A file with the tokens for HTTP clients, one per line: TOKEN read, write or export; # begins a comment
     ///
@@ -51,7 +56,7 @@ pub(crate) struct HttpArgs {
     /// Serve HTTPS with this certificate, in PEM, followed by the intermediate certificates
     ///
     /// SIGHUP reads the certificate and its key again.
-    /// If they are invalid or do not match, the old certificate stays in use, and the node tries again for a minute.
+    /// If they are invalid, expired or do not match, the old certificate stays, and the node tries again for a minute.
     #[arg(long, env = "TIDINGS_HTTP_CERT", value_name = "FILE")]
     http_cert: Option<PathBuf>,
 
@@ -62,6 +67,13 @@ pub(crate) struct HttpArgs {
     /// The name of this cluster's region: for peers, in the API /v1, and in DNS names such as web.service.dc1.tidings
     #[arg(long, env = "TIDINGS_DATACENTER", value_name = "NAME", default_value = tidings_agent::sources::DATACENTER_DEFAULT)]
     datacenter: String,
+
+    /// A service that must exist, in any namespace; repeatable or comma-separated, at most 1,000
+    ///
+    /// While it has no instance, tidings doctor, the web page and the metrics report an outage, even after a drain.
+    #[arg(long, env = "TIDINGS_EXPECT_SERVICE", value_name = "SERVICE", value_delimiter = ',', hide_short_help = true)]
+    #[arg(value_parser = |name: &str| check_name("service", name).map(|()| name.to_owned()))]
+    expect_service: Vec<String>,
 
     /// Serve the API of etcd v3 on the HTTP port, for programs that register and find services through etcd
     #[arg(long, env = "TIDINGS_ETCD")]
@@ -119,6 +131,10 @@ impl HttpArgs {
         &self.datacenter
     }
 
+    pub(crate) fn addresses(&self) -> impl Iterator<Item = SocketAddr> {
+        self.http.iter().copied()
+    }
+
     pub(crate) const fn has_tokens(&self) -> bool {
         self.http_tokens.is_some()
     }
@@ -131,12 +147,18 @@ impl HttpArgs {
         drain_timeout: Duration,
         settings: Vec<ConfigEntry>,
     ) -> Result<Option<HttpServerConfig>, CliFailure> {
-        let Some(bind) = self.http else { return Ok(None) };
+        let (bind, local_bind) = match self.http[..] {
+            [] => return Ok(None),
+            [bind] => (bind, None),
+            _ => main_and_local(&self.http).map(|(main, local)| (main, Some(local)))?,
+        };
         let mut config = HttpServerConfig::new(bind, cluster);
+        config.local_bind = local_bind;
         config.datacenter = Arc::from(self.datacenter.as_str());
         config.is_insecure = is_insecure;
         config.drain_timeout = drain_timeout;
         config.settings = settings;
+        config.expected_services = self.expected_services()?;
         (config.apis.etcd, config.apis.eureka, config.apis.xds) = (self.etcd, self.eureka, self.xds);
         (config.apis.zookeeper, config.apis.nacos) = (self.zookeeper, self.nacos);
         config.apis.xds_client_authority.clone_from(&self.xds_client_ca);
@@ -151,6 +173,15 @@ impl HttpArgs {
             tls::https(certificate, key, self.xds_client_ca.as_deref()).map_err(|error| refused(&error.into()))?;
         }
         Ok(Some(config))
+    }
+
+    fn expected_services(&self) -> Result<Vec<String>, CliFailure> {
+        let count = self.expect_service.len();
+        if count > EXPECTED_SERVICES_MAX {
+            let text = format!("--expect-service takes at most {EXPECTED_SERVICES_MAX} services, not {count}");
+            return Err(CliFailure::new(Exit::Usage, format!("{text}; spread them over several agents")));
+        }
+        Ok(self.expect_service.clone())
     }
 
     pub(crate) fn prefixes(&self) -> Result<PrefixTable, CliFailure> {
@@ -170,10 +201,25 @@ impl HttpArgs {
 pub(crate) fn open(services: LocalServices, config: HttpServerConfig) -> Result<HttpServer, CliFailure> {
     let http = HttpServer::open(services, config).map_err(|error| refused(&error))?;
     tracing::info!("serving HTTP at {}", http.url());
+    http.local_addr().inspect(|addr| tracing::info!("serving local HTTP at http://{addr}"));
     for (api, addr) in [("ZooKeeper", http.zookeeper_addr()), ("Nacos", http.nacos_addr())] {
         addr.inspect(|addr| tracing::info!("serving {api} at {addr}"));
     }
     Ok(http)
+}
+
+/// Tells two addresses of `--http` apart. The local one is on loopback; if both are, it is the second.
+fn main_and_local(addresses: &[SocketAddr]) -> Result<(SocketAddr, SocketAddr), CliFailure> {
+    let wrong = |text| Err(CliFailure::new(Exit::Usage, text));
+    let (main, local) = match *addresses {
+        [main, local] | [local, main] if local.ip().to_canonical().is_loopback() => (main, local),
+        _ => return wrong(format!("--http takes one address, or two of which one is on loopback, not {addresses:?}")),
+    };
+    let covers = main.ip() == local.ip() || (main.ip().is_unspecified() && (main.is_ipv6() || local.is_ipv4()));
+    if covers && main.port() == local.port() && main.port() != 0 {
+        return wrong(format!("--http {main} includes {local}; give one of them another port"));
+    }
+    Ok((main, local))
 }
 
 fn parse_deregister_after(text: &str) -> Result<Duration, String> {
