@@ -1,13 +1,15 @@
-//! Answers DNS queries: takes the bytes of a query, and writes the bytes of the response from the current view. This
-//! module uses no socket and no clock.
+//! Answers DNS queries: takes the bytes of a query, and writes the bytes of the response from the current view. Only a
+//! [`PendingResponse`] needs a socket and a clock.
 
 use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use hickory_proto::op::ResponseCode;
+use hickory_proto::op::{Query, ResponseCode};
 use hickory_proto::rr::{Name, RecordType};
+use tokio::sync::OwnedSemaphorePermit;
 
+use super::aliases;
 use super::config::DnsServerConfig;
 use super::counters::DnsCountersHandle;
 use super::lookup::{LookupResult, QueryContext, records_for};
@@ -71,7 +73,18 @@ impl DnsHandler {
     }
 
     /// Answers a query. Writes the response into `out`, or returns `false` if the query must get no response.
+    /// Asks no recursor: a host name in another domain gives only a CNAME record.
     pub fn answer(&mut self, from: QuerySource, bytes: &[u8], out: &mut Vec<u8>) -> bool {
+        match self.handle(from, bytes, out) {
+            QueryOutcome::Dropped => return false,
+            QueryOutcome::Answered => {}
+            QueryOutcome::Pending(pending) => pending.response.write(&self.zone, bytes, out),
+        }
+        true
+    }
+
+    /// Like [`answer`](Self::answer), but leaves a response that needs a recursor to the caller.
+    pub(super) fn handle(&mut self, from: QuerySource, bytes: &[u8], out: &mut Vec<u8>) -> QueryOutcome {
         let zone = Arc::clone(&self.zone);
         let figures = &*zone.counts.0;
         let by = if from.is_tcp { &figures.tcp } else { &figures.udp };
@@ -81,16 +94,16 @@ impl DnsHandler {
             ParsedMessage::Question(question) => question,
             ParsedMessage::Nothing => {
                 figures.dropped.increment();
-                return false;
+                return QueryOutcome::Dropped;
             }
             ParsedMessage::Wrong(_) if is_over => {
                 figures.limited.increment();
-                return false;
+                return QueryOutcome::Dropped;
             }
             ParsedMessage::Wrong(code) => {
                 figures.count_code(code, false);
                 wire::write_error(bytes, code, out);
-                return true;
+                return QueryOutcome::Answered;
             }
         };
         figures.count_kind(question.kind());
@@ -98,7 +111,7 @@ impl DnsHandler {
         if is_over {
             if !zone.limiter.as_ref().is_some_and(NetworkRateLimiter::answers_truncated) {
                 figures.limited.increment();
-                return false;
+                return QueryOutcome::Dropped;
             }
             figures.slipped.increment();
             let reply = DnsResponse { is_truncated: true, ..DnsResponse::new(ResponseCode::NoError) };
@@ -106,25 +119,30 @@ impl DnsHandler {
             if out.len() > bytes.len() {
                 wire::write_error(bytes, ResponseCode::Refused, out);
             }
-            return true;
+            return QueryOutcome::Answered;
         }
         if zone.reader.is_isolated() {
             figures.isolated.increment();
         }
         let room = if from.is_tcp { u16::MAX } else { question.udp_response_max(payload) };
-        let reply = self.reply(&question, from.now, room);
-        figures.count_code(reply.code, reply.answer_count() > 0);
-        if wire::write(&question, &reply, room, payload, out) {
-            figures.truncated.increment();
+        let mut reply = self.reply(&question, from.now, room);
+        let mut look_up = |query: &Query| {
+            let (reply, can_exist) = self.look_up(&question.with_query(query.clone()), from.now, room);
+            can_exist.then_some(reply)
+        };
+        aliases::add_host_addresses(&mut reply, records_for(room), &mut look_up);
+        let rest = aliases::follow(&mut reply, question.kind(), &mut look_up, figures);
+        let rest = rest.filter(|_| question.wants_recursion() && !zone.config.recursors.is_empty());
+        let mut response = UnwrittenResponse { question, reply, room };
+        if let Some(rest) = rest {
+            if let Some(permit) = zone.recursors.admit() {
+                let pending = PendingResponse { zone, response, rest, bytes: bytes.to_vec(), _permit: permit };
+                return QueryOutcome::Pending(Box::new(pending));
+            }
+            response.reply = DnsResponse::new(ResponseCode::ServFail);
         }
-        let tells = matches!(reply.code, ResponseCode::NoError | ResponseCode::NXDomain);
-        // The response repeats the queried name in full, so it can be longer than a query with a compression pointer.
-        // An error response must not be longer than its query: with a forged sender address, the server could be abused
-        // for amplification.
-        if !tells && out.len() > bytes.len() {
-            wire::write_error(bytes, reply.code, out);
-        }
-        true
+        response.write(&zone, bytes, out);
+        QueryOutcome::Answered
     }
 
     fn reply(&mut self, question: &DnsQuery, now: u64, room: u16) -> DnsResponse {
@@ -134,6 +152,11 @@ impl DnsHandler {
         if !question.is_internet() || matches!(question.kind(), RecordType::AXFR | RecordType::IXFR) {
             return DnsResponse::new(ResponseCode::Refused);
         }
+        self.look_up(question, now, room).0
+    }
+
+    /// The response for one name, and whether this server can have a host of that name.
+    fn look_up(&mut self, question: &DnsQuery, now: u64, room: u16) -> (DnsResponse, bool) {
         let mut text = std::mem::take(&mut self.text);
         let is_text = write_lower_case(question.name(), &mut text);
         let zone = Arc::clone(&self.zone);
@@ -152,8 +175,62 @@ impl DnsHandler {
             _ if !is_text => LookupResult::NoSuchName,
             asked => answer.find(asked, &mut self.random),
         };
+        let can_exist = !matches!(asked, QueriedName::OtherDomain | QueriedName::NeverExists | QueriedName::Reverse(_));
         self.text = text;
-        answer.reply(found)
+        (answer.reply(found), can_exist)
+    }
+}
+
+/// What a handler has done with a query.
+pub(super) enum QueryOutcome {
+    Dropped,
+    Answered,
+    Pending(Box<PendingResponse>),
+}
+
+/// A response that ends with an alias in another domain.
+pub(super) struct PendingResponse {
+    zone: Arc<DnsZone>,
+    response: UnwrittenResponse,
+    /// The query for the target of the alias.
+    rest: Query,
+    /// The client's query.
+    bytes: Vec<u8>,
+    _permit: OwnedSemaphorePermit,
+}
+
+impl PendingResponse {
+    /// Asks the recursors, and returns the bytes of the response.
+    pub(super) async fn resolve(&mut self) -> Vec<u8> {
+        let of_target = self.zone.recursors.resolve(&self.rest).await;
+        aliases::append(&mut self.response.reply, &self.rest.name, of_target);
+        let mut out = Vec::new();
+        self.response.write(&self.zone, &self.bytes, &mut out);
+        out
+    }
+}
+
+struct UnwrittenResponse {
+    question: Box<DnsQuery>,
+    reply: DnsResponse,
+    room: u16,
+}
+
+impl UnwrittenResponse {
+    /// Counts the response to the query `bytes`, and writes it into `out`.
+    fn write(&self, zone: &DnsZone, bytes: &[u8], out: &mut Vec<u8>) {
+        let Self { question, reply, room } = self;
+        zone.counts.0.count_code(reply.code, reply.answer_count() > 0);
+        if wire::write(question, reply, *room, zone.config.udp_bytes_max, out) {
+            zone.counts.0.truncated.increment();
+        }
+        let tells = matches!(reply.code, ResponseCode::NoError | ResponseCode::NXDomain);
+        // The response repeats the queried name in full, so it can be longer than a query with a compression pointer.
+        // An error response must not be longer than its query: with a forged sender address, the server could be abused
+        // for amplification.
+        if !tells && out.len() > bytes.len() {
+            wire::write_error(bytes, reply.code, out);
+        }
     }
 }
 

@@ -57,6 +57,9 @@ pub struct DnsServerConfig {
     /// Maximum number of UDP responses per second to each network (a /24, or a /56 of IPv6); 0 for no limit. Loopback
     /// addresses have no limit.
     pub rate: u32,
+    /// The resolvers for host names of instances in other domains. The first [`RECURSORS_MAX`](super::RECURSORS_MAX)
+    /// are used.
+    pub recursors: Vec<SocketAddr>,
     /// What is answered while the agent knows nothing of its cluster.
     #[doc(hidden)]
     pub fallback: Fallback,
@@ -78,6 +81,7 @@ impl DnsServerConfig {
             orders_by_distance: false,
             udp_bytes_max: UDP_BYTES_DEFAULT,
             rate: RATE_DEFAULT,
+            recursors: Vec::new(),
             fallback: Fallback::default(),
         }
     }

@@ -43,7 +43,7 @@ counters! {
         nxdomain: "dns_answers_nxdomain" => Series(&ANSWERS, "nxdomain"),
         /// Responses which say that this server is not responsible for the name.
         refused: "dns_answers_refused" => Series(&ANSWERS, "refused"),
-        /// Responses without a result, because the member has not joined yet or has stopped.
+        /// Responses without a result, because the member has not joined or has stopped, or an alias failed.
         servfail: "dns_answers_servfail" => Series(&ANSWERS, "servfail"),
         /// Responses to malformed queries.
         formerr: "dns_answers_formerr" => Series(&ANSWERS, "formerr"),
@@ -89,6 +89,14 @@ counters! {
         heard: "dns_names_remembered" => Gauge,
         /// Times that the DNS server forgot names, because it remembered too many.
         forgotten: "dns_names_forgotten" => Limit("dns_names"),
+        /// Queries that failed, because host names of instances form a loop or too long a chain.
+        aliases_cut: "dns_aliases_cut" => Limit("dns_aliases"),
+        /// Queries for host names of instances that a recursor answered.
+        recursor_answered: "dns_recursor_answered" => Series(&RECURSOR_QUERIES, "answered"),
+        /// Queries for host names of instances to which a recursor gave an error or no answer.
+        recursor_failed: "dns_recursor_failed" => Series(&RECURSOR_QUERIES, "failed"),
+        /// Queries that failed, because too many waited for a recursor.
+        recursions_full: "dns_recursions_refused" => Limit("dns_recursions"),
     }
 }
 
@@ -107,6 +115,11 @@ const RATE_LIMITED: LabeledFamily = LabeledFamily {
     name: "tidings_dns_rate_limited",
     label: "answer",
     help: "DNS queries above the rate limit of their network.",
+};
+const RECURSOR_QUERIES: LabeledFamily = LabeledFamily {
+    name: "tidings_dns_recursor_queries",
+    label: "result",
+    help: "Queries to recursors for the host names of instances.",
 };
 const FAILURES: LabeledFamily = LabeledFamily {
     name: "tidings_dns_failures",

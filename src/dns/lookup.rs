@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::rdata::{HINFO, NS, PTR, SOA};
-use hickory_proto::rr::{RData, Record, RecordType};
+use hickory_proto::rr::{Name, RData, Record, RecordType};
 
 use super::config::EmptyServiceResponse;
 use super::name::QueriedName;
@@ -39,6 +39,8 @@ const NEGATIVE_TTL: u32 = 0;
 pub(super) enum LookupResult {
     /// The records of the answer section, and those of the additional section.
     Records(Vec<Record>, Vec<Record>),
+    /// Like `Records`, with the targets of SRV records that are host names of instances. There is at least one.
+    WithHosts(Vec<Record>, Vec<Record>, Vec<Name>),
     /// An answer section of addresses, with at least one.
     Addresses(AddressRecords),
     /// The name exists, but has no records of the queried type.
@@ -115,6 +117,9 @@ impl QueryContext<'_> {
                 reply.answers = answers;
                 reply.additional = additional;
                 return reply;
+            }
+            LookupResult::WithHosts(answers, additional, hosts) => {
+                return DnsResponse { answers, additional, hosts, ..reply };
             }
             LookupResult::Addresses(addresses) => return DnsResponse { addresses, ..reply },
             LookupResult::Undetermined => return DnsResponse::new(ResponseCode::ServFail),
@@ -252,7 +257,10 @@ impl QueryContext<'_> {
         if !is_told {
             return LookupResult::NoData;
         }
-        let instances = AnswerInstances::select(self, services, tag, namespace);
+        let mut instances = AnswerInstances::select(self, &self.region, services, tag, namespace);
+        if self.region == LookupRegion::Failover && !instances.have_weight() {
+            instances = self.in_first_region(lower).unwrap_or(instances);
+        }
         let is_frozen = self.zone.pulse.as_ref().is_some_and(|pulse| pulse.standstill().is_some());
         let is_stale = is_frozen || instances.are_stale();
         let ttl = if is_stale || self.zone.config.fallback.is_active() { 0 } else { self.zone.config.ttls.of(lower) };
@@ -263,12 +271,23 @@ impl QueryContext<'_> {
         };
         match found {
             LookupResult::Records(records, _) if records.is_empty() => LookupResult::Empty,
-            LookupResult::Records(..) | LookupResult::Addresses(_) if is_stale => {
+            LookupResult::Records(..) | LookupResult::WithHosts(..) | LookupResult::Addresses(_) if is_stale => {
                 self.zone.counts.0.stale.increment();
                 found
             }
             other => other,
         }
+    }
+
+    /// The instances of the first region that has any for this server, which may leave out more than the view's
+    /// failover does. As in the view, stale instances come last.
+    fn in_first_region(&self, lower: &str) -> Option<AnswerInstances<'_>> {
+        let abroad = self.zone.reader.failover_order().iter().cloned().map(LookupRegion::Named);
+        let in_each = std::iter::once(LookupRegion::Home).chain(abroad).filter_map(|region| {
+            let services = self.zone.services_in(&region, lower, self.now)?;
+            Some(AnswerInstances::select(self, &region, &services, None, None))
+        });
+        in_each.filter(AnswerInstances::have_weight).min_by_key(AnswerInstances::are_stale)
     }
 }
 

@@ -5,6 +5,7 @@
 //! `docs/interfaces/dns.md` describes the names, the record types and how to configure forwarders.
 
 mod abroad;
+mod aliases;
 mod answer;
 mod config;
 mod counters;
@@ -13,6 +14,7 @@ mod name;
 mod random;
 mod rate_limit;
 mod record_data;
+mod recursors;
 mod seen_names;
 mod selection;
 mod server;
@@ -31,6 +33,7 @@ pub use self::config::{
 pub use self::counters::{DnsCountersHandle, DnsStats};
 pub use self::lookup::ANSWERS_MAX;
 pub use self::rate_limit::{NETWORK_SLOTS, RATE_DEFAULT};
+pub use self::recursors::RECURSORS_MAX;
 pub use self::seen_names::SEEN_NAMES_MAX;
 pub use self::server::{
     DNS_CLOSE_MAX, DnsError, DnsServer, TCP_CONNECTIONS_MAX, TCP_CONNECTIONS_PER_PREFIX_MAX, TCP_IDLE_MAX,

@@ -15,7 +15,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::DNS_LOG;
-use super::answer::{DnsHandler, QuerySource};
+use super::answer::{DnsHandler, QueryOutcome, QuerySource};
 use super::config::DnsServerConfig;
 use super::counters::{DnsCounters, DnsCountersHandle, DnsStats};
 use super::rate_limit::network;
@@ -297,6 +297,9 @@ impl DnsThread {
     async fn serve(&mut self, socket: std::net::UdpSocket) -> io::Result<()> {
         let io = UdpSocket::from_std(socket)?;
         let state = UdpSocketState::new((&io).into())?;
+        let counts = self.zone.counts.clone();
+        let socket = Arc::new(DnsUdpSocket { io, state, listens_on_all: self.listens_on_all, counts });
+        let DnsUdpSocket { io, state, .. } = &*socket;
         let mut inbox = vec![0; RECEIVE_BUFFERS * RECEIVE_BUFFER_BYTES];
         let mut metas = [RecvMeta::default(); RECEIVE_BUFFERS];
         let mut answer = Vec::with_capacity(QUESTION_BYTES_MAX);
@@ -306,7 +309,7 @@ impl DnsThread {
             let mut slices: [IoSliceMut<'_>; RECEIVE_BUFFERS] = std::array::from_fn(|_| {
                 IoSliceMut::new(buffers.next().expect("the inbox has RECEIVE_BUFFERS buffers"))
             });
-            let received = io.async_io(Interest::READABLE, || state.recv((&io).into(), &mut slices, &mut metas)).await;
+            let received = io.async_io(Interest::READABLE, || state.recv(io.into(), &mut slices, &mut metas)).await;
             let filled = match received {
                 Ok(filled) => filled,
                 Err(error) => {
@@ -321,8 +324,14 @@ impl DnsThread {
             for (meta, buffer) in metas.iter().zip(inbox.chunks_exact(RECEIVE_BUFFER_BYTES)).take(filled) {
                 let from = QuerySource { ip: meta.addr.ip(), is_tcp: false, now };
                 for question in buffer[..meta.len.min(buffer.len())].chunks(meta.stride.max(1)) {
-                    if self.handler.answer(from, question, &mut answer) {
-                        self.send(&io, &state, meta, &answer).await;
+                    match self.handler.handle(from, question, &mut answer) {
+                        QueryOutcome::Dropped => {}
+                        QueryOutcome::Answered => socket.send(meta, &answer).await,
+                        QueryOutcome::Pending(mut pending) => {
+                            let (socket, to) = (Arc::clone(&socket), *meta);
+                            let finish = async move { socket.send(&to, &pending.resolve().await).await };
+                            tokio::spawn(self.panics.clone().contained("asks a DNS recursor", finish));
+                        }
                     }
                 }
             }
@@ -333,8 +342,19 @@ impl DnsThread {
             }
         }
     }
+}
 
-    async fn send(&self, io: &UdpSocket, state: &UdpSocketState, to: &RecvMeta, answer: &[u8]) {
+/// The socket of a thread, which it shares with the responses that wait for a recursor.
+struct DnsUdpSocket {
+    io: UdpSocket,
+    state: UdpSocketState,
+    listens_on_all: bool,
+    counts: DnsCountersHandle,
+}
+
+impl DnsUdpSocket {
+    async fn send(&self, to: &RecvMeta, answer: &[u8]) {
+        let Self { io, state, .. } = self;
         let transmit = Transmit {
             destination: to.addr,
             ecn: None,
@@ -346,7 +366,7 @@ impl DnsThread {
         };
         let sent = io.async_io(Interest::WRITABLE, || state.try_send(io.into(), &transmit)).await;
         if sent.is_err() {
-            self.zone.counts.0.sends_failed.increment();
+            self.counts.0.sends_failed.increment();
         }
     }
 }
@@ -544,8 +564,14 @@ impl TcpHandler {
             while let Some(len) = complete_query_len(&inbox[at..filled]) {
                 let source = QuerySource { ip: from, is_tcp: true, now: nanos(self.began) };
                 let question = &inbox[at + 2..at + 2 + len];
-                if !handler.answer(source, question, &mut answer) {
-                    return TcpConnectionEnd::Broken;
+                match handler.handle(source, question, &mut answer) {
+                    QueryOutcome::Dropped => return TcpConnectionEnd::Broken,
+                    QueryOutcome::Answered => {}
+                    // Earlier responses do not wait for the recursor.
+                    QueryOutcome::Pending(_) if !send_responses(&mut stream, &mut out).await => {
+                        return TcpConnectionEnd::Idle;
+                    }
+                    QueryOutcome::Pending(mut pending) => answer = Box::pin(pending.resolve()).await,
                 }
                 // A response has at most 65,535 bytes, so its length always fits.
                 out.extend(u16::try_from(answer.len()).unwrap_or(u16::MAX).to_be_bytes());

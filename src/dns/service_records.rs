@@ -7,12 +7,14 @@ use std::sync::Arc;
 use hickory_proto::rr::rdata::{CNAME, SRV};
 use hickory_proto::rr::{Name, RData, Record, RecordType};
 
+use super::aliases::SRV_HOSTS_MAX;
 use super::lookup::{ANSWERS_MAX, LookupResult, QueryContext};
 use super::random::RandomNumbers;
 use super::record_data::{address_data, instance_text};
 use super::selection::{InstanceHost, InstanceSelection, Ranked, SelectionRequest};
 use super::wire::AddressRecords;
 use super::zone::{MembersByName, is_plain_label, prepend_label};
+use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, ServiceInstance};
 
 /// The priority of SRV records. If zones are ranked by distance, instances in the nearest zone have this priority, and
@@ -32,6 +34,7 @@ impl<'a> AnswerInstances<'a> {
     /// The instances for a response: those that get calls, and the draining ones.
     pub(super) fn select(
         query: &'a QueryContext<'a>,
+        region: &LookupRegion,
         services: &[Arc<Service>],
         tag: Option<&str>,
         namespace: Option<&str>,
@@ -39,13 +42,18 @@ impl<'a> AnswerInstances<'a> {
         let zone = query.zone;
         let request = SelectionRequest {
             services,
-            region: &query.region,
+            region,
             tag,
             namespace,
             only_passing: zone.config.only_passing,
             near: zone.zone_ranks(),
         };
         Self { query, selection: zone.selections.select(request) }
+    }
+
+    /// Whether any of the instances gets calls.
+    pub(super) fn have_weight(&self) -> bool {
+        self.selection.highest_weight > 0
     }
 
     /// Whether these are the last known good instances, because no healthy one is left.
@@ -87,7 +95,7 @@ impl<'a> AnswerInstances<'a> {
         let people = self.query.zone.members();
         let places = self.drawn(self.selection.places(), random);
         let (mut answers, mut additional) = (Vec::with_capacity(places.len()), Vec::with_capacity(places.len()));
-        let mut told = BTreeSet::new();
+        let (mut told, mut hosts) = (BTreeSet::new(), Vec::new());
         for &(rank, at) in places {
             let (_, one) = &self.selection.all[at];
             let place = one.host();
@@ -97,10 +105,14 @@ impl<'a> AnswerInstances<'a> {
             };
             let Some(mut target) = target else { continue };
             target.set_fqdn(true);
-            if let InstanceHost::Ip(ip) = place
-                && told.insert(target.clone())
-            {
-                additional.push(Record::from_rdata(target.clone(), ttl, address_data(ip)));
+            match place {
+                InstanceHost::Ip(ip) if told.insert(target.clone()) => {
+                    additional.push(Record::from_rdata(target.clone(), ttl, address_data(ip)));
+                }
+                InstanceHost::Name(_) if hosts.len() < SRV_HOSTS_MAX && told.insert(target.clone()) => {
+                    hosts.push(target.clone());
+                }
+                _ => {}
             }
             // Clients that follow priorities use farther zones only if no nearer instance answers (RFC 2782).
             let priority = PRIORITY.saturating_add(rank);
@@ -108,7 +120,11 @@ impl<'a> AnswerInstances<'a> {
             let data = SRV::new(priority, weight, one.offered.instance.address.port, target);
             answers.push(self.query.record(ttl, RData::SRV(data)));
         }
-        LookupResult::Records(answers, additional)
+        if hosts.is_empty() {
+            LookupResult::Records(answers, additional)
+        } else {
+            LookupResult::WithHosts(answers, additional, hosts)
+        }
     }
 
     /// The host name for an address in an SRV record. It is the member's name if the address is the member's, the name

@@ -55,6 +55,15 @@ impl DnsQuery {
         self.query.query_type
     }
 
+    pub(super) const fn wants_recursion(&self) -> bool {
+        self.flags[0] & WANTS_RECURSION != 0
+    }
+
+    /// The same message with another name and type.
+    pub(super) fn with_query(&self, query: Query) -> Self {
+        Self { query, ..*self }
+    }
+
     pub(super) fn is_internet(&self) -> bool {
         self.query.query_class == DNSClass::IN
     }
@@ -130,6 +139,8 @@ pub(super) struct DnsResponse {
     pub(super) addresses: AddressRecords,
     pub(super) authority: Vec<Record>,
     pub(super) additional: Vec<Record>,
+    /// Targets of SRV records whose addresses are yet to be looked up.
+    pub(super) hosts: Vec<Name>,
 }
 
 /// A or AAAA records of the queried name. They are written directly, because the library searches for the name anew
@@ -173,6 +184,7 @@ impl DnsResponse {
             addresses: AddressRecords::default(),
             authority: Vec::new(),
             additional: Vec::new(),
+            hosts: Vec::new(),
         }
     }
 

@@ -15,6 +15,7 @@ use super::config::DnsServerConfig;
 use super::counters::DnsCountersHandle;
 use super::name::datacenter_label;
 use super::rate_limit::NetworkRateLimiter;
+use super::recursors::Recursors;
 use super::seen_names::{NewNames, SeenNames};
 use super::selection::SelectionCache;
 use super::zone_ranks::ZoneRanks;
@@ -209,6 +210,7 @@ pub(super) struct DnsZone {
     /// Tells whether the member that keeps the view stands still.
     pub(super) pulse: Option<LoopPulse>,
     pub(super) selections: SelectionCache,
+    pub(super) recursors: Recursors,
     abroad: SpellingsAbroad,
     /// Reads the id of this server's member.
     own: IdReader,
@@ -246,6 +248,7 @@ impl DnsZone {
         let zone = Self {
             domains: texts.iter().map(|text| DnsDomain::new(text, &config.datacenter)).collect(),
             texts,
+            recursors: Recursors::new(&config.recursors, counts.clone()),
             counts,
             limiter: NetworkRateLimiter::new(config.rate),
             began,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tidings::registry::Registry;
 use tidings_agent::dns::{
-    DnsServer, DnsServerConfig, DomainError, EmptyServiceResponse, RATE_DEFAULT, ServiceTtls, TtlsError,
+    DnsServer, DnsServerConfig, DomainError, EmptyServiceResponse, RATE_DEFAULT, RECURSORS_MAX, ServiceTtls, TtlsError,
     UDP_BYTES_DEFAULT,
 };
 use tidings_core::grammar::parse_socket_addr;
@@ -16,6 +16,9 @@ use crate::cli::parse_span;
 
 /// The port of `--dns` if its address has none.
 const DNS_PORT: u16 = 8600;
+
+/// The port of `--dns-recursor` if its address has none.
+const RECURSOR_PORT: u16 = 53;
 
 /// The options of the DNS server.
 #[derive(Debug, clap::Args)]
@@ -61,6 +64,14 @@ pub(crate) struct DnsArgs {
     /// The response for a known service without a healthy instance
     #[arg(long, env = "TIDINGS_DNS_EMPTY", value_enum, value_name = "ANSWER", default_value_t = EmptyDnsResponse::Nodata)]
     dns_empty: EmptyDnsResponse,
+
+    /// A resolver for the host names of instances, such as 10.0.0.2; up to 3, repeatable or comma-separated
+    ///
+    /// Without it, a host name in another domain gives only a CNAME record, which dnsmasq does not follow. Queries of
+    /// clients for other domains are still refused.
+    #[arg(long, env = "TIDINGS_DNS_RECURSOR", value_name = "ADDR", value_delimiter = ',')]
+    #[arg(value_parser = |text: &str| parse_socket_addr(text, Some(RECURSOR_PORT)))]
+    dns_recursor: Vec<SocketAddr>,
 
     /// Leave out instances whose status is warning; critical ones are always left out
     #[arg(long, env = "TIDINGS_DNS_ONLY_PASSING")]
@@ -126,7 +137,19 @@ impl DnsArgs {
         config.orders_by_distance = self.dns_near;
         config.udp_bytes_max = self.dns_udp_max_bytes;
         config.rate = self.dns_rate;
+        config.recursors = self.recursors().map_err(|text| CliFailure::new(Exit::Usage, text))?;
         Ok(Some(config))
+    }
+
+    fn recursors(&self) -> Result<Vec<SocketAddr>, String> {
+        let all = &self.dns_recursor;
+        if all.len() > RECURSORS_MAX {
+            return Err(format!("--dns-recursor has {} addresses; give at most {RECURSORS_MAX}", all.len()));
+        }
+        match all.iter().find(|one| Some(**one) == self.dns || one.ip().is_unspecified() || one.port() == 0) {
+            Some(wrong) => Err(format!("--dns-recursor must be the address of another resolver, not {wrong}")),
+            None => Ok(all.clone()),
+        }
     }
 }
 

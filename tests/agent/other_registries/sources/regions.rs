@@ -14,7 +14,7 @@ use crate::other_registries::*;
 use crate::support::certificates::{localhost, pem};
 use crate::support::process::{Process, output, tidings, tidings_at};
 use crate::support::request::request;
-use crate::support::{blocking, port};
+use crate::support::{blocking, polling, port};
 
 const PEER_TOKEN: &str = "only-for-the-export";
 const READ_TOKEN: &str = "reads-everything-here";
@@ -59,6 +59,7 @@ impl Agent {
     fn in_dns(&self, name: &str) -> (ResponseCode, Vec<String>) {
         let mut config = DnsServerConfig::new(self.http.addr());
         config.datacenter = "eu".into();
+        config.only_passing = true;
         let mut handler =
             DnsHandler::new(config, self.registry.reader(), self.registry.id(), 0, DnsCountersHandle::default());
         let (mut query, mut response) = (DnsMessage::new(1, MessageType::Query, OpCode::Query), Vec::new());
@@ -290,4 +291,34 @@ fn wrong_settings_of_regions_name_the_value_and_what_to_do() {
         let (code, _, error) = output(&mut tidings(&words));
         assert!(code != Some(0) && error.contains(expected), "{flags}: {error}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn failover_leaves_a_region_that_has_nothing_for_the_lookup() {
+    let us = gateway("us", member("us-1", &[]).await, &["web"]).await;
+    let eu = gateway("eu", soon(builder("eu-1", &[]).failover(["us"]).start()).await.unwrap(), &[]).await;
+    soon(us.registry.register(instance("web", "10.2.0.1:80").with_tag("new"))).await.unwrap().keep();
+    let at_home = register(&eu.registry, "web", "10.1.0.1:80").await;
+    let picker = Picker::new(eu.registry.reader(), "web").with_selector(Selector::new().failover().tag("new"));
+    let picks = |host: &str| picker.pick().is_ok_and(|pick| pick.address().host.to_string() == host);
+    assert!(picker.pick().is_err());
+    let _importing = import(&eu.registry, "us", &[&us]).await;
+    polling::eventually("the tag is found abroad", async || picks("10.2.0.1")).await;
+    at_home.update(|one| *one = one.clone().with_tag("new")).await.unwrap();
+    assert!(picks("10.1.0.1"));
+    at_home.update(|one| one.weight = 0).await.unwrap();
+    eu.assert_failover_gives("10.2.0.1", "us").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn dns_fails_over_from_a_region_whose_instances_it_leaves_out() {
+    let us = gateway("us", member("us-1", &[]).await, &["web"]).await;
+    let eu = gateway("eu", soon(builder("eu-1", &[]).failover(["us"]).start()).await.unwrap(), &[]).await;
+    let mut warning = instance("web", "10.0.0.1:80");
+    warning.status = tidings_core::records::InstanceStatus::Warning;
+    let _home = soon(eu.registry.register(warning)).await.unwrap();
+    let _abroad = register(&us.registry, "web", "10.1.0.1:80").await;
+    let _sources = import(&eu.registry, "us", &[&us]).await;
+    eventually("DNS gives the passing instance", async || eu.in_dns("web.query").1 == ["10.1.0.1"]).await;
+    assert!(eu.in_dns("web.service").1.is_empty());
 }
