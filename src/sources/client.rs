@@ -258,6 +258,16 @@ impl SourceResponse {
         parse(&self.body.rest(JSON_BYTES_MAX, BODY_SILENCE_MAX).await.map_err(unreadable)?)
     }
 
+    /// The hash of the whole body, and the body unless its hash is `known`.
+    pub(crate) async fn json_unless<T: DeserializeOwned>(
+        mut self,
+        known: Option<u64>,
+    ) -> Result<(u64, Option<T>), SourceError> {
+        let body = self.body.rest(JSON_BYTES_MAX, BODY_SILENCE_MAX).await.map_err(unreadable)?;
+        let hash = xxhash_rust::xxh3::xxh3_64(&body);
+        Ok((hash, (known != Some(hash)).then(|| parse(&body)).transpose()?))
+    }
+
     /// The next line of a stream of JSON values; `None` at its end. Fails if no byte arrives for `silence_max`. The
     /// future can be dropped without losing a line.
     pub(crate) async fn line<T: DeserializeOwned>(&mut self, silence_max: Duration) -> Result<Option<T>, SourceError> {

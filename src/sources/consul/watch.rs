@@ -10,7 +10,7 @@ use futures_util::stream::FuturesUnordered;
 use serde::de::IgnoredAny;
 
 use super::ConsulSource;
-use super::api::{ConsulClient, escaped};
+use super::api::{AnswerVersion, ConsulClient, escaped};
 use super::entries::{ExportedService, HealthEntry};
 use super::export::EXPORTERS;
 use crate::formats::consul_original::nearest_name;
@@ -44,7 +44,7 @@ const CONSUL: &str = "consul";
 pub(super) struct CatalogWatch<'a> {
     source: &'a ConsulSource,
     consul: ConsulClient<'a>,
-    names_index: u64,
+    names_version: AnswerVersion,
     /// The services that the catalog lists.
     listed: BTreeSet<String>,
     /// The services that have a query, open or waiting. One that has left the catalog keeps it until it is empty.
@@ -52,11 +52,13 @@ pub(super) struct CatalogWatch<'a> {
     waiting: VecDeque<ServiceQuery>,
 }
 
+#[derive(Default)]
 struct ServiceQuery {
     /// The name as Consul has it.
     name: String,
-    index: u64,
-    is_empty: bool,
+    version: AnswerVersion,
+    /// Whether the last answer had any entry, even one that is no instance, such as a proxy.
+    has_entries: bool,
     is_refused: bool,
 }
 
@@ -65,6 +67,7 @@ struct ServiceAnswer {
     /// `None` if nothing has changed.
     entries: Option<MirrorEntries<ExportedService>>,
     rejections: Rejections,
+    has_lost_all_entries: bool,
 }
 
 impl<'a> CatalogWatch<'a> {
@@ -74,8 +77,10 @@ impl<'a> CatalogWatch<'a> {
         consul: ConsulClient<'a>,
     ) -> Result<(Self, Rejections), SourceError> {
         let (listed, watched) = (BTreeSet::new(), BTreeSet::new());
-        let mut watch = Self { source, consul, names_index: 0, listed, watched, waiting: VecDeque::new() };
-        watch.note_names(query_names(consul, 0).await?)?;
+        let mut watch =
+            Self { source, consul, names_version: AnswerVersion::default(), listed, watched, waiting: VecDeque::new() };
+        let names = watch.require_rights().await?;
+        watch.note_names(names)?;
         let queries: Vec<_> = watch.waiting.drain(..).map(|query| query.ask(consul, TURN_WAIT)).collect();
         let mut answers = futures_util::stream::iter(queries).buffer_unordered(OPEN_QUERIES_MAX);
         let (mut all, mut rejections, mut count) = (BTreeMap::new(), Rejections::new(), 0);
@@ -88,13 +93,16 @@ impl<'a> CatalogWatch<'a> {
             rejections.extend(answer.rejections);
             watch.ask_again(answer.next);
         }
-        source.set_all(watch.names_index, all)?;
+        if watch.waiting.iter().any(|query| !query.has_entries) {
+            watch.require_rights().await?;
+        }
+        source.set_all(watch.names_version.index, all)?;
         Ok((watch, rejections))
     }
 
     /// Keeps the mirror current.
     pub(super) async fn run(mut self, feed: &Feed) -> Result<Infallible, SourceError> {
-        let mut names = Box::pin(query_names(self.consul, self.names_index));
+        let mut names = Box::pin(query_names(self.source, self.consul, self.names_version));
         let mut open = FuturesUnordered::new();
         loop {
             let wait = if self.watched.len() > OPEN_QUERIES_MAX { TURN_WAIT } else { SERVICE_WAIT };
@@ -103,24 +111,45 @@ impl<'a> CatalogWatch<'a> {
             tokio::select! {
                 answer = &mut names => {
                     self.note_names(answer?)?;
-                    self.source.mirror().advance(self.names_index);
-                    names.set(query_names(self.consul, self.names_index));
+                    self.source.mirror().advance(self.names_version.index);
+                    names.set(query_names(self.source, self.consul, self.names_version));
                     feed.heard().await;
                 }
-                Some(answer) = open.next() => {
-                    let ServiceAnswer { next, entries, rejections } = answer?;
-                    if let Some(entries) = entries {
-                        self.source.edit(&next.service(), |known| *known = entries)?;
-                    }
-                    self.ask_again(next);
-                    feed.reject(rejections).await;
-                }
+                Some(answer) = open.next() => self.note_service(answer?, feed).await?,
             }
         }
     }
 
+    /// Fails if the token may read no service or no node. Consul then answers as if it had no instances. Returns the
+    /// names that it has read.
+    async fn require_rights(&self) -> Result<NamesAnswer, SourceError> {
+        let names = query_names(self.source, self.consul, AnswerVersion::default()).await?;
+        if self.consul.shows_nodes().await? { Ok(names) } else { Err(lack_of_rights("node")) }
+    }
+
+    async fn note_service(&mut self, mut answer: ServiceAnswer, feed: &Feed) -> Result<(), SourceError> {
+        if answer.has_lost_all_entries {
+            self.require_rights().await?;
+            // Consul may have filtered with the rights from the start of the wait, which have been repaired since.
+            let anew = ServiceQuery { version: AnswerVersion::default(), ..answer.next };
+            answer = anew.ask(self.consul, TURN_WAIT).await?;
+        }
+        let ServiceAnswer { next, entries, mut rejections, .. } = answer;
+        if let Some(entries) = entries {
+            self.source.edit(&next.service(), |known| *known = entries)?;
+        } else if !next.has_entries && !next.is_refused {
+            // The service was empty for a whole wait, so the catalog has had time to drop its name.
+            let why = "Consul lists it, but shows no instance; give the token node:read for its nodes";
+            let hidden = self.listed.contains(&next.name).then(|| rejection(&next.name, why));
+            rejections.insert(next.name.clone(), hidden.into_iter().collect());
+        }
+        self.ask_again(next);
+        feed.reject(rejections).await;
+        Ok(())
+    }
+
     fn note_names(&mut self, answer: NamesAnswer) -> Result<(), SourceError> {
-        self.names_index = answer.index;
+        self.names_version = answer.version;
         let Some(names) = answer.names else { return Ok(()) };
         if names.len() > CONSUL_SERVICES_MAX {
             return Err(SourceError::new(format!(
@@ -129,7 +158,7 @@ impl<'a> CatalogWatch<'a> {
             )));
         }
         for name in names.iter().filter(|name| self.watched.insert((*name).clone())) {
-            self.waiting.push_front(ServiceQuery { name: name.clone(), index: 0, is_empty: true, is_refused: false });
+            self.waiting.push_front(ServiceQuery { name: name.clone(), ..ServiceQuery::default() });
         }
         self.listed = names;
         Ok(())
@@ -140,7 +169,7 @@ impl<'a> CatalogWatch<'a> {
             // It stays among the watched ones, so that it is not asked for again.
             return;
         }
-        if query.is_empty && !self.listed.contains(&query.name) {
+        if !query.has_entries && !self.listed.contains(&query.name) {
             self.watched.remove(&query.name);
         } else if query.name == EXPORTERS {
             // The end of an exporter must be known before its entries run out.
@@ -152,16 +181,36 @@ impl<'a> CatalogWatch<'a> {
 }
 
 struct NamesAnswer {
-    index: u64,
+    version: AnswerVersion,
     /// `None` if nothing has changed.
     names: Option<BTreeSet<String>>,
 }
 
-async fn query_names(consul: ConsulClient<'_>, index: u64) -> Result<NamesAnswer, SourceError> {
-    pause_unless_first(index).await;
-    let (index, services) =
-        consul.query::<BTreeMap<String, IgnoredAny>>("/v1/catalog/services", index, NAMES_WAIT).await?;
-    Ok(NamesAnswer { index, names: services.map(|all| all.into_keys().filter(|name| name != CONSUL).collect_tree()) })
+async fn query_names(
+    source: &ConsulSource,
+    consul: ConsulClient<'_>,
+    known: AnswerVersion,
+) -> Result<NamesAnswer, SourceError> {
+    pause_unless_first(known.index).await;
+    let (version, services) =
+        consul.query::<BTreeMap<String, IgnoredAny>>("/v1/catalog/services", known, NAMES_WAIT).await?;
+    // A catalog has at least `consul`. But a token may be meant for a few services, which have all ended.
+    let is_empty = services.as_ref().is_some_and(|all| all.keys().all(|name| name == EXPORTERS));
+    if is_empty && consul.denies_all(&expected_services(source)).await? {
+        return Err(lack_of_rights("service"));
+    }
+    Ok(NamesAnswer { version, names: services.map(|all| all.into_keys().filter(|name| name != CONSUL).collect_tree()) })
+}
+
+/// The services that the token could read so far. If there are none, the right to begin an export is enough.
+fn expected_services(source: &ConsulSource) -> Vec<String> {
+    let known: Vec<_> = source.mirror().names().map(ToString::to_string).filter(|name| name != EXPORTERS).collect();
+    if known.is_empty() { vec![EXPORTERS.to_owned()] } else { known }
+}
+
+fn lack_of_rights(resource: &str) -> SourceError {
+    let next = "give --import-consul-token-file a token with service:read and node:read";
+    SourceError::new(format!("its ACLs let this agent read no {resource}; {next}"))
 }
 
 impl ServiceQuery {
@@ -170,20 +219,30 @@ impl ServiceQuery {
     }
 
     async fn ask(mut self, consul: ConsulClient<'_>, wait: Duration) -> Result<ServiceAnswer, SourceError> {
-        pause_unless_first(self.index).await;
+        pause_unless_first(self.version.index).await;
         let path = format!("/v1/health/service/{}", escaped(&self.name));
-        let (index, answer) = match consul.query::<Option<Vec<HealthEntry>>>(&path, self.index, wait).await {
+        let (version, answer) = match consul.query::<Option<Vec<HealthEntry>>>(&path, self.version, wait).await {
             // Consul registers names such as `a//b`, but redirects each query for them.
             Err(error) if error.status().is_some_and(|status| status.is_redirection()) => {
                 let rejections =
                     [(self.name.clone(), vec![rejection(&self.name, "Consul cannot be asked for it")])].into();
-                return Ok(ServiceAnswer { next: Self { is_refused: true, ..self }, entries: None, rejections });
+                return Ok(ServiceAnswer {
+                    next: Self { is_refused: true, ..self },
+                    entries: None,
+                    rejections,
+                    has_lost_all_entries: false,
+                });
             }
             answer => answer?,
         };
-        self.index = index;
+        self.version = version;
         let Some(all) = answer else {
-            return Ok(ServiceAnswer { next: self, entries: None, rejections: Rejections::new() });
+            return Ok(ServiceAnswer {
+                next: self,
+                entries: None,
+                rejections: Rejections::new(),
+                has_lost_all_entries: false,
+            });
         };
         let (mut entries, mut rejected) = (MirrorEntries::new(), Vec::new());
         for entry in all.iter().flatten().filter(|entry| entry.is_instance_of(&self.name)) {
@@ -192,9 +251,10 @@ impl ServiceQuery {
                 Err(why) => rejected.push(rejection(&entry.name(), why)),
             }
         }
-        self.is_empty = entries.is_empty() && rejected.is_empty();
+        let had_entries = std::mem::replace(&mut self.has_entries, all.is_some_and(|all| !all.is_empty()));
+        let has_lost_all_entries = had_entries && !self.has_entries;
         let rejections = [(self.name.clone(), rejected)].into();
-        Ok(ServiceAnswer { next: self, entries: Some(entries), rejections })
+        Ok(ServiceAnswer { next: self, entries: Some(entries), rejections, has_lost_all_entries })
     }
 }
 

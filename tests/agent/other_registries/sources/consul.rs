@@ -1,6 +1,7 @@
 //! A running Consul as a source. Another cluster stands in for it; `tests/system/conformance` has the real one.
 
 use std::io::Write as _;
+use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 
@@ -121,4 +122,49 @@ fn a_former_writer_leaves_no_entry_at_its_consul_agent() {
     n1.put(&format!("service/maintenance/tidings-exporter:{}:a?enable=true", cluster()), &Value::Null);
     let has_web = |consul: &BesideAgent| consul.get("/v1/agent/services").to_string().contains("web@host:1");
     eventually("the entry has moved", || has_web(&n2) && !has_web(&n1));
+}
+
+/// What a Consul with ACLs answers to a token for `web` while it lacks something. Its index never moves.
+fn filtered_answer(path: &str, lacks: &str) -> Value {
+    let node = json!({ "Node": "n1", "Address": "10.0.0.1" });
+    match (path, lacks) {
+        ("/v1/internal/acl/authorize", _) => json!([{ "Allow": lacks != "service" }]),
+        ("/v1/catalog/services", "service" | "instance") => json!({}),
+        ("/v1/catalog/services", _) => json!({ "web": [] }),
+        ("/v1/catalog/nodes", _) if lacks != "node" => json!([node]),
+        (_, "") => json!([{ "Node": node, "Service": { "Service": "web", "ID": "web", "Port": 1 }, "Checks": [] }]),
+        _ => json!([]),
+    }
+}
+
+#[test]
+fn an_import_without_rights_says_so_keeps_its_instances_and_recovers() {
+    let lacks = Arc::new(Mutex::new("service"));
+    let lack = |what| *lacks.lock().unwrap() = what;
+    let shared = Arc::clone(&lacks);
+    let consul = axum::Router::new().fallback(move |uri: http::Uri, _: String| {
+        let body = filtered_answer(uri.path(), &shared.lock().unwrap()).to_string();
+        std::future::ready(([("x-consul-index", "7")], body))
+    });
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    runtime.spawn(axum::serve(listener, consul).into_future());
+    let a = BesideAgent::start("a", &["--import-consul", &url]);
+    let until_said = |text: &str| eventually(text, || a.get("/v2/sources").to_string().contains(text));
+    until_said("read no service");
+    lack("one node");
+    until_said("node:read for its nodes");
+    lack("");
+    a.until_ports("web", &[1]);
+
+    let is_stale = || a.get("/v2/services/web").to_string().contains("stale_since");
+    lack("node");
+    until_said("read no node");
+    eventually("the import is stale", is_stale);
+    a.until_ports("web", &[1]);
+    lack("");
+    eventually("the import is live", || !is_stale());
+    lack("instance");
+    a.until_ports("web", &[]);
 }
