@@ -2,6 +2,7 @@
 
 mod client;
 mod exit;
+mod help;
 mod hints;
 mod import;
 mod keys;
@@ -39,7 +40,7 @@ use self::output::Output;
 use self::settings::config::MemberSettings;
 use self::settings::log_level::LogLevel;
 use self::settings::spelling::{parse_span, variable};
-use self::settings::{config, merge, node_args, spec};
+use self::settings::{config, merge, misspelt, node_args, spec};
 
 const STYLES: Styles = Styles::styled()
     .header(AnsiColor::Green.on_default().bold())
@@ -134,7 +135,8 @@ pub(crate) fn run(arguments: &[OsString]) -> Exit {
     if let Some(exit) = client::render_if_child(arguments) {
         return exit;
     }
-    let command = compat::arguments::accepting_old_names(Cli::command());
+    let command = help::arranged(compat::arguments::accepting_old_names(Cli::command()), arguments);
+    let mut warnings = misspelt::variables(&command);
     // It is dropped after the last message, and then waits until that is written.
     let mut log_thread = None;
     let result = merge::parse_flags(&command, arguments).and_then(|flags| {
@@ -149,11 +151,18 @@ pub(crate) fn run(arguments: &[OsString]) -> Exit {
             log_thread = Some(LogThread::start().map_err(failed)?);
         }
         start_log(cli.log_format, cli.log_level.as_ref());
+        for warning in warnings.drain(..) {
+            tracing::warn!("{warning}");
+        }
         run_in_runtime(cli, settings)
     });
     match result {
         Ok(exit) => exit,
         Err(failure) => {
+            // The log has not started if a setting is missing, and a misspelt variable may be the reason.
+            for warning in warnings {
+                output::print_to_stderr(&format!("warning: {warning}\n"));
+            }
             output::print_to_stderr(&format!("error: {failure}\n"));
             failure.exit
         }

@@ -58,6 +58,40 @@ fn help_and_version_are_no_errors() {
 }
 
 #[test]
+fn the_help_groups_the_commands() {
+    let (_, help, _) = run(&["--help"]);
+    assert!(help.contains("\n\nCommands to find a problem:\n  doctor "), "{help}");
+    assert!(help.contains("\n\nCommands to set up:\n  config "), "a new command needs a group: {help}");
+}
+
+#[cfg(unix)]
+#[test]
+fn the_short_help_of_a_member_fits_one_screen() {
+    for command in ["node", "run"] {
+        let (_, short, _) = output(tidings(&[command, "-h"]).env("COLUMNS", "80"));
+        assert!(short.lines().count() < 24 && short.lines().all(|line| line.len() <= 80), "{short}");
+        assert!(short.contains("--join <TARGET>") && run(&[command, "--help"]).1.contains("--dns-rate"), "{short}");
+    }
+}
+
+#[test]
+fn a_misspelt_variable_is_named_without_its_value() {
+    let told = |arguments: &[&str], name: &str| output(tidings(arguments).env(format!("TIDINGS_{name}"), "secret")).2;
+    for (name, meant) in [("JION", "JOIN"), ("KEYS", "KEY"), ("BIND_ADDR", "BIND")] {
+        let text = told(&["man"], name);
+        assert!(
+            text.contains(&format!("{name} is unknown and has no effect; did you mean TIDINGS_{meant}?")),
+            "{text}"
+        );
+        assert!(!text.contains("secret"), "{text}");
+    }
+    assert!(told(&["node"], "NAEM").contains("did you mean TIDINGS_NAME?"));
+    for name in ["HTTP_TOKEN", "HTTP_ADDR", "KUBERNETES_DEFAULT_NAMESPACE", "PORT", "SERVICE_HOST", "OF_A_SCRIPT"] {
+        assert_eq!(told(&["man"], name), "");
+    }
+}
+
+#[test]
 fn every_option_has_an_environment_variable() {
     for command in ["node", "demo"] {
         let (_, help, _) = run(&[command, "--help"]);

@@ -61,8 +61,9 @@ impl CommandLine<'_> {
         found.extend(captured(r"\[env:\s+(\w+)", &long_help).iter().map(|name| format!("variables: {name}")));
         let flags = captured(r"(?m)^  (?:(-\w), |    )(--[\w-]+)", help);
         found.extend(flags.iter().map(|flag| format!("flags: {command} {flag}")));
-        let listed = help.split_once("\nCommands:\n").and_then(|(_, rest)| rest.split("\n\n").next());
-        for name in captured(r"(?m)^  ([a-z-]+)", listed.unwrap_or_default()).iter().filter(|name| *name != "help") {
+        let is_list = |part: &&str| part.starts_with("Commands:") || part.starts_with("Commands to ");
+        let listed = help.split("\n\n").filter(is_list).collect::<Vec<_>>().join("\n");
+        for name in captured(r"(?m)^  ([a-z-]+)", &listed).iter().filter(|name| *name != "help") {
             found.extend(self.in_help(&format!("{command} {name}")));
         }
         found

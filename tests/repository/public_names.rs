@@ -195,7 +195,8 @@ fn commands() -> BTreeSet<String> {
         let name = [&["tidings".to_owned()], &command[..]].concat().join(" ");
         let own = flags(&text).into_iter().filter(|flag| command.is_empty() || !global.contains(flag));
         found.extend(own.map(|flag| format!("{name} {flag}")));
-        let listed = text.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+        let is_list = |part: &&str| part.starts_with("Commands:") || part.starts_with("Commands to ");
+        let listed = text.split("\n\n").filter(is_list).flat_map(|list| list.lines().skip(1));
         let names = listed.filter(|line| !line.starts_with("   ")).filter_map(|line| line.split_whitespace().next());
         left.extend(names.filter(|name| *name != "help").map(|name| [&command[..], &[name.to_owned()]].concat()));
     }

@@ -23,12 +23,10 @@ pub(crate) struct IsolationArgs {
     /// It is used if neither this agent nor its saved view has the service. SPEC is as for --service, with a host and
     /// without checks. Repeatable. In the environment variable, write one SPEC per line.
     #[arg(long, env = "TIDINGS_FALLBACK", value_name = "SPEC", value_delimiter = '\n', value_parser = parse_fixed)]
-    #[arg(hide_short_help = true)]
     fallback: Vec<Instance>,
 
     /// End with code 9 after this long without any of the other members, such as 10m [default: never]
     #[arg(long, env = "TIDINGS_EXIT_AFTER_ISOLATION", value_name = "TIME", value_parser = parse_limit)]
-    #[arg(hide_short_help = true)]
     pub(crate) exit_after_isolation: Option<Duration>,
 }
 

@@ -35,22 +35,18 @@ pub(crate) struct KubernetesArgs {
     ///
     /// With this option, the pod's token and authority are not used. Plain HTTP works on loopback only.
     #[arg(long, env = "TIDINGS_KUBERNETES_URL", value_name = "URL", value_delimiter = ',')]
-    #[arg(hide_short_help = true)]
     kubernetes_url: Vec<SourceUrl>,
 
     /// A file with the token for the API server; it may be replaced at any time
     #[arg(long, env = "TIDINGS_KUBERNETES_TOKEN_FILE", value_name = "FILE")]
-    #[arg(hide_short_help = true)]
     kubernetes_token_file: Option<PathBuf>,
 
     /// A PEM file with the authority of the API server; outside of a pod by default those of the system
     #[arg(long, env = "TIDINGS_KUBERNETES_CA", value_name = "FILE")]
-    #[arg(hide_short_help = true)]
     kubernetes_ca: Option<PathBuf>,
 
     /// Import only from this Kubernetes namespace, so that a Role there is enough
     #[arg(long, env = "TIDINGS_KUBERNETES_NAMESPACE", value_name = "NAME", value_parser = namespace)]
-    #[arg(hide_short_help = true)]
     kubernetes_namespace: Option<String>,
 
     /// The one Kubernetes namespace whose instances a plain lookup finds
@@ -58,7 +54,6 @@ pub(crate) struct KubernetesArgs {
     /// The instances of every other one get its name as their namespace, so that equal services are never mixed.
     #[arg(long, env = "TIDINGS_KUBERNETES_DEFAULT_NAMESPACE", value_name = "NAME", value_parser = namespace)]
     #[arg(default_value = KubernetesImport::NAMESPACE_DEFAULT)]
-    #[arg(hide_short_help = true)]
     kubernetes_default_namespace: String,
 
     /// A name for this Kubernetes cluster; needed if other agents import another one
@@ -66,7 +61,6 @@ pub(crate) struct KubernetesArgs {
     /// Without different names, members take the importers of two clusters for copies, and show only one cluster.
     #[arg(long, env = "TIDINGS_KUBERNETES_CLUSTER", value_name = "NAME")]
     #[arg(value_parser = |text: &str| label(text, CLUSTER_BYTES_MAX))]
-    #[arg(hide_short_help = true)]
     kubernetes_cluster: Option<String>,
 }
 

@@ -12,6 +12,7 @@ pub(super) mod log_level;
 #[cfg(unix)]
 mod machine_agent;
 pub(super) mod merge;
+pub(super) mod misspelt;
 pub(super) mod node_args;
 mod other_registries;
 pub(super) mod setting;

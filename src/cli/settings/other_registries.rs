@@ -14,66 +14,66 @@ pub(crate) struct OtherRegistryArgs {
     ///
     /// One address is used at a time, and must be one agent, not a load balancer.
     /// Give this to two agents of the cluster.
-    #[arg(long, env = "TIDINGS_IMPORT_CONSUL", value_name = "URL", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_CONSUL", value_name = "URL", value_delimiter = ',')]
     import_consul: Vec<SourceUrl>,
 
     /// A file with the ACL token for Consul; it needs https://, loopback or --insecure
     ///
     /// The token must read all services and nodes.
     /// For --export-consul it must also write the exported services, and the service tidings-exporter.
-    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_TOKEN_FILE", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_TOKEN_FILE", value_name = "FILE")]
     import_consul_token_file: Option<PathBuf>,
 
     /// The authorities of Consul's certificates, in PEM [default: those of the system]
-    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_CA", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_CA", value_name = "FILE")]
     import_consul_ca: Option<PathBuf>,
 
     /// A client certificate for Consul, in PEM
-    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_CERT", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_CERT", value_name = "FILE")]
     import_consul_cert: Option<PathBuf>,
 
     /// The private key of the client certificate for Consul, in PEM
-    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_KEY", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_CONSUL_KEY", value_name = "FILE")]
     import_consul_key: Option<PathBuf>,
 
     /// Register this service in the Consul of --import-consul, or * for all; repeatable or comma-separated
     ///
     /// Instances with a namespace or a group are left out, and so is metadata that Consul would refuse.
-    #[arg(long, env = "TIDINGS_EXPORT_CONSUL", value_name = "SERVICE", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_EXPORT_CONSUL", value_name = "SERVICE", value_delimiter = ',')]
     export_consul: Vec<String>,
 
     /// Import the keys below --map-prefix from these servers of etcd, such as http://10.0.0.2:2379; repeatable or comma-separated
     ///
     /// One address is used at a time. Give this to two agents of the cluster.
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD", value_name = "URL", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD", value_name = "URL", value_delimiter = ',')]
     import_etcd: Vec<SourceUrl>,
 
     /// The user for etcd; it must read the keys below the prefixes, and for --export-etcd write them
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD_USER", value_name = "NAME", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD_USER", value_name = "NAME")]
     import_etcd_user: Option<String>,
 
     /// A file with the password of that user; it needs https://, loopback or --insecure
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD_PASSWORD_FILE", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD_PASSWORD_FILE", value_name = "FILE")]
     import_etcd_password_file: Option<PathBuf>,
 
     /// The authorities of etcd's certificates, in PEM [default: those of the system]
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD_CA", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD_CA", value_name = "FILE")]
     import_etcd_ca: Option<PathBuf>,
 
     /// A client certificate for etcd, in PEM
     ///
     /// If etcd has users, its JSON gateway refuses a certificate with a common name; give one without, and a user.
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD_CERT", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD_CERT", value_name = "FILE")]
     import_etcd_cert: Option<PathBuf>,
 
     /// The private key of the client certificate for etcd, in PEM
-    #[arg(long, env = "TIDINGS_IMPORT_ETCD_KEY", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_IMPORT_ETCD_KEY", value_name = "FILE")]
     import_etcd_key: Option<PathBuf>,
 
     /// Put this service of the cluster into the etcd of --import-etcd, or * for all; repeatable or comma-separated
     ///
     /// An instance keeps the key that its client has put. Others get a key below each prefix that has a format.
-    #[arg(long, env = "TIDINGS_EXPORT_ETCD", value_name = "SERVICE", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_EXPORT_ETCD", value_name = "SERVICE", value_delimiter = ',')]
     export_etcd: Vec<String>,
 }
 

@@ -18,28 +18,27 @@ pub(crate) struct RegionArgs {
     /// Each region is a cluster of its own, named by its --datacenter. Give this to two agents of each region.
     /// Lookups stay local unless they ask for a region or for failover. http:// works only on loopback.
     #[arg(long, env = "TIDINGS_PEER", value_name = "REGION=URL,URL", value_delimiter = ',', value_parser = parse_peer)]
-    #[arg(hide_short_help = true)]
     peer: Vec<PeerAddress>,
 
     /// A file with the token for a region's gateways, such as us=/etc/tidings/us.token; repeatable or comma-separated
     #[arg(long, env = "TIDINGS_PEER_TOKEN_FILE", value_name = "REGION=FILE", value_delimiter = ',')]
-    #[arg(value_parser = parse_token_file, hide_short_help = true)]
+    #[arg(value_parser = parse_token_file)]
     peer_token_file: Vec<(Arc<str>, PathBuf)>,
 
     /// The authorities of the other gateways' certificates, in PEM [default: those of the system]
-    #[arg(long, env = "TIDINGS_PEER_CA", value_name = "FILE", hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_PEER_CA", value_name = "FILE")]
     peer_ca: Option<PathBuf>,
 
     /// Let other regions import this service, or * for all; repeatable or comma-separated
     ///
     /// They read it on the HTTP port. A line `TOKEN export` in --http-tokens opens only that.
-    #[arg(long, env = "TIDINGS_EXPORT", value_name = "SERVICE", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_EXPORT", value_name = "SERVICE", value_delimiter = ',')]
     export: Vec<String>,
 
     /// The regions to use while this one has no healthy instance of a service, the first choice first, such as us,asia
     ///
     /// This applies to xDS, to SERVICE.query.consul, to /v1/query/SERVICE/execute, and to tidings get --failover.
-    #[arg(long, env = "TIDINGS_FAILOVER", value_name = "REGION", value_delimiter = ',', hide_short_help = true)]
+    #[arg(long, env = "TIDINGS_FAILOVER", value_name = "REGION", value_delimiter = ',')]
     failover: Vec<String>,
 }
 

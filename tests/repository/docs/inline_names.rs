@@ -106,10 +106,10 @@ impl CommandHelp {
     /// Reads the help of a command and of all below it. `None` if the program is not built.
     fn read(program: &str, path: &[&str]) -> Option<Self> {
         let (_, help, _) = output(built(program)?.args(path).arg("--help"));
-        let listed = help.split_once("\nCommands:\n").and_then(|(_, rest)| rest.split("\n\n").next());
+        let is_list = |part: &&str| part.starts_with("Commands:") || part.starts_with("Commands to ");
+        let listed = help.split("\n\n").filter(is_list).collect::<Vec<_>>().join("\n");
         let mut commands = BTreeMap::new();
-        for name in captures(r"(?m)^  ([a-z-]+)", listed.unwrap_or_default()).into_iter().filter(|name| name != "help")
-        {
+        for name in captures(r"(?m)^  ([a-z-]+)", &listed).into_iter().filter(|name| name != "help") {
             let below = Self::read(program, &[path, &[name.as_str()]].concat())?;
             commands.insert(name, below);
         }

@@ -1,0 +1,42 @@
+//! Finds `TIDINGS_` variables that nothing reads, but that resemble a known one. Others may be a script's own.
+
+use std::collections::BTreeSet;
+
+use clap::Command;
+
+use super::spec::nearest;
+use super::spelling::variable;
+
+const PREFIX: &str = "TIDINGS_";
+
+/// Secrets have no flag, because other users can read a command line.
+const WITHOUT_FLAG: [&str; 2] = ["KEY", "HTTP_TOKEN"];
+
+/// A warning for each misspelt variable. It lacks the value, which may be a secret.
+pub(crate) fn variables(tidings: &Command) -> Vec<String> {
+    let mut known = BTreeSet::from(WITHOUT_FLAG);
+    add_known(tidings, &mut known);
+    let warning = |name: String| {
+        let upper = name.to_ascii_uppercase();
+        let meant = format!("{PREFIX}{}", meant_by(upper.strip_prefix(PREFIX)?, &known)?);
+        (name != meant && variable(&name).is_some()).then(|| {
+            format!("the variable {} is unknown and has no effect; did you mean {meant}?", name.escape_debug())
+        })
+    };
+    std::env::vars_os().filter_map(|(name, _)| warning(name.into_string().ok()?)).collect()
+}
+
+fn add_known<'a>(command: &'a Command, known: &mut BTreeSet<&'a str>) {
+    known.extend(command.get_arguments().filter_map(|option| option.get_env()?.to_str()?.strip_prefix(PREFIX)));
+    command.get_subcommands().for_each(|command| add_known(command, known));
+}
+
+/// The known name that is nearest, or else the longest with which `name` begins, as `BIND` for `BIND_ADDR`.
+fn meant_by<'a>(name: &str, known: &BTreeSet<&'a str>) -> Option<&'a str> {
+    // Kubernetes sets such variables in every pod for a Service whose name begins with "tidings".
+    if name.split('_').any(|word| word == "PORT") || name.ends_with("SERVICE_HOST") {
+        return None;
+    }
+    let beginning = || name.rmatch_indices('_').find_map(|(at, _)| known.get(&name[..at]).copied());
+    known.get(name).copied().or_else(|| nearest(name, known.iter().copied())).or_else(beginning)
+}
