@@ -20,6 +20,7 @@ use super::config::UDP_BYTES_MAX;
 use super::counters::DnsCountersHandle;
 use super::lookup::ANSWERS_MAX;
 use super::wire::DnsResponse;
+use crate::connections::max_check_descriptors;
 
 /// Maximum number of recursors, as of name servers in `resolv.conf`.
 pub const RECURSORS_MAX: usize = 3;
@@ -28,7 +29,7 @@ pub const RECURSORS_MAX: usize = 3;
 const RECURSOR_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Maximum number of queries that wait for a recursor. Each takes a file descriptor.
-const RECURSIONS_MAX: usize = 64;
+const RECURSIONS_MAX: u64 = 64;
 
 /// The resolvers for host names in other domains.
 pub(super) struct Recursors {
@@ -43,10 +44,12 @@ pub(super) struct Recursors {
 
 impl Recursors {
     pub(super) fn new(addresses: &[SocketAddr], counts: DnsCountersHandle) -> Self {
+        // Checks may take half of the reserved file descriptors, and these queries an eighth.
+        let permits = RECURSIONS_MAX.min(max_check_descriptors() / 4);
         Self {
             addresses: addresses.iter().copied().take(RECURSORS_MAX).collect(),
             preferred: AtomicUsize::new(0),
-            permits: Arc::new(Semaphore::new(RECURSIONS_MAX)),
+            permits: Arc::new(Semaphore::new(permits as usize)),
             has_warned: AtomicBool::new(false),
             counts,
         }

@@ -105,5 +105,6 @@ async fn a_silent_recursor_holds_few_queries_and_delays_no_others() {
     for socket in &waiting {
         assert_eq!(receive(socket).await.metadata.response_code, ResponseCode::ServFail);
     }
-    assert_eq!((a.dns.stats().recursor_failed, a.dns.stats().recursions_full), (64, 6));
+    let stats = a.dns.stats();
+    assert!(stats.recursor_failed <= 64 && stats.recursor_failed + stats.recursions_full == 70, "{stats:?}");
 }
