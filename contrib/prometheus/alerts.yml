@@ -109,6 +109,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot use its new certificate for HTTPS"
           description: "The old one stays in use until it expires. The log says what is wrong with the files."
+      - alert: TidingsCertificateExpires
+        # The gauges are 0 without a certificate. Lower the 14 days if yours are renewed later than that.
+        expr: >
+          label_replace((tidings_http_certificate_end_seconds > 0) - time(), "flag", "--http-cert", "", "") < 14 * 86400
+          or
+          label_replace((tidings_member_certificate_end_seconds > 0) - time(), "flag", "--tls-cert", "", "")
+          < 14 * 86400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the certificate of {{ $labels.flag }} at {{ $labels.instance }} has less than 14 days left"
+          description: "Replace its files. Then send SIGHUP for --http-cert, or restart the member for --tls-cert."
       - alert: TidingsSourceNotReached
         expr: max by (job, source) (tidings_source_live_importers) == 0
         for: 1m
@@ -117,8 +129,12 @@ groups:
           summary: "no importer reaches the source {{ $labels.source }}"
           description: "Its instances stay in use, but do not change. tidings sources says why."
       - alert: ServiceWithoutInstances
+        # Agents keep the series of a lost service for an hour. A service whose instances all drain is no outage.
         expr: >-
           max by (job, service_name, service_namespace, service_group) (service_instances{status="passing"}) == 0
+          unless on (job, service_name, service_namespace, service_group) (
+            service_instances{status="draining"} > 0 unless ignoring (status) service_instances{status!="draining"} > 0
+          )
         for: 1m
         labels: {severity: critical}
         annotations:

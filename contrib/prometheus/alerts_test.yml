@@ -158,3 +158,26 @@ tests:
             exp_annotations:
               summary: "a cannot save its services"
               description: "Services that were registered over HTTP would be lost at a restart. Check its data directory."
+  - interval: 15s
+    input_series:
+      - {series: 'service_instances{job="tidings", service_name="old", status="passing"}', values: "0x40"}
+      - {series: 'service_instances{job="tidings", service_name="old", status="draining"}', values: "1x40"}
+      - {series: 'service_instances{job="tidings", service_name="web", status="passing"}', values: "0x40"}
+      - {series: 'service_instances{job="tidings", service_name="web", status="draining"}', values: "1x40"}
+      - {series: 'service_instances{job="tidings", service_name="web", status="critical"}', values: "1x40"}
+      - {series: 'tidings_http_certificate_end_seconds{job="tidings", instance="a"}', values: "2000000x40"}
+      - {series: 'tidings_http_certificate_end_seconds{job="tidings", instance="b"}', values: "0x40"}
+      - {series: 'tidings_member_certificate_end_seconds{job="tidings", instance="a"}', values: "86400x40"}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: ServiceWithoutInstances
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tidings, service_name: web}
+            exp_annotations: {summary: "no instance of web passes"}
+      - eval_time: 6m
+        alertname: TidingsCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings, instance: a, flag: --tls-cert}
+            exp_annotations:
+              summary: "the certificate of --tls-cert at a has less than 14 days left"
+              description: "Replace its files. Then send SIGHUP for --http-cert, or restart the member for --tls-cert."

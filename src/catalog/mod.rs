@@ -2,6 +2,7 @@
 //!
 //! - [`listing`] decides which instances are listed, and which of them get calls.
 //! - [`metadata`] keeps the private metadata of one interface from the clients of the others.
+//! - [`outages`] says which services have no healthy instance, including those that are no longer listed.
 //! - [`regions`] says which region a question is about.
 //! - [`spellings`] finds services by their name in any case.
 //! - [`summaries`] remembers something of every service, and leaves its instances packed.
@@ -13,6 +14,7 @@ pub(crate) mod index;
 pub(crate) mod index_updater;
 pub(crate) mod listing;
 pub(crate) mod metadata;
+pub(crate) mod outages;
 pub(crate) mod pace;
 pub(crate) mod regions;
 pub(crate) mod spellings;

@@ -120,7 +120,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/cli/settings/node_args.rs",
     // Old routes, metrics, counters, events and JSON keys.
     "src/cli/client/diff.rs",
-    "src/cli/client/doctor.rs",
+    "src/cli/client/debug.rs",
     "src/cli/client/read.rs",
     "src/cli/client/template/template_data.rs",
     "src/cli/client/write.rs",

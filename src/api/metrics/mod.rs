@@ -77,7 +77,9 @@ fn whole(page: &mut MetricsPage, http: &HttpState, stats: &Stats) {
         ("health_checks_total", results_left_out),
         ("tidings_http_requests_total", http.counters.by_route.left_out()),
     ];
-    let added = AddedSeries { left_out: &left_out, limits_hit: &table::limits_hit(&figures) };
+    let outages = if http.knows_nothing() { Vec::new() } else { http.outages.gone(&http.reader) };
+    let gone: Vec<_> = outages.iter().map(|outage| outage.name.parts()).collect();
+    let added = AddedSeries { left_out: &left_out, limits_hit: &table::limits_hit(&figures), gone_services: &gone };
     write_member(page, &http.registry, &http.cluster, stats, added);
     table::write(page, &figures);
     page.family(START);

@@ -3,7 +3,7 @@
 import { known } from './known.js';
 import { link } from './requests.js';
 import { SERVING, STATES, STATE_WORDS } from './states.js';
-import { MINUTE, count, list, number, order, shown, span } from './text.js';
+import { count, list, number, order, shown, span } from './text.js';
 
 /** Why an instance gets no calls: `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
 function whyOut(instance, member) {
@@ -94,7 +94,7 @@ export function headline(now) {
     .filter((service) => service.all === 0)
     .map((service) => service.name);
   const services =
-    [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} no longer registered`]
+    [named('down'), named('degraded'), gone.length > 0 && `${list(gone)} ${are(gone.length)} gone`]
       .filter(Boolean)
       .join('; ') ||
     (total === 0
@@ -110,7 +110,11 @@ export function headline(now) {
   const split = reachable < all && !isOld() && !known.agent?.partition ? ', and no partition is suspected' : '';
   const stale = known.sources.filter((source) => source.state === 'stale').map((source) => source.name);
   const imports = stale.length > 0 ? ` Imports from ${list(stale)} ${are(2)} stale.` : '';
-  return `${isOld() ? 'When last known: ' : ''}${services}. ${members}${split}${restarting}.${imports}`;
+  const moved = [...known.outages]
+    .filter(([, outage]) => outage.failover)
+    .map(([name, outage]) => `${name} to ${shown(outage.failover)}`);
+  const failover = moved.length > 0 ? ` Failover: ${list(moved)}.` : '';
+  return `${isOld() ? 'When last known: ' : ''}${services}.${failover} ${members}${split}${restarting}.${imports}`;
 }
 
 export const serviceWord = (service) =>
@@ -118,7 +122,7 @@ export const serviceWord = (service) =>
 
 export const SERVICE_GRADES = { down: 'critical', degraded: 'warning', up: 'passing' };
 
-/** The services that are down or degraded, and those that were lost in the last hour and are no longer listed. */
+/** The services that are down or degraded, and those that the agent reports as gone. */
 export function troubles(now) {
   const lastOfService = new Map(
     known.events
@@ -127,11 +131,9 @@ export function troubles(now) {
       .map((event) => [event.service, event]),
   );
   const listed = new Set(now.services.map((service) => service.name));
-  const isGone = (event) =>
-    event.kind === 'service_lost' && !listed.has(event.service) && Date.now() - event.at < 60 * MINUTE;
-  const gone = [...lastOfService.values()]
-    .filter(isGone)
-    .map((event) => ({ name: event.service, all: 0, healthy: 0, out: [] }));
+  const gone = [...known.outages.keys()]
+    .filter((name) => !listed.has(name))
+    .map((name) => ({ name, all: 0, healthy: 0, out: [] }));
   const all = [...now.services.filter((service) => service.out.length > 0), ...gone].map((service) => {
     const last = lastOfService.get(service.name);
     return { ...service, lost: last?.kind === 'service_lost' ? last : null };

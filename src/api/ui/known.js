@@ -21,6 +21,8 @@ export const known = {
   events: [],
   completeSince: Infinity,
   eventsSeen: 0,
+  /** The services without a healthy instance, by name. Those that are gone have no instances. */
+  outages: new Map(),
   /** The sources of imports, as `/v2/sources` has them. */
   sources: [],
 };
@@ -181,5 +183,6 @@ export function takeHistory(answer) {
       place: event.instance && placeOf(event.member_id, event.instance),
     }));
   known.events = [...added.reverse(), ...known.events].slice(0, EVENTS_MAX);
+  known.outages = new Map((answer.outages ?? []).map((outage) => [serviceOf(outage), outage]));
   known.completeSince = answer.complete_since_ms + offset;
 }

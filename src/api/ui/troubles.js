@@ -5,6 +5,7 @@ import { explanationOfInstance } from './explanations.js';
 import { label, serviceWord, troubles } from './facts.js';
 import { known } from './known.js';
 import { choose, showOnly } from './selection.js';
+import { originText } from './sources.js';
 import { count, list, number, shown, when } from './text.js';
 
 /** Maximum number of services in trouble that are described above the list. */
@@ -28,6 +29,7 @@ function trouble(service) {
   }
   const instance = service.out.find((out) => out.key === cause?.place) ?? service.out[0];
   const told = instance && explanationOfInstance(instance);
+  const outage = known.outages.get(service.name);
   const since = service.lost ?? cause;
   const checks = instance?.member.state === 'reachable' ? (told?.history ?? []) : [];
   const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;
@@ -47,8 +49,10 @@ function trouble(service) {
         '',
         instance
           ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.`
-          : `${(known.events.find((event) => event.place === service.lost.place && event.kind === 'instance_drained') ?? cause ?? service.lost).text}.`,
+          : `${shown(outage?.reason) || 'It has no instance'}.`,
       ),
+      instance?.origin ? el('p', '', `It is imported from ${originText(instance.origin)}.`) : null,
+      outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
       ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
       instance
         ? reference(some, () => choose('service', service.name))

@@ -18,7 +18,10 @@ pub(super) fn digest(reader: ViewReader) -> Box<ResponseHash> {
         let mut hasher = DebugHasher(Xxh3Default::new());
         match subject {
             WatchedSubject::Service(name) => {
-                hasher.add(&reader.scoped(scope.clone()).service(name).as_ref().map(service_hash));
+                let reader = reader.scoped(scope.clone());
+                for region in reader.failover_regions().iter().chain([&reader]) {
+                    hasher.add(&region.service(name).as_ref().map(service_hash));
+                }
             }
             WatchedSubject::Abroad => return abroad_hash(&reader),
             WatchedSubject::Members => {

@@ -71,11 +71,13 @@ fn explain_import(http: &HttpState, stand_in: &str, id: &str) -> Option<Response
     let is_it = |member: &Member, key: &Key| key.as_str() == id && member.peer.id.to_string() == stand_in;
     let services = services_with(&http.reader, |one| is_it(&one.member, one.instance.id()));
     let found = services.iter().flat_map(listed).find(|one| is_it(&one.member, &one.instance.id))?;
-    let source = &found.instance.origin.as_ref()?.source;
+    let origin = found.instance.origin.as_ref()?;
+    let source = &origin.source;
+    let stale = origin.stale_since.map_or("", |_| "; no importer reaches that source, so this is the last known state");
     let cause = CauseJson {
         reason: why_not_serving(&found.instance),
         told_by: source.to_string(),
-        missing: Some(format!("it is imported from {source}, which alone knows its checks")),
+        missing: Some(format!("it is imported from {source}, which alone knows its checks{stale}")),
         history: Vec::new(),
     };
     Some(ok(&InstanceExplanationJson { instance: InstanceJson::of(http, found), cause }))

@@ -12,6 +12,7 @@ use super::json::ok;
 use super::past_events::{KeptEvent, PastEventWriter};
 use super::types::HistoryJson;
 use crate::api::state::HttpState;
+use crate::catalog::outages::ServiceOutages;
 use crate::catalog::pace::Pace;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
@@ -48,15 +49,15 @@ impl KeptEvents {
     /// Keeps the events of the member from now on.
     pub(super) fn start(http: &HttpState) -> Self {
         let (kept, events) = (Self::default(), http.registry.events());
-        let writer = kept.begin(&http.reader);
+        let writer = kept.begin(&http.reader, Arc::clone(&http.outages));
         let keep = kept.clone().keep(http.registry.clone(), http.reader.clone(), events, writer);
         tokio::spawn(http.registry.panics().clone().contained("keeps past events", keep));
         kept
     }
 
-    fn begin(&self, reader: &ViewReader) -> PastEventWriter {
+    fn begin(&self, reader: &ViewReader, outages: Arc<ServiceOutages>) -> PastEventWriter {
         self.lock().complete_since_ms = unix_ms();
-        PastEventWriter::new(reader)
+        PastEventWriter::new(reader, outages)
     }
 
     async fn keep(self, registry: Registry, reader: ViewReader, mut events: EventStream, mut writer: PastEventWriter) {
@@ -71,7 +72,7 @@ impl KeptEvents {
             }
             if next.is_some() {
                 self.skip_flood(&mut events).await;
-                writer = self.begin(&reader);
+                writer = self.begin(&reader, writer.into_outages());
             }
             pace.wait().await;
         }
@@ -122,13 +123,15 @@ pub(super) async fn history(State(api): State<V2Api>, query: QueryString) -> Res
     let after: u64 = after
         .parse()
         .map_err(|_| ErrorResponse::bad_request(format!("after must be a whole number, not {after:?}")))?;
+    let mut outages = super::outages::within(&api.http, api.http.reader.scope());
+    outages.retain(|outage| query.text("service").is_none_or(|name| *outage.service == *name));
     let kept = api.kept_events.lock();
     let is_wanted = |one: &&KeptEvent| {
         one.event.number > after && query.text("service").is_none_or(|name| one.service() == Some(name))
     };
     let mut events: Vec<_> = kept.queues.iter().flatten().filter(is_wanted).map(KeptEvent::to_json).collect();
     events.sort_by_key(|event| event.number);
-    Ok(ok(&HistoryJson { now_ms: unix_ms(), complete_since_ms: kept.complete_since_ms, events }))
+    Ok(ok(&HistoryJson { now_ms: unix_ms(), complete_since_ms: kept.complete_since_ms, events, outages }))
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ mod measure;
 mod openapi;
 mod operation;
 mod other_members;
+mod outages;
 mod parameters;
 mod past_events;
 mod query;

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use super::explain::why_not_serving;
 use super::types::PastEvent;
+use crate::catalog::outages::{ScopedServiceName, ServiceOutages, is_draining};
+use crate::services::PROGRAM_ENDED_TAG;
 use tidings::registry::DRAIN_TIMED_OUT_TAG;
 use tidings_core::effect::{Event, GoneReason, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
@@ -65,8 +67,6 @@ impl KeptEvent {
     }
 }
 
-type ScopedName = [Option<Box<str>>; 3];
-
 fn scoped_name(instance: &PackedInstance) -> [Option<&str>; 3] {
     [Some(instance.service()), instance.namespace(), instance.group()]
 }
@@ -75,10 +75,11 @@ fn scoped_name(instance: &PackedInstance) -> [Option<&str>; 3] {
 pub(super) struct PastEventWriter {
     members: BTreeMap<NodeId, FollowedMember>,
     /// The number of instances that get calls, for each service that has some.
-    serving: BTreeMap<ScopedName, usize>,
+    serving: BTreeMap<ScopedServiceName, usize>,
     /// What arrives during the join has not just happened.
     is_joining: bool,
     written: Vec<KeptEvent>,
+    outages: Arc<ServiceOutages>,
 }
 
 #[derive(Default)]
@@ -89,6 +90,8 @@ struct FollowedMember {
     /// Why the instances of the member get no calls. A suspicion of this agent alone does not count.
     why_out: Option<String>,
     has_drain_timed_out: bool,
+    /// How the program of `tidings run` has ended, if that was outside a drain.
+    program_end: Option<String>,
     instances: InstanceSet,
     /// Whether it stands for the node of imports. No event tells of its end.
     is_stand_in: bool,
@@ -106,14 +109,18 @@ fn why_out(of_member: Option<&String>, instance: &PackedInstance) -> Option<Stri
 }
 
 impl PastEventWriter {
-    pub(super) fn new(reader: &ViewReader) -> Self {
+    pub(super) fn new(reader: &ViewReader, outages: Arc<ServiceOutages>) -> Self {
         let is_joining = reader.status() == Status::Joining;
-        let mut writer = Self { is_joining: true, ..Self::default() };
+        let mut writer = Self { is_joining: true, outages, ..Self::default() };
         reader.members().iter().for_each(|member| writer.set_member(member, None));
         for service in reader.services() {
             service.packed().for_each(|one| writer.set_instance(one.member.peer.id, &one.instance));
         }
         Self { written: Vec::new(), is_joining, ..writer }
+    }
+
+    pub(super) fn into_outages(self) -> Arc<ServiceOutages> {
+        self.outages
     }
 
     /// Returns what is worth keeping of an event. `reason` says why its member is unreachable.
@@ -151,6 +158,8 @@ impl PastEventWriter {
         let (id, is_out) = (member.peer.id, !matches!(member.state, MemberState::Reachable | MemberState::Suspect));
         let followed = self.members.entry(id).or_default();
         followed.has_drain_timed_out = member.tags.get(DRAIN_TIMED_OUT_TAG).is_some();
+        let program_end = member.tags.get(PROGRAM_ENDED_TAG);
+        followed.program_end = program_end.map(|how| format!("its program has ended with {how}"));
         let is_new = std::mem::replace(&mut followed.name, Arc::clone(&member.name)).is_empty();
         let is_restarted = std::mem::replace(&mut followed.epoch, member.peer.epoch()) != followed.epoch && !is_new;
         let (event, what) = match (followed.why_out.is_some(), is_out) {
@@ -209,18 +218,28 @@ impl PastEventWriter {
             (Some(None), Some(why)) if member.why_out.is_some() => {
                 ("instance_out", format!("is out without a drain, because {why}"))
             }
-            (Some(_), Some(why)) => ("instance_out", format!("gets no calls, because {why}")),
+            (Some(_), Some(why)) => {
+                ("instance_out", format!("gets no calls, because {}", member.program_end.as_ref().unwrap_or(why)))
+            }
         };
         let change = isize::from(why_out.is_none()) - isize::from(before == Some(None));
-        self.write_instance(KeptEvent::new(event, what), owner, instance, change);
+        self.write_instance(KeptEvent::new(event, &what), owner, instance, change);
+        // The view loses an instance before its removal arrives here. So the loss is noted as soon as it fails.
+        if before.is_some() {
+            self.note_outage(owner, instance, || (!is_retired(instance)).then_some(what));
+        }
     }
 
     fn remove_instance(&mut self, owner: NodeId, id: &Key, reason: GoneReason) {
         let Some(member) = self.members.get_mut(&owner) else { return };
         let Some(instance) = member.instances.take(id) else { return };
         let why_out = why_out(member.why_out.as_ref(), &instance);
+        let program_end = member.program_end.clone();
+        // An agent also withdraws instances that have failed. One that never worked is no loss.
+        let is_deregistered = (reason == GoneReason::Withdrawn || member.is_stand_in)
+            && (why_out.is_none() || !self.outages.has_seen_loss(&instance));
         let is_by_owner = matches!(reason, GoneReason::Withdrawn | GoneReason::OwnerLeft);
-        let is_drained = is_by_owner && is_draining(&instance);
+        let is_drained = is_by_owner && is_draining(&instance) && program_end.is_none();
         let (event, what) = match &why_out {
             _ if is_drained && self.members[&owner].has_drain_timed_out => {
                 ("instance_drain_timed_out", "was withdrawn after a drain that timed out: calls may have been cut off")
@@ -231,18 +250,38 @@ impl PastEventWriter {
             None if is_by_owner => ("instance_not_drained", "was withdrawn without a drain"),
             None => ("instance_not_drained", "is gone without a drain: its member was restarted or replaced"),
         };
-        self.write_instance(KeptEvent::new(event, what), owner, &instance, -isize::from(why_out.is_none()));
+        let because = |why: Option<&String>| why.map_or_else(|| what.to_owned(), |why| format!("{what}: {why}"));
+        let removal = KeptEvent::new(event, because(program_end.as_ref()));
+        self.write_instance(removal, owner, &instance, -isize::from(why_out.is_none()));
+        self.note_outage(owner, &instance, || {
+            let has_failed = program_end.is_some() || !(is_deregistered || is_retired(&instance));
+            has_failed.then(|| because(program_end.as_ref().or(why_out.as_ref())))
+        });
         if self.members[&owner].is_stand_in && self.members[&owner].instances.is_empty() {
             self.members.remove(&owner);
         }
     }
 
+    /// Notes why a service has no healthy instance, if that is so. `failure` says what has happened to this instance,
+    /// or returns `None` if it was taken out on purpose.
+    fn note_outage(&self, owner: NodeId, instance: &PackedInstance, failure: impl FnOnce() -> Option<String>) {
+        if self.is_joining || self.serving.contains_key(&ScopedServiceName::of(instance)) {
+            return;
+        }
+        let Some(what) = failure() else { return self.outages.note_retirement(owner, instance) };
+        let reason = format!("{} on {} {what}", instance.service(), self.members[&owner].name);
+        self.outages.note_failure(owner, instance, &reason);
+    }
+
     /// Writes an event of an instance, and one of its service if that gains its first or loses its last instance.
     /// `change` is by how much the number of instances that get calls has grown.
     fn write_instance(&mut self, event: KeptEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
-        let name = scoped_name(instance).map(|part| part.map(Box::from));
+        let name = ScopedServiceName::of(instance);
         let before = self.serving.remove(&name).unwrap_or(0);
         let now = before.saturating_add_signed(change);
+        if before == 0 && now > 0 {
+            self.outages.note_recovery(&name);
+        }
         self.serving.extend((now > 0).then_some((name, now)));
         if self.is_joining {
             return;
@@ -259,8 +298,9 @@ impl PastEventWriter {
     }
 }
 
-fn is_draining(instance: &PackedInstance) -> bool {
-    instance.status_word() == InstanceStatus::Draining.as_str()
+/// Whether an operator has taken the instance out.
+fn is_retired(instance: &PackedInstance) -> bool {
+    matches!(instance.unpack().status, InstanceStatus::Draining | InstanceStatus::Maintenance(_))
 }
 
 fn of_network(event: &Event) -> Option<KeptEvent> {

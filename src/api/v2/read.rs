@@ -141,7 +141,8 @@ pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result
         api.summaries.within(&query.scope, summary).into_iter().map(Arc::unwrap_or_clone).collect()
     };
     let stale = api.http.why_outdated().is_some();
-    Ok(with_index(index, &ServicesJson { stale, services }))
+    let outages = Some(super::outages::within(&api.http, &query.scope));
+    Ok(with_index(index, &ServicesJson { stale, services, outages }))
 }
 
 fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
@@ -191,6 +192,12 @@ pub(super) async fn service(
             && query.parameters.values("tag").all(|tag| offered.instance.tags.contains(tag))
             && query.matches_filter(offered)
     };
+    let has_instance = |service: &Arc<Service>| {
+        listed(service).any(|one| one.gets_calls && one.instance.weight > 0 && is_wanted(&one))
+    };
+    let regions = api.http.within(&query.scope).failover_regions();
+    let elsewhere = regions.iter().filter_map(|region| region.service(&name));
+    let service = [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service);
     let instances: Vec<_> =
         listed(&service).filter(is_wanted).map(|offered| InstanceJson::of(&api.http, offered)).collect();
     let stale = api.http.why_outdated().is_some();

@@ -19,6 +19,11 @@ impl<T> Answer<T> {
         self.json[key].as_array().map_or(&[], Vec::as_slice)
     }
 
+    /// Changes what tables show. The JSON stays as it was sent.
+    pub(super) const fn body_mut(&mut self) -> &mut T {
+        &mut self.body
+    }
+
     /// Keeps only the wanted elements of the list with this key, in the type and in the JSON.
     pub(super) fn retain<R>(&mut self, key: &str, list: fn(&mut T) -> &mut Vec<R>, is_wanted: impl Fn(&R) -> bool) {
         let rows = list(&mut self.body);

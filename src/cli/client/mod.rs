@@ -1,6 +1,7 @@
 //! Commands that send requests to a running agent. They do not run a member themselves.
 
 mod answer;
+mod debug;
 mod diff;
 mod doctor;
 mod explain;
@@ -9,6 +10,7 @@ mod filter;
 mod fixture;
 mod http;
 mod keys;
+mod outages;
 mod read;
 mod registration_body;
 mod scenario;
@@ -67,7 +69,7 @@ pub(super) enum ClientCommand {
     Settings(settings::SettingsArgs),
     Scenario(scenario::ScenarioArgs),
     Diff(diff::DiffArgs),
-    Debug(doctor::DebugArgs),
+    Debug(debug::DebugArgs),
 }
 
 /// Runs a command: sends its requests and shows the answer.
@@ -104,7 +106,7 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         #[cfg(unix)]
         ClientCommand::Template(args) => template::run(args, output).await,
         ClientCommand::Doctor(args) => doctor::run(args, output).await,
-        ClientCommand::Debug(args) => doctor::debug(args, output).await,
+        ClientCommand::Debug(args) => debug::debug(args, output).await,
     }
 }
 

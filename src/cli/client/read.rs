@@ -17,6 +17,7 @@ use super::super::output::Output;
 use super::answer::Answer;
 use super::filter::TextFilter;
 use super::http::{AgentClient, member_query, percent_encoded};
+use super::outages::{add_gone_rows, gone};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
 use super::versions::{outdated_release, release_of};
 use super::{Common, ScopeArgs, Screen};
@@ -174,7 +175,7 @@ pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[
     column("GROUP", |row| optional(row.group.as_ref())),
     column("HEALTHY", |row| {
         let style = if row.healthy == 0 { table::RED } else { table::GREEN };
-        (format!("{} of {}", row.healthy, row.instances), style)
+        (if row.instances == 0 { "gone".to_owned() } else { format!("{} of {}", row.healthy, row.instances) }, style)
     }),
     column("KEPT", |row| warning(row.kept.as_ref().map(|reason| &*reason.0))),
     column("VERSIONS", |row| plain(joined(&row.versions, ","))),
@@ -289,16 +290,16 @@ fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
 }
 
 /// Requests an API path and shows the answer. If `is_watching` is set, the new answer is shown after every change.
-/// `narrow` removes what the user has not asked for.
+/// `adjust` removes or adds rows.
 async fn show<T: DeserializeOwned, R>(
     (api, screen): (AgentClient, Screen<'_>),
     path: &str,
     is_watching: bool,
     sheet: for<'v> fn(&'v Answer<T>) -> Sheet<'v, R>,
-    narrow: impl Fn(&mut Answer<T>),
+    adjust: impl Fn(&mut Answer<T>),
 ) -> Result<(), CliFailure> {
     let (mut index, mut whole) = api.get_newer(path, None).await?;
-    narrow(&mut whole);
+    adjust(&mut whole);
     if !is_watching {
         return screen.show(&sheet(&whole)).await.map(drop);
     }
@@ -317,7 +318,7 @@ async fn show<T: DeserializeOwned, R>(
                 return Err(missing_index_failure());
             }
         }
-        narrow(&mut whole);
+        adjust(&mut whole);
     }
     Ok(())
 }
@@ -337,7 +338,8 @@ pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), Cl
 }
 
 pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), CliFailure> {
-    show(args.common.open(output)?, &services_in(args.dc.as_deref()), args.watch, services_sheet, |_| {}).await
+    let add_gone = |answer: &mut Answer<ServicesJson>| add_gone_rows(answer.body_mut());
+    show(args.common.open(output)?, &services_in(args.dc.as_deref()), args.watch, services_sheet, add_gone).await
 }
 
 /// The API path of all services in a region; `None` for the agent's own.
@@ -395,12 +397,15 @@ async fn check(api: &AgentClient, path: &str, service: &str) -> Result<(), CliFa
 
 /// Creates the error for a service without known instances. The message suggests what the user may have meant.
 async fn unknown_service(api: &AgentClient, service: &str, region: Option<&str>) -> CliFailure {
-    let known = api.read::<ServicesJson>(&services_in(region)).await.map(|known| known.services).unwrap_or_default();
+    let answer = api.read::<ServicesJson>(&services_in(region)).await.ok();
+    let is_gone = answer.iter().flat_map(gone).any(|outage| *outage.service == *service);
+    let known = answer.map(|answer| answer.services).unwrap_or_default();
     if known.iter().any(|known| *known.service == *service) {
         let text = format!("the instances of {service:?} name another namespace or group; --namespace '*' shows all");
         return CliFailure::new(Exit::NotFound, text);
     }
     let next = match spec::nearest(service, known.iter().map(|known| &*known.service)) {
+        _ if is_gone => format!("it is gone, and tidings explain {service} says why"),
         Some(meant) => format!("did you mean {meant}?"),
         None if region.is_some() => "it must be in --export of that region's gateways".to_owned(),
         None => "tidings services lists those that are".to_owned(),

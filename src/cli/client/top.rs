@@ -22,6 +22,7 @@ use super::super::parse_span;
 use super::Common;
 use super::filter::TextFilter;
 use super::http::AgentClient;
+use super::outages::add_gone_rows;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
 use super::show::Column;
 use crate::cli::output::table::{self, printable};
@@ -122,7 +123,9 @@ async fn ask(api: AgentClient) -> Result<AgentAnswers, CliFailure> {
         api.read(EVERY_SERVICE),
         api.read("/v2/instances?namespace=*")
     );
-    Ok(AgentAnswers { agent: agent?, members: members?, services: services?, instances: instances? })
+    let mut all = AgentAnswers { agent: agent?, members: members?, services: services?, instances: instances? };
+    add_gone_rows(&mut all.services);
+    Ok(all)
 }
 
 /// Starts a thread that reads the pressed keys, because reading them blocks. The thread ends with the process, or when

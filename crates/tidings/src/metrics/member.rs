@@ -52,13 +52,15 @@ pub struct AddedSeries<'a> {
     pub left_out: &'a [(&'a str, u64)],
     /// Series of `tidings_limits_hit`, each with the value of its label.
     pub limits_hit: &'a [(&'a str, u64)],
+    /// Services that have a series of `service_instances` even without an instance: name, namespace and group.
+    pub gone_services: &'a [[Option<&'a str>; 3]],
 }
 
 /// Writes all families of a member.
 pub fn write_member(page: &mut MetricsPage, registry: &Registry, cluster: &str, stats: &Stats, added: AddedSeries<'_>) {
     identity(page, registry, cluster);
     members(page, registry);
-    services::write(page, registry, added.left_out);
+    services::write(page, registry, added);
     let figures: BTreeMap<_, _> = stats.each().collect_tree();
     MEMBER_COUNTERS.iter().for_each(|shown| shown.write(page, &figures));
     LIMITS_HIT.write(page, &figures);

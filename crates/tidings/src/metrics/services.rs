@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::AddedSeries;
 use super::text::{MetricFamily, MetricKind, MetricsPage};
 use crate::Registry;
 use tidings_core::membership::MemberState;
@@ -53,20 +54,24 @@ const EJECTIONS: MetricFamily = MetricFamily::new(
     "Times that pickers of this program ejected an instance, by cause.",
 );
 
-/// Writes the families. `left_out` has further series of `tidings_metrics_left_out`.
-pub(super) fn write(page: &mut MetricsPage, registry: &Registry, left_out: &[(&str, u64)]) {
+/// Writes the families.
+pub(super) fn write(page: &mut MetricsPage, registry: &Registry, added: AddedSeries<'_>) {
     let reader = registry.reader().scoped(LookupScope::all());
     let registrations = &registry.service_counters().registrations;
     write_by_service(page, REGISTRATIONS, "status", registrations);
     let services = reader.services();
     page.family(INSTANCES);
     let parts: Vec<_> = services.iter().flat_map(Service::parts).collect();
+    let mut shown = BTreeMap::new();
+    shown.extend(added.gone_services.iter().map(|name| (*name, BTreeMap::from([("passing", 0)]))));
     for service in parts.iter().take(SERVICES_SHOWN_MAX) {
+        shown.insert([Some(&**service.name()), service.namespace(), service.group()], by_status(service));
+    }
+    for (name, counts) in shown {
         // A label without a value is left out, because Prometheus treats an absent label like an empty one.
-        let named = [("service_namespace", service.namespace()), ("service_group", service.group())];
-        let named = named.into_iter().filter_map(|(label, name)| Some((label, name?)));
-        let labels: Vec<(&str, &str)> = std::iter::once(("service_name", &**service.name())).chain(named).collect();
-        for (status, count) in by_status(service) {
+        let named = ["service_name", "service_namespace", "service_group"].into_iter().zip(name);
+        let labels: Vec<_> = named.filter_map(|(label, name)| Some((label, name?))).collect();
+        for (status, count) in counts {
             page.series(&[&labels[..], &[("status", status)]].concat(), f64::from(count));
         }
     }
@@ -82,7 +87,7 @@ pub(super) fn write(page: &mut MetricsPage, registry: &Registry, left_out: &[(&s
         ("load_balancer_retries_total", retries.left_out()),
         ("load_balancer_ejections_total", ejections.left_out()),
     ];
-    for (what, count) in own.into_iter().chain(left_out.iter().copied()) {
+    for (what, count) in own.into_iter().chain(added.left_out.iter().copied()) {
         page.series(&[("series", what)], count as f64);
     }
     page.family(HIDDEN);

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tidings_core::records::{Instance, Key, Origin};
 
 use super::mirrors::{OriginJson, RecordJson};
-use super::{MemberJson, SplitNamesJson, SplitZonesJson};
+use super::{MemberJson, OutageJson, SplitNamesJson, SplitZonesJson};
 
 /// The names of all events.
 pub(crate) const EVENT_NAMES: [&str; 20] = [
@@ -79,6 +79,9 @@ pub struct HistoryJson {
     pub complete_since_ms: u64,
     /// The oldest event comes first.
     pub events: Vec<PastEvent>,
+    /// The services that have no healthy instance now, as in `/v2/services`.
+    #[serde(default)]
+    pub outages: Vec<OutageJson>,
 }
 
 #[derive(Clone, Default, Debug, Serialize, Deserialize, JsonSchema)]

@@ -78,7 +78,7 @@ pub struct ServiceJson {
     pub instances: Vec<InstanceJson>,
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ServiceSummaryJson {
     /// The name of the service.
     pub service: Arc<str>,
@@ -106,6 +106,29 @@ pub struct ServicesJson {
     pub stale: bool,
     /// Sorted by name.
     pub services: Vec<ServiceSummaryJson>,
+    /// The services of this agent's region that have no healthy instance, except those that were drained on purpose.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outages: Option<Vec<OutageJson>>,
+}
+
+/// A service without a healthy instance. One that has lost all instances is listed for an hour, and one that
+/// `--expect-service` names until it has an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+pub struct OutageJson {
+    /// The name of the service.
+    pub service: Arc<str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub namespace: Option<Arc<str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<Arc<str>>,
+    /// The number of known instances; 0 if the service is gone.
+    pub instances: usize,
+    /// The cause in one sentence, if this agent has seen it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<Arc<str>>,
+    /// The region whose instances this agent gives to lookups with failover.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Arc<str>>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

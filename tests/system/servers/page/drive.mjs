@@ -251,6 +251,12 @@ async function aThousand(browser) {
   check(source.includes('stale for 9.0 s: 2 instances') && source.includes(HOSTILE), `a stale source is shown with its problem, as text: ${source}`);
   standIn.sources = [];
 
+  standIn.outages = [{ service: 'till', instances: 0, reason: HOSTILE, failover: 'us' }];
+  await page.locator('#headline', { hasText: 'till is gone. Failover: till to us.' }).waitFor();
+  const outage = await page.textContent('#troubles');
+  check(outage.includes(HOSTILE) && outage.includes('to the region us'), 'a service that is gone has cause and region');
+  standIn.outages = [];
+
   // The member is cut off from all others, and returns. Then the agent freezes, with every connection open.
   standIn.isolated = true;
   standIn.say('isolated', {});

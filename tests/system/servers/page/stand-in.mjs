@@ -80,6 +80,7 @@ export class StandIn {
     this.isolated = false;
     this.isFrozen = false;
     this.sources = [];
+    this.outages = [];
     this.streams = new Set();
     this.asked = [];
     this.server = http.createServer((request, response) => this.answer(request, response));
@@ -125,7 +126,7 @@ export class StandIn {
     }
     if (path === '/v2/history') {
       const events = this.members.map(({ member, member_id }, n) => ({ number: n + 1, at_ms: Date.now() - (1000 - n) * 3000, event: 'member_joined', text: `${member} has joined`, member_id }));
-      return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events };
+      return { schema_version: 1, now_ms: Date.now(), complete_since_ms: 0, events, outages: this.outages };
     }
     if (path.includes('/instances/')) return { schema_version: 1, history: [] };
     if (path === '/v2/sources') return { schema_version: 1, sources: this.sources };
