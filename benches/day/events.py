@@ -8,7 +8,7 @@ from enum import Enum, auto
 
 from fleet import Fleet
 from machine import Machine
-from settings import CHECK_INTERVAL_S, CHECK_TIMEOUT_S
+from settings import CHECK_INTERVAL_S, CHECK_TIMEOUT_S, DATABASE_AWAY
 
 # Each fault lasts until both systems have noticed it, so that a count shows the time until then.
 RESTART_AFTER_S = CHECK_INTERVAL_S + 0.5
@@ -16,6 +16,7 @@ HANG_S = CHECK_INTERVAL_S + CHECK_TIMEOUT_S + 0.5
 SILENCE_S = 12
 PARTITION_S = 15
 CRASHES = 5
+DATABASE_OUTAGES = 4
 PAUSE_BETWEEN_AGENTS_S = 1
 
 
@@ -117,6 +118,16 @@ def partition_end(fleet: Fleet) -> None:
     fleet.wait_until_whole()
 
 
+def shared_database(fleet: Fleet) -> None:
+    """All checks fail together, often enough to count as flapping."""
+    for _ in range(DATABASE_OUTAGES):
+        (fleet.network.dir / DATABASE_AWAY).touch()
+        time.sleep(CHECK_INTERVAL_S + 0.5)
+        (fleet.network.dir / DATABASE_AWAY).unlink()
+        time.sleep(2 * CHECK_INTERVAL_S)
+    fleet.wait_until_whole()
+
+
 def quiet(_: Fleet) -> None:
     time.sleep(3)
 
@@ -134,4 +145,5 @@ EVENTS = [
     Event("changed address", changed_address),
     Event("partition", partition),
     Event("end of the partition", partition_end),
+    Event("shared database away, 4 times", shared_database),
 ]

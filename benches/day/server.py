@@ -11,7 +11,7 @@ import sys
 import time
 from pathlib import Path
 
-from settings import CALL_TIMEOUT_S, SERVER_PORT
+from settings import CALL_TIMEOUT_S, DATABASE_AWAY, SERVER_PORT
 
 # So that some calls are in progress when the server ends.
 WORK_S = 0.002
@@ -22,10 +22,12 @@ class Handler(socketserver.StreamRequestHandler):
 
     def handle(self) -> None:
         with contextlib.suppress(OSError):
+            is_check = b"/health" in self.rfile.readline()
             while self.rfile.readline().strip():
                 pass
             time.sleep(WORK_S)
-            self.wfile.write(b"HTTP/1.0 200 OK\r\nContent-Length: 0\r\n\r\n")
+            status = b"503 Service Unavailable" if is_check and Path(DATABASE_AWAY).exists() else b"200 OK"
+            self.wfile.write(b"HTTP/1.0 %s\r\nContent-Length: 0\r\n\r\n" % status)
 
 
 class Server(socketserver.ThreadingTCPServer):

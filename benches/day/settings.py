@@ -12,5 +12,8 @@ CHECK_URL = f"http://127.0.0.1:{SERVER_PORT}/health"
 CHECK_INTERVAL_S = 2
 CHECK_TIMEOUT_S = 1
 
+# While this file is in their common working directory, the servers fail their checks, and still answer calls.
+DATABASE_AWAY = "database-away"
+
 # Callers end by themselves after this time, whatever happens to the day.
 CALLER_LIFETIME_S = 900

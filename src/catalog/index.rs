@@ -278,6 +278,14 @@ impl ChangeIndexes {
     }
 
     fn slots(&self, name: &str, scope: &LookupScope) -> Vec<SlotVersion> {
+        let mut slots = self.slots_in_region(name, scope);
+        for region in self.reader.scoped(scope.clone()).failover_regions() {
+            slots.extend(self.slots_in_region(name, region.scope()));
+        }
+        slots
+    }
+
+    fn slots_in_region(&self, name: &str, scope: &LookupScope) -> Vec<SlotVersion> {
         match &self.spellings {
             Some(spellings) => spellings.of(name).iter().filter_map(|name| self.slot(name, scope)).collect(),
             None => self.slot(name, scope).into_iter().collect(),

@@ -21,6 +21,10 @@ pub(crate) struct LevelTracker {
     fell_at: Vec<Time>,
     /// The time of the first success after the last failure.
     passing_since: Option<Time>,
+    /// The level that the check would have if it were not held.
+    withheld: Option<Level>,
+    /// Whether its hold was ended early, and would still last.
+    is_released: bool,
 }
 
 /// The effect of one result on a check.
@@ -48,6 +52,8 @@ impl LevelTracker {
             failures: 0,
             fell_at: Vec::new(),
             passing_since: None,
+            withheld: None,
+            is_released: false,
         }
     }
 
@@ -63,19 +69,42 @@ impl LevelTracker {
     /// Returns how long the check must still pass before it leaves critical. `None` if it is not critical, or was not
     /// flapping.
     pub(crate) fn remaining_hold(&self, now: Time) -> Option<Duration> {
+        self.time_until_trusted(now).filter(|_| self.level == Level::Critical)
+    }
+
+    /// Whether the check passes, and only its hold keeps it critical.
+    pub(crate) const fn is_held(&self) -> bool {
+        self.withheld.is_some()
+    }
+
+    pub(crate) const fn is_released(&self) -> bool {
+        self.is_released
+    }
+
+    /// Ends the hold of a check that passes. It is held again only after its next failure.
+    pub(crate) const fn release(&mut self) {
+        if let Some(level) = self.withheld.take() {
+            (self.level, self.is_released) = (level, true);
+        }
+    }
+
+    fn time_until_trusted(&self, now: Time) -> Option<Duration> {
         let hold = self.required_passing_time()?;
         let well_for = self.passing_since.map_or(Duration::ZERO, |since| now.since(since));
-        (self.level == Level::Critical && well_for < hold).then(|| hold - well_for)
+        (well_for < hold).then(|| hold - well_for)
     }
 
     /// Takes the result of one run into account.
     pub(crate) fn record_result(&mut self, now: Time, result: Level) -> LevelUpdate {
         let before = self.level;
+        self.forget_old_falls(now);
+        self.withheld = None;
         if result == Level::Critical {
             self.fail(now);
         } else {
             self.succeed(now, result);
         }
+        self.is_released &= self.level != Level::Critical && self.time_until_trusted(now).is_some();
         LevelUpdate { has_changed: self.level != before, remaining_hold: self.remaining_hold(now) }
     }
 
@@ -103,11 +132,14 @@ impl LevelTracker {
             return;
         }
         self.level = Level::Critical;
-        let Some(hold) = &self.hold_down else { return };
-        self.fell_at.retain(|fall| now.since(*fall) < hold.within);
-        if self.fell_at.len() < FALLS_MAX {
+        if self.hold_down.is_some() && self.fell_at.len() < FALLS_MAX {
             self.fell_at.push(now);
         }
+    }
+
+    fn forget_old_falls(&mut self, now: Time) {
+        let Some(hold) = &self.hold_down else { return };
+        self.fell_at.retain(|fall| now.since(*fall) < hold.within);
     }
 
     fn succeed(&mut self, now: Time, result: Level) {
@@ -123,7 +155,7 @@ impl LevelTracker {
                 }
             }
             Level::Critical if is_enough && self.remaining_hold(now).is_none() => self.level = result,
-            Level::Critical => {}
+            Level::Critical => self.withheld = is_enough.then_some(result),
         }
     }
 
@@ -209,6 +241,15 @@ mod tests {
         assert_eq!(judge.level(), Passing);
         judge.record_result(at(2_000), Critical);
         assert!(judge.record_result(at(2_001), Passing).has_changed);
+    }
+
+    #[test]
+    fn old_falls_expire_while_failures_keep_a_hold_from_ending() {
+        let mut judge = LevelTracker::new(&Check::tcp("h:1"));
+        let results: Vec<_> = (0..330).map(|second| if second % 20 == 1 { Critical } else { Passing }).collect();
+        let levels = heard(&mut judge, &results);
+        assert!(levels[41..302].iter().all(|level| *level == Critical));
+        assert_eq!(levels[302], Passing);
     }
 
     #[test]

@@ -104,6 +104,11 @@ pub struct Check {
     #[serde(skip)]
     #[doc(hidden)]
     pub port_at_member: Option<u16>,
+    /// For a TCP check on Linux, whether it also watches that the program accepts the connection. A run that finds the
+    /// program stalled ends with a warning, which is critical only while the instance has a substitute.
+    #[serde(skip)]
+    #[doc(hidden)]
+    pub finds_stalls: bool,
 }
 
 impl Check {
@@ -125,6 +130,7 @@ impl Check {
             deregister_critical_after: None,
             is_lease: false,
             port_at_member: None,
+            finds_stalls: false,
         }
     }
 
@@ -225,7 +231,8 @@ impl Check {
 }
 
 /// Damps a flapping check. After too many falls to critical, the check must pass without a failure for some time before
-/// it is passing again. This time doubles with each further fall.
+/// it is passing again. This time doubles with each further fall. The hold ends early if the service has no other
+/// passing instance, or when the falls are older than [`within`](Self::within).
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default)]
 pub struct HoldDown {

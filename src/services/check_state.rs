@@ -12,6 +12,10 @@ use crate::checks::{Check, CheckKind, CheckOutcome, Level, LevelTracker, LevelUp
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
+/// A stalled instance is marked for this long before it becomes critical. So two that stall together see each other's
+/// mark, and both go on serving.
+const STALL_ANNOUNCED_AFTER: Duration = Duration::from_millis(500);
+
 /// The effect of a check result.
 #[derive(Default)]
 pub(super) struct ResultEffect {
@@ -36,6 +40,14 @@ pub(super) struct CheckState {
     /// kinds of checks.
     expires: Option<Time>,
     critical_since: Option<Time>,
+    stall: Option<ProgramStall>,
+}
+
+/// The checked program accepts no connections.
+#[derive(Clone, Copy, Debug)]
+struct ProgramStall {
+    announced_at: Time,
+    is_critical: bool,
 }
 
 impl CheckState {
@@ -53,6 +65,7 @@ impl CheckState {
             output,
             since_ms: unix_ms,
             checked_ms: None,
+            stall: None,
             expires: expiry(&check, now),
             critical_since: (tracker.level() == Level::Critical).then_some(now),
             tracker,
@@ -111,8 +124,12 @@ impl CheckState {
         self.set_output(outcome.output, output_revision);
         self.checked_ms = Some(unix_ms);
         self.expires = expiry(&self.check, now);
-        let update = self.tracker.record_result(now, outcome.level);
-        if update.has_changed {
+        let (level, mark) = (self.level(), self.mark());
+        let is_stalled = self.check.finds_stalls && outcome.level == Level::Warning;
+        self.stall = is_stalled.then(|| self.stall.unwrap_or_else(|| ProgramStall::begin(level, now)));
+        let mut update = self.tracker.record_result(now, if is_stalled { Level::Passing } else { outcome.level });
+        update.has_changed = (self.level(), self.mark()) != (level, mark);
+        if self.level() != level {
             self.since_ms = unix_ms;
         }
         self.note_critical(now);
@@ -121,6 +138,32 @@ impl CheckState {
             self.critical_since = None;
         }
         update
+    }
+
+    /// Whether its level depends on whether the instance has a substitute.
+    pub(super) const fn needs_substitute(&self) -> bool {
+        self.tracker.is_held() || self.stall.is_some()
+    }
+
+    /// A hold or a stall keeps calls from an instance only while it has a substitute. Returns whether the level
+    /// has changed.
+    pub(super) fn follow_substitute(&mut self, has_substitute: bool, now: Time, unix_ms: u64) -> bool {
+        let before = self.level();
+        if !has_substitute {
+            self.tracker.release();
+        }
+        if let Some(stall) = &mut self.stall {
+            stall.is_critical = has_substitute && now >= stall.announced_at;
+        }
+        if self.level() != before {
+            (self.since_ms, self.critical_since) = (unix_ms, None);
+        }
+        self.level() != before
+    }
+
+    /// The metadata key that tells other members not to rely on the instance.
+    pub(super) fn mark(&self) -> Option<&'static str> {
+        self.stall.map(|_| Instance::STALLED).or(self.tracker.is_released().then_some(Instance::FLAPPING))
     }
 
     /// Makes a TTL check critical because no report arrived in time. Returns whether that changed its level.
@@ -154,7 +197,11 @@ impl CheckState {
     }
 
     pub(super) const fn level(&self) -> Level {
-        self.tracker.level()
+        if matches!(self.stall, Some(ProgramStall { is_critical: true, .. })) {
+            Level::Critical
+        } else {
+            self.tracker.level()
+        }
     }
 
     /// When a TTL check becomes critical unless a report arrives first. `None` if it has already expired, and for other
@@ -206,6 +253,14 @@ impl CheckState {
             Level::Critical => drop(self.critical_since.get_or_insert(now)),
             _ => self.critical_since = None,
         }
+    }
+}
+
+impl ProgramStall {
+    /// An instance that gets no calls yet has nothing to announce.
+    fn begin(level: Level, now: Time) -> Self {
+        let is_critical = level == Level::Critical;
+        Self { announced_at: if is_critical { now } else { now + STALL_ANNOUNCED_AFTER }, is_critical }
     }
 }
 

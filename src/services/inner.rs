@@ -622,6 +622,11 @@ impl LocalServicesInner {
         self.local_instance(&self.state(), id).ok_or_else(|| LocalServiceError::unknown(id))
     }
 
+    fn has_substitute(&self, instance: &Instance, is_stalled: bool) -> bool {
+        let me = self.registry.id();
+        self.registry.reader().has_substitute(instance, is_stalled, |owner, id| owner != me || *id != instance.id)
+    }
+
     /// Does what is due: makes expired checks critical, ends maintenance, withdraws instances that were critical for
     /// too long, publishes again what failed, and saves the services. Returns when the next of these is due; `None` if
     /// none is.
@@ -629,7 +634,8 @@ impl LocalServicesInner {
         let now = self.clock.now();
         let due = {
             let mut state = self.state();
-            let due = state.take_due(now, unix_ms());
+            let mut due = state.take_due(now, unix_ms());
+            state.follow_substitutes(|one, is_stalled| self.has_substitute(one, is_stalled), now, unix_ms(), &mut due);
             if due.has_changed {
                 state.revision += 1;
                 self.changes.send_replace(state.revision);

@@ -86,6 +86,7 @@ pub use self::service_definition::{ExistingInstance, Origin, ServiceDefinition};
 pub use self::session::lease::{LEASED_META_BYTES_MAX, Lease};
 use self::shared::registration::{CopyCause, check_no_rule_keys};
 pub use self::stats::LocalServiceStats;
+pub use tidings::registry::PROGRAM_ENDED_TAG;
 
 /// Maximum number of instances registered at one agent. A member has at most 20,000 records, with those of recent
 /// withdrawals.

@@ -31,6 +31,8 @@ crate::counters::counters! {
         saves: "agent_saves" => Counter,
         /// Times that saving registered services failed.
         saves_failed: "agent_saves_failed" => Counter,
+        /// 1 while the last attempt to save registered services has failed.
+        unsaved: "agent_unsaved" => Gauge,
         /// Registered services that were lost at the start, because their file was damaged.
         entries_lost: "agent_entries_lost" => Gauge,
         /// Registered services that a restart loses, because the agent has no data directory.

@@ -244,6 +244,7 @@ async fn an_alias_of_a_member_follows_it_and_its_instances() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
     let (services, registries) = three().await;
+    let _steady = registries[1].register(instance("web")).await.expect("it is registered");
     let is_well = Arc::new(AtomicBool::new(true));
     let asked = Arc::clone(&is_well);
     let mut check = Check::function(move || {
@@ -256,20 +257,20 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
     register(&services, "web", check).await;
     let mut watches: Vec<ServiceWatch> = registries.iter().map(|registry| registry.watch("web")).collect();
     for _ in 0..2 {
-        everywhere(&mut watches, 1).await;
+        everywhere(&mut watches, 2).await;
         is_well.store(false, Ordering::SeqCst);
-        everywhere(&mut watches, 0).await;
-        is_well.store(true, Ordering::SeqCst);
         everywhere(&mut watches, 1).await;
+        is_well.store(true, Ordering::SeqCst);
+        everywhere(&mut watches, 2).await;
         assert_eq!(services.stats().held_down, 0, "it has not fallen three times yet");
     }
     is_well.store(false, Ordering::SeqCst);
-    everywhere(&mut watches, 0).await;
+    everywhere(&mut watches, 1).await;
     let began = Instant::now();
     is_well.store(true, Ordering::SeqCst);
     let held = check_when(&services, "service:web", |check| check.held_down_for.is_some_and(|left| left < hold)).await;
     assert_eq!((held.level, &*held.output), (Level::Critical, ""), "it passes, and is held down");
-    everywhere(&mut watches, 1).await;
+    everywhere(&mut watches, 2).await;
     // A slow machine only adds to the measured time.
     assert!(began.elapsed() >= hold, "held down for {:?}", began.elapsed());
     assert!(services.stats().held_down > 10);
@@ -278,6 +279,7 @@ async fn a_flapping_service_is_held_down_until_it_has_been_well_for_a_while() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_service_that_passes_while_it_is_held_down_is_not_deregistered() {
     let services = soon(LocalServices::start(member("a", &[]).await, None)).await.expect("it starts");
+    let _steady = services.registry().register(instance("web").with_id("steady")).await.expect("it is registered");
     let runs = AtomicU16::new(0);
     let mut check = Check::function(move || {
         let is_first = runs.fetch_add(1, Ordering::SeqCst) == 0;

@@ -4,6 +4,7 @@
 #[path = "../support/mod.rs"]
 pub mod support;
 
+mod aliases;
 mod checks;
 mod cli;
 mod client;
@@ -17,7 +18,9 @@ mod known_deaths;
 mod lone_start;
 mod old_names;
 mod other_registries;
+mod outages;
 mod owners;
+mod protections;
 mod run_ends;
 mod saved_services;
 mod scenario;
@@ -25,4 +28,5 @@ mod scopes;
 mod surroundings;
 mod tags;
 mod template;
+mod vital;
 mod wildcards;

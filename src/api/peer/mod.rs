@@ -1,6 +1,7 @@
 //! The export that gateways of other regions read: a snapshot of the exported services and then their changes, as
 //! lines of JSON. It is the only route that a peer's token opens.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Router;
@@ -95,8 +96,21 @@ fn changed(http: &HttpState, cursor: &mut ChangeCursor, export: &Export) -> Vec<
     };
     let instances = |name: &str| {
         let own = http.reader.peek(name).map(|service| own_instances(&service)).unwrap_or_default();
-        own.into_iter().map(Import::seen_from_abroad).collect()
+        with_distinct_ids(own).map(Import::seen_from_abroad).collect()
     };
     let exported = names.into_iter().filter(|name| http.exported.has(name));
     exported.map(|name| (Arc::clone(&name), instances(&name))).collect()
+}
+
+/// Two running members with one name have instances with equal ids, of which a peer would keep only one. The node of
+/// each further one gets a number.
+fn with_distinct_ids(instances: Vec<Import>) -> impl Iterator<Item = Import> {
+    let mut counts = BTreeMap::new();
+    instances.into_iter().map(move |mut import| {
+        let count = counts.entry(import.id()).and_modify(|count| *count += 1).or_insert(1_usize);
+        if *count > 1 && import.instance.status.is_serving() {
+            import.node = format!("{}-{count}", import.node).into();
+        }
+        import
+    })
 }

@@ -1,5 +1,6 @@
 //! Runs a check once and returns its result. Earlier results do not matter here.
 
+mod accepting;
 #[cfg(unix)]
 mod command;
 mod grpc;
@@ -94,6 +95,7 @@ pub(crate) async fn run(check: &Check) -> Result<CheckOutcome, NotRun> {
     let once = async {
         match &check.kind {
             CheckKind::Http(http) => http::probe(http).await,
+            CheckKind::Tcp { addr } if check.finds_stalls => accepting::probe(addr).await,
             CheckKind::Tcp { addr } => socket::tcp(addr).await,
             // Without an answer, a UDP check may pass. Therefore `udp` limits the wait for the answer itself.
             CheckKind::Udp(udp) => socket::udp(udp, check.timeout).await,

@@ -2,6 +2,7 @@
 //! module starts no tasks and reads no files and no clock: the caller passes the time.
 
 mod copies;
+mod substitutes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -65,6 +66,7 @@ pub(super) struct LocalServicesState {
     /// Saved levels of checks that the program has not defined again since the start, by check id.
     pub(super) saved_levels: BTreeMap<Arc<str>, SavedLevel>,
     schedule: WorkSchedule,
+    substitutes: substitutes::SubstituteWatch,
     has_data_dir: bool,
     serial: u64,
     stats: LocalServiceStats,
@@ -104,7 +106,7 @@ impl LocalServicesState {
         if entry.is_shared() {
             self.applied_changes(entry).write(&mut instance);
         }
-        Some(instance)
+        Some(self.marked(entry, instance))
     }
 
     /// `member` is the present address of the member.
@@ -431,6 +433,7 @@ impl LocalServicesState {
 
     /// Counts an attempt to save the registered services. `retry_at` is set if it failed.
     pub(super) fn note_save(&mut self, retry_at: Option<Time>) {
+        self.stats.unsaved = retry_at.is_some().into();
         match retry_at {
             None => self.stats.saves += 1,
             Some(at) => {
@@ -629,7 +632,8 @@ impl LocalServicesState {
             self.affected_instances(of.as_ref()).iter().for_each(|id| self.table.note_started(id));
             self.note_new_level(id, of.as_ref(), now);
         }
-        let is_due_sooner = update.has_changed || next_due.is_some_and(|at| self.schedule.is_sooner(at));
+        let is_due_sooner =
+            self.watch_substitute(id) || update.has_changed || next_due.is_some_and(|at| self.schedule.is_sooner(at));
         ResultEffect { of, has_changed: update.has_changed, is_due_sooner }
     }
 
@@ -719,7 +723,7 @@ impl LocalServicesState {
     pub(super) fn next_due(&mut self, now: Time, unix_ms: u64) -> Option<Time> {
         let end = self.maintenance.next_end_ms();
         let end = end.map(|end| now + Duration::from_millis(end.saturating_sub(unix_ms)));
-        self.schedule.find_next(end.into_iter().chain(self.table.deadlines().next()))
+        self.schedule.find_next(end.into_iter().chain(self.table.deadlines().next()).chain(self.substitutes.next_due()))
     }
 
     fn limit(&mut self, what: &'static str, count: usize, limit: usize) -> Result<(), LocalServiceError> {

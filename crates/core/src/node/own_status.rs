@@ -148,14 +148,15 @@ impl Node {
         }
     }
 
-    /// Whether this member serves a service that has no healthy instance on another member. A member that has only just
+    /// Whether this member serves a service that has no substitute on another member. A member that has only just
     /// returned does not count: it may have failed again together with this one, which would not know that yet.
     fn has_last_instance(&self, now: Time) -> bool {
         let mut alone: BTreeSet<_> = self.served_by(self.config.id).collect();
         // Suspects count, because a member that is cut off suspects all others.
         let is_well = |status: MemberStatus| !status.finding.is_failure() && !status.has_returned_lately(now);
         let others = self.roster.present().filter(|entry| is_well(entry.status));
-        let mut elsewhere = others.flat_map(|entry| self.served_by(entry.peer.id));
+        let records = others.flat_map(|entry| self.table.live(entry.peer.id)).map(|(_, _, held)| held);
+        let mut elsewhere = records.filter(|held| held.is_substitute()).filter_map(|held| held.serves());
         while !alone.is_empty() {
             let Some(service) = elsewhere.next() else { return true };
             alone.remove(&service);

@@ -119,6 +119,21 @@ impl Instance {
     /// instance would have otherwise.
     pub const LEASE_EXPIRED: &'static str = "tidings-lease-expired";
 
+    /// A metadata key that marks an instance whose program stands still.
+    #[doc(hidden)]
+    pub const STALLED: &'static str = "tidings-stalled";
+
+    /// A metadata key that marks an instance whose check flaps, and which serves only because no other one can.
+    #[doc(hidden)]
+    pub const FLAPPING: &'static str = "tidings-flapping";
+
+    /// Whether this instance can take the calls of another one. No automatic protection keeps calls from an instance
+    /// that has no such substitute. A warning is not enough, because some callers ask for passing instances only.
+    pub(crate) fn is_substitute(&self) -> bool {
+        let is_marked = [Self::STALLED, Self::FLAPPING].iter().any(|key| self.meta.contains_key(*key));
+        self.status == InstanceStatus::Passing && self.weight > 0 && !is_marked
+    }
+
     const fn weight_default() -> u32 {
         Self::WEIGHT_DEFAULT
     }

@@ -50,6 +50,8 @@ pub(crate) struct PackedHealth {
     status: u8,
     has_only_lost_its_lease: bool,
     is_shared: bool,
+    has_weight: bool,
+    is_substitute: bool,
 }
 
 static STATUSES: [InstanceStatus; 5] = [
@@ -67,6 +69,8 @@ impl PackedHealth {
             status: status as u8,
             has_only_lost_its_lease: instance.has_only_lost_its_lease(),
             is_shared: IdSpace::of(instance).is_some(),
+            has_weight: instance.weight > 0,
+            is_substitute: instance.is_substitute(),
         }
     }
 }
@@ -129,6 +133,11 @@ impl StoredRecord {
     /// The names of the instance in this record, if it accepts new work.
     pub(crate) fn serves(&self) -> Option<InstanceNames<'_>> {
         self.status().filter(|status| status.is_serving() && !self.key.is_of_source()).and_then(|_| self.names())
+    }
+
+    /// See [`Instance::is_substitute`].
+    pub(crate) fn is_substitute(&self) -> bool {
+        self.health().is_some_and(|health| health.is_substitute)
     }
 
     fn names(&self) -> Option<InstanceNames<'_>> {
@@ -247,6 +256,14 @@ impl PackedInstance {
     /// Whether the id of the instance holds for the whole cluster.
     pub fn is_shared(&self) -> bool {
         self.0.health().is_some_and(|health| health.is_shared)
+    }
+
+    pub(crate) fn has_weight(&self) -> bool {
+        self.0.health().is_some_and(|health| health.has_weight)
+    }
+
+    pub(crate) fn is_substitute(&self) -> bool {
+        self.0.is_substitute()
     }
 
     pub(crate) fn has_only_lost_its_lease(&self) -> bool {

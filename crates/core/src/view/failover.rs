@@ -1,4 +1,4 @@
-//! Failover: for each service, the first region in an order that has a healthy instance. This member's own region is
+//! Failover: for each service, the first region in an order that has an instance to call. This member's own region is
 //! always the first. The choice is made separately for each namespace and group.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -66,7 +66,7 @@ struct RegionChoice {
 impl RegionRank {
     /// `None` if the region has no instance to call.
     fn of(candidate: &RegionCandidate, part: &Service) -> Option<Self> {
-        let is_healthy = part.healthy_len() > 0;
+        let is_healthy = part.packed().take(part.healthy_len()).any(|one| one.instance.has_weight());
         // A member that is cut off knows as little of other regions as of its own.
         let is_cut_off = part.kept() == Some(KeepReason::Isolated) && part.packed().any(PackedEntry::is_kept);
         (is_healthy || is_cut_off)

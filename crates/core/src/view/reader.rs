@@ -15,6 +15,7 @@ use super::snapshot::Service;
 use super::status::{JOINING, STOPPED, Status, StatusCell, StopReason};
 use crate::effect::Partition;
 use crate::membership::{Member, NodeId};
+use crate::records::{Instance, Key, PackedInstance};
 use crate::sources::SourceStatus;
 use crate::view::scope::{LookupRegion, LookupScope};
 use crate::view::sorted::Sorted;
@@ -287,6 +288,39 @@ impl ViewReader {
     /// works after the member has stopped.
     pub fn service(&self, name: &str) -> Option<Arc<Service>> {
         self.slot(name)?.load().within(&self.scope).map(Cow::into_owned)
+    }
+
+    /// For a lookup with failover, a reader for each region that it may fall back to, the stale ones last. A lookup
+    /// needs them if it leaves out all instances of the chosen region. Empty for any other lookup.
+    #[doc(hidden)]
+    pub fn failover_regions(&self) -> Vec<Self> {
+        if *self.scope.lookup_region() != LookupRegion::Failover || self.failover_order().is_empty() {
+            return Vec::new();
+        }
+        let (mut abroad, sources) = (self.failover_order().to_vec(), self.sources());
+        abroad.sort_by_key(|name| sources.iter().any(|one| one.name == *name && one.stale_since.is_some()));
+        let regions = [LookupRegion::Home].into_iter().chain(abroad.into_iter().map(LookupRegion::Named));
+        regions.map(|region| self.scoped(self.scope.clone().in_region(region))).collect()
+    }
+
+    /// Whether another instance can take the calls of this one. `is_other` gets the owner and the id of each instance,
+    /// and leaves out those that fail together with this one. If this one `is_stalled`, even one that flaps is better.
+    #[doc(hidden)]
+    pub fn has_substitute(
+        &self,
+        instance: &Instance,
+        is_stalled: bool,
+        is_other: impl Fn(NodeId, &Key) -> bool,
+    ) -> bool {
+        let scope = LookupScope::of(instance.namespace.as_deref(), instance.group.as_deref());
+        let Some(service) = self.scoped(scope).service(&instance.service) else { return false };
+        let only_flaps = |one: &PackedInstance| {
+            one.has_weight() && one.has_meta(Instance::FLAPPING) && !one.has_meta(Instance::STALLED)
+        };
+        let healthy = service.packed().take(service.healthy_len());
+        let others = healthy.filter(|one| is_other(one.member.peer.id, one.instance.id())).map(|one| &one.instance);
+        let mut current = others.filter(|one| one.origin().is_none_or(|origin| origin.stale_since.is_none()));
+        current.any(|one| one.is_substitute() || (is_stalled && only_flaps(one)))
     }
 
     /// Like [`service`](Self::service), but a service that is not read yet stays packed: what the caller decodes is

@@ -16,12 +16,11 @@ use super::command::DriverCommand;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use tidings_core::records::{Instance, InstanceStatus};
-use tidings_core::view::scope::LookupScope;
 use tidings_core::wire::encode_instance;
 
 /// A metadata key that the [watchdog](crate::Builder::watchdog) adds to the instances of a program while its runtime
 /// stands still.
-pub const STALLED_META: &str = "tidings-stalled";
+pub const STALLED_META: &str = Instance::STALLED;
 
 /// The watchdog counts ticks of this length, and reads no clock. So a pause of the whole process counts as one tick,
 /// however long it lasts.
@@ -63,16 +62,10 @@ impl RuntimeProgress {
     }
 }
 
-/// Whether an instance of another member can take the calls of this one. It must be passing, because some clients of
-/// the agent ask for passing instances only.
+/// The other instances of this member stand still too.
 fn has_substitute(instance: &Instance, shared: &SharedDriverState) -> bool {
-    let scope = LookupScope::of(instance.namespace.as_deref(), instance.group.as_deref());
-    let Some(service) = shared.reader.scoped(scope).service(&instance.service) else { return false };
     let me = shared.peer().id;
-    let mut others = service.healthy().iter().filter(|other| other.member.peer.id != me).map(|other| &other.instance);
-    others.any(|other| {
-        other.status == InstanceStatus::Passing && other.weight > 0 && !other.meta.contains_key(STALLED_META)
-    })
+    shared.reader.has_substitute(instance, true, |owner, _| owner != me)
 }
 
 /// Gives the program's runtime an empty task after each tick, and tells the driver if the task does not run. This runs

@@ -7,7 +7,7 @@ use super::balance::{Balancer, BalancerContext};
 use super::call::Call;
 use super::candidate::Candidate;
 use super::hash::scramble;
-use super::selector::Locality;
+use super::selector::{Locality, Selector};
 use tidings_core::time::Time;
 use tidings_core::view::{Service, ServiceSlot, ViewReader};
 
@@ -135,15 +135,30 @@ pub(super) struct ServiceSnapshot {
     service: Arc<Service>,
     slot: Arc<ServiceSlot>,
     version: u64,
+    /// Set if the region that failover has chosen has nothing for the selector: the view, and its publication then. Any
+    /// later publication may have changed another region.
+    detour: Option<(ViewReader, u64)>,
 }
 
 impl ServiceSnapshot {
     /// The newest snapshot of the service `name`; `None` if it has no known instance.
-    pub(super) fn of(reader: &ViewReader, name: &str) -> Option<Self> {
+    pub(super) fn of(reader: &ViewReader, name: &str, selector: &Selector) -> Option<Self> {
+        let published = reader.published();
+        let chosen = Self::in_region_of(reader, name)?;
+        let has_instance = |one: &Self| !selector.select(&one.service).localities.is_empty();
+        let regions = reader.failover_regions();
+        if regions.is_empty() || has_instance(&chosen) {
+            return Some(chosen);
+        }
+        let first = regions.iter().filter_map(|reader| Self::in_region_of(reader, name)).find(has_instance);
+        Some(Self { detour: Some((reader.clone(), published)), ..first.unwrap_or(chosen) })
+    }
+
+    fn in_region_of(reader: &ViewReader, name: &str) -> Option<Self> {
         let slot = reader.slot(name)?;
         let version = slot.version();
         let service = Arc::clone(&slot.load());
-        (!service.all().is_empty()).then_some(Self { service, slot, version })
+        (!service.all().is_empty()).then_some(Self { service, slot, version, detour: None })
     }
 
     pub(super) fn service(&self) -> &Arc<Service> {
@@ -152,5 +167,6 @@ impl ServiceSnapshot {
 
     fn is_newest(&self) -> bool {
         self.slot.version() == self.version
+            && self.detour.as_ref().is_none_or(|(reader, published)| reader.published() == *published)
     }
 }

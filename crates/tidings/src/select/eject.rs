@@ -59,6 +59,8 @@ pub struct Ejection {
     pub success_rate: Option<SuccessRate>,
     /// If an instance was ejected for a refused connection, a message from its member allows one probe after this time,
     /// even before the ejection is over. If the probe fails, the next ejection lasts its full time. Default 1 s.
+    ///
+    /// While all instances that are not ejected fail, each ejected one gets a probe this often.
     pub early_probe_after: Duration,
 }
 
@@ -538,7 +540,7 @@ impl Ejector {
         }
         if !is_again && !self.has_room(cause) {
             self.counters.prevented.fetch_add(1, Relaxed);
-            return;
+            return self.probe_if_all_others_fail(&watched);
         }
         let times = vitals.recent_ejections.load(Relaxed).saturating_add(1);
         vitals.recent_ejections.store(times, Relaxed);
@@ -551,6 +553,20 @@ impl Ejector {
         self.counters.ejected[cause as usize].fetch_add(1, Relaxed);
         self.view.call_counters().ejections.count(&self.service, cause.label());
         self.count(&watched);
+    }
+
+    /// An ejected instance may work again while all others fail. It then gets a probe soon, and that probe's failure
+    /// does not make the next ejection longer.
+    fn probe_if_all_others_fail(&self, watched: &[Arc<CallStats>]) {
+        if watched.iter().any(|vitals| !vitals.is_ejected() && vitals.failures.load(Relaxed) == 0) {
+            return;
+        }
+        for vitals in watched.iter().filter(|vitals| vitals.is_ejected()) {
+            let soon = (Time::from_nanos(vitals.ejected_at.load(Relaxed)) + self.settings.early_probe_after).as_nanos();
+            if vitals.probe_at.fetch_min(soon, Relaxed) > soon {
+                vitals.recent_ejections.store(vitals.recent_ejections.load(Relaxed).saturating_sub(1), Relaxed);
+            }
+        }
     }
 
     /// Counts the ejected candidates again. Adding and subtracting would be wrong: a call may end after its instance is

@@ -295,7 +295,7 @@ impl Picker {
         if set.is_newest() {
             return Ok(set);
         }
-        let Some(source) = ServiceSnapshot::of(&self.reader, &self.name) else {
+        let Some(source) = ServiceSnapshot::of(&self.reader, &self.name, &self.selector) else {
             let gone = std::mem::take(&mut book.known);
             book.keep_counts(gone);
             if set.service().is_some() {

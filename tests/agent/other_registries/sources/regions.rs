@@ -304,6 +304,7 @@ async fn failover_leaves_a_region_that_has_nothing_for_the_lookup() {
     assert!(picker.pick().is_err());
     let _importing = import(&eu.registry, "us", &[&us]).await;
     polling::eventually("the tag is found abroad", async || picks("10.2.0.1")).await;
+    assert_eq!(eu.each("/v2/services/web?failover=true&tag=new", "/instances", "/record/address/host"), ["10.2.0.1"]);
     at_home.update(|one| *one = one.clone().with_tag("new")).await.unwrap();
     assert!(picks("10.1.0.1"));
     at_home.update(|one| one.weight = 0).await.unwrap();
