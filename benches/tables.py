@@ -140,11 +140,6 @@ def watchers(of_etcd: str, of_zookeeper: str) -> Rows:
     return rows
 
 
-def proxies(output: str) -> Rows:
-    drains = matches(r"^== (HAProxy|Caddy|nginx)(?s:.*?)one drains under load\n +(\d+) requests, (\d+) failed", output)
-    return [["proxy", "requests", "failed"], *drains]
-
-
 def prometheus(output: str) -> Rows:
     delays: dict[str, list[float]] = {}
     for discovery, delay in matches(r"kill \d+, (\w+): .* Prometheus (\S+) s after", output):
@@ -185,7 +180,7 @@ TABLES = [
     Table("pauses", pauses, [f"{BENCH} survive -- --pauses 10"]),
     Table("soak", soak, ["benches/soak.py $TIDINGS"]),
     Table("watchers", watchers, [f"benches/{name}_watchers/run.sh $TIDINGS" for name in ("etcd", "zookeeper")]),
-    Table("proxies", proxies, ["tests/system/servers/dns.sh haproxy caddy nginx"]),
+    Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
     Table("prometheus", prometheus, ["tests/system/servers/prometheus.sh"]),
     Table("trust", trust, [
         f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2{tuning}"

@@ -1,9 +1,16 @@
 //! The `tidings` command: runs the command line and returns its exit code.
 
+#[cfg(unix)]
+mod bound_child;
 mod cli;
 
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
-    cli::run(&std::env::args_os().collect::<Vec<_>>()).into()
+    let words: Vec<_> = std::env::args_os().collect();
+    #[cfg(unix)]
+    if let Some(failure) = bound_child::become_program(&words) {
+        return failure;
+    }
+    cli::run(&words).into()
 }

@@ -1,11 +1,14 @@
 //! How `tidings run` ends when its member stops, and when its drain times out.
 #![cfg(unix)]
 
+use std::time::Duration;
+
 use crate::support::blocking::{eventually, poll};
 use crate::support::process::{ANY_PORT, Process, node, tidings};
 use crate::support::request::request;
 use crate::support::{cluster, port};
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
 /// Runs a shell script as the service `web`, and waits until it has executed `prepare`. It ends with its input.
 fn run(options: &[&str], prepare: &str) -> Process {
@@ -62,4 +65,31 @@ fn history_and_the_exit_code_tell_a_drain_that_timed_out() {
     assert_eq!(last_drain("slow"), "instance_drain_timed_out");
     drop(slow.child.stdin.take());
     assert_eq!(slow.end().code(), Some(8));
+}
+
+#[test]
+fn the_command_gets_the_first_signal_after_the_delay_and_the_second_at_once() {
+    let (patient, began) = (run(&[], "true"), Instant::now());
+    patient.signal("TERM");
+    assert_eq!(patient.end().code(), Some(143));
+    assert!(began.elapsed() >= Duration::from_secs(3));
+
+    let hurried = run(&["--drain-delay", "1h"], "trap 'exit 3' TERM INT");
+    ["TERM", "INT"].into_iter().for_each(|signal| hurried.signal(signal));
+    assert_eq!(hurried.end().code(), Some(3));
+
+    let mut finished = run(&["--drain-delay", "1h"], "true");
+    finished.signal("TERM");
+    drop(finished.child.stdin.take());
+    assert_eq!(finished.end().code(), Some(0));
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn the_command_ends_when_its_member_is_killed() {
+    let mut run = run(&[], "echo started; echo $$");
+    let (stat, _open_input) = (format!("/proc/{}/stat", run.line()), run.child.stdin.take());
+    assert_eq!(run.line(), "started");
+    run.signal("KILL");
+    eventually("it has ended", || std::fs::read_to_string(&stat).map_or(true, |stat| stat.contains(") Z ")));
 }

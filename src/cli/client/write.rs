@@ -36,7 +36,7 @@ const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
 /// Extra time to wait while the agent asks the owner of an instance.
 const OWNER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// How long an agent drains an instance if the command sets no limit.
+/// The time that the agent's own settings may add to a drain: its delay, and its timeout if the command sets none.
 const DRAIN_DEFAULT: Duration = Duration::from_secs(600);
 
 const REGISTER_EXAMPLES: &str = "\
@@ -357,7 +357,7 @@ pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliF
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let wish = json!(DrainRequestJson { timeout_ms: args.drain_timeout.map(millis) });
-    let patience = args.drain_timeout.unwrap_or(DRAIN_DEFAULT) + EXTRA_TIMEOUT;
+    let patience = args.drain_timeout.unwrap_or_default() + DRAIN_DEFAULT + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
         let request = InstanceRequest { patience, ..InstanceRequest::new(Method::POST, id, "/drain", Some(&wish)) };
         return screen.done(&request.send(&api, &args.owner).await?).await;

@@ -39,7 +39,8 @@ impl Agent {
         let MemberPlan { builder, promise } = plan;
         let fixed = args.isolation.fixed_list()?;
         // The node prints the instances of every namespace and group.
-        let registry = builder.for_agent().start_diagnosed().await?.scoped(LookupScope::all());
+        let registry =
+            builder.drain_delay(args.drain_delay).for_agent().start_diagnosed().await?.scoped(LookupScope::all());
         if args.http.has_tokens() {
             // The saved instances are published before the HTTP server, which knows the exact rule, is open.
             registry.operator_desk().require_tokens(TokenRule::Always);

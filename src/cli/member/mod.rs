@@ -11,6 +11,8 @@ pub(super) mod init;
 mod isolation;
 pub(super) mod node;
 pub(super) mod notify;
+#[cfg(unix)]
+mod program;
 pub(super) mod reload;
 mod reload_triggers;
 pub(super) mod restart;

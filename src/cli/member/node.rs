@@ -136,7 +136,7 @@ async fn run_until_left(
         agent.services.close_files().await;
         return left;
     }
-    let limit = args.drain_timeout + LEAVE_WAIT_MAX;
+    let limit = args.drain_delay + args.drain_timeout + LEAVE_WAIT_MAX;
     notify.stopping(limit);
     // The member may have taken a new id since the start.
     let me = OwnMember { peer: agent.registry.peer(), ..me };

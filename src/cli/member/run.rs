@@ -3,25 +3,24 @@
 
 use std::ffi::OsString;
 use std::future::Future;
-use std::io::{ErrorKind, IsTerminal as _};
+use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::process::ExitStatus;
 use std::time::Duration;
 
 use clap::Arg;
 use rustix::process::{Pid, Signal, kill_process};
-use tidings::host::command::SECRET_VARIABLES;
 use tidings::registry::Registry;
 use tidings_agent::checks::Check;
 use tidings_agent::services::ServiceDefinition;
 use tidings_core::view::{Status, StopReason};
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 use tokio::signal::unix::{self, SignalKind};
 
 use super::agent::{Agent, LEAVE_WAIT_MAX, leave_without_drain};
 use super::health_report::{report_health, tell};
 use super::notify::{Notify, ProcessLifetime};
-use super::{dev, init};
+use super::{dev, init, program};
 use crate::cli::LogFormat;
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::settings::config::{self, MemberSettings};
@@ -31,6 +30,10 @@ use crate::cli::settings::{check, spec};
 
 /// Interval of the TCP check that a service gets if it has no check.
 const LISTENS_EVERY: Duration = Duration::from_secs(1);
+
+/// The proxies of the manual ask DNS once a second, and a template needs a reload. Together with the default timeout,
+/// this fits into the ten seconds that Docker gives a container to stop.
+const DRAIN_DELAY: &str = "3s";
 
 /// How long a command gets after SIGTERM once its member has stopped. Then it is killed.
 const KILL_AFTER: Duration = Duration::from_secs(10);
@@ -49,8 +52,9 @@ configuration file, unless --cluster or --join is given. Otherwise, without --jo
 The command starts after the member has joined the cluster. If the member stops, the command gets SIGTERM, and SIGKILL \
 10 s later. Lines on standard error say when an instance becomes unhealthy, and why.
 
-SIGTERM and SIGINT start a drain: the other members confirm that they will send no new work (see --drain-timeout). \
-Then the command gets the signal. A second signal is passed on at once. SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are \
+SIGTERM and SIGINT start a drain: the other members confirm that they will send no new work, and proxies get time to \
+learn of it (see --drain-delay). Then the command gets the signal. A second signal is passed on at once. \
+SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are \
 always passed on at once.
 
 When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
@@ -80,6 +84,11 @@ pub(crate) struct RunCommandArgs {
     /// TCP connections
     #[arg(long, env = "TIDINGS_NO_CHECK", conflicts_with = "check", help_heading = "Services")]
     no_check: bool,
+
+    /// Keep a service healthy whose command no longer accepts its connections; without this option, the default check
+    /// on Linux makes it critical while another instance passes
+    #[arg(long, env = "TIDINGS_NO_STALL_CHECK", help_heading = "Services")]
+    no_stall_check: bool,
 
     /// A service of the command: its name and port, such as web:8080; or a SPEC as for --service
     #[arg(value_name = "SERVICE:PORT", value_parser = parse_own_service, help_heading = None::<&str>)]
@@ -120,11 +129,11 @@ impl RunCommandArgs {
 
 /// Adapts an option of `tidings node` to `tidings run`: its default, and where the help shows it.
 fn option(option: Arg) -> Arg {
-    let is_for_few = matches!(option.get_help_heading(), Some("Protocol" | "Security" | "HTTP" | "DNS"));
     // `run` refuses these.
     let is_refused =
         ["output", "control", "exit_after_isolation", "restart_timeout"].contains(&option.get_id().as_str());
-    dev::with_default_name(option).hide_short_help(is_for_few).hide(is_refused)
+    let option = if option.get_id() == "drain_delay" { option.default_value(DRAIN_DELAY) } else { option };
+    dev::with_default_name(option).hide(is_refused)
 }
 
 /// Runs until the command has ended, and returns its exit code.
@@ -158,6 +167,10 @@ pub(crate) async fn run(
         dev::set(&mut shown, "name", args.node.name.clone());
     }
     let (member, plans) = validate(&args.node, &shown)?;
+    if args.node.service.is_empty() && plans.http.is_none() {
+        // No caller can know of this command.
+        args.node.drain_delay = Duration::ZERO;
+    }
     let mut signals = ForwardedSignals::install()
         .map_err(|error| CliFailure::new(Exit::Failed, format!("signals cannot be caught: {error}")))?;
     let agent = tokio::select! {
@@ -168,11 +181,12 @@ pub(crate) async fn run(
     // The command starts anew, so what its checks found before says nothing about it.
     agent.services.discard_saved_levels();
     if !args.no_check {
-        args.node.service.iter_mut().for_each(|service| add_tcp_check(service, agent.registry.peer().addr.ip()));
+        let member = agent.registry.peer().addr.ip();
+        args.node.service.iter_mut().for_each(|service| add_tcp_check(service, member, !args.no_stall_check));
     }
     let servers = agent.open(plans).await?;
     let notify = Notify::start(&agent.registry, ProcessLifetime::OutlivesMember);
-    let mut child = match spawn(&args.command) {
+    let mut child = match program::spawn(&args.command) {
         Ok(child) => child,
         Err(error) => {
             leave_without_drain(&agent.registry).await;
@@ -234,11 +248,12 @@ fn joined(args: &NodeArgs, registry: &Registry) -> String {
 
 /// Adds a TCP check to a service without checks. Otherwise other members would call the service before the command has
 /// started to listen.
-fn add_tcp_check(definition: &mut ServiceDefinition, member: IpAddr) {
+fn add_tcp_check(definition: &mut ServiceDefinition, member: IpAddr, finds_stalls: bool) {
     if definition.checks.is_empty() && definition.instance.address.port != 0 {
         let address = &definition.instance.address;
         let mut check = Check::tcp(address.published_at(member).to_string()).every(LISTENS_EVERY);
         check.port_at_member = address.host.is_wildcard().then_some(address.port);
+        check.finds_stalls = finds_stalls;
         definition.checks.push(check);
     }
 }
@@ -259,7 +274,14 @@ async fn wait_for_command(
     let pass = registry.gate().task();
     let first = loop {
         tokio::select! {
-            status = child.wait() => return waited(status),
+            status = child.wait() => {
+                let status = waited(status)?;
+                // Ctrl-C in a terminal ends the command on purpose.
+                if exit_code(status) != 130 {
+                    program::announce_end(agent, status).await;
+                }
+                return Ok(status);
+            }
             caught = signals.next() => match caught {
                 SignalAction::PassOn(signal) => send(pid, signal),
                 SignalAction::End(signal) => break signal,
@@ -272,7 +294,7 @@ async fn wait_for_command(
             }
         }
     };
-    notify.stopping(args.drain_timeout + LEAVE_WAIT_MAX);
+    notify.stopping(args.drain_delay + args.drain_timeout + LEAVE_WAIT_MAX);
     let (mut told, mut is_drained) = (false, false);
     let drain = async {
         if !args.drain_timeout.is_zero()
@@ -298,6 +320,7 @@ async fn wait_for_command(
                 SignalAction::PassOn(signal) => send(pid, signal),
                 SignalAction::End(again) => {
                     told = true;
+                    registry.skip_drain_delay();
                     send(pid, again);
                 }
             },
@@ -346,21 +369,6 @@ async fn end_with_member(
 
 fn waited(status: std::io::Result<ExitStatus>) -> Result<ExitStatus, CliFailure> {
     status.map_err(|error| CliFailure::new(Exit::Failed, format!("the command cannot be waited for: {error}")))
-}
-
-fn spawn(words: &[OsString]) -> std::io::Result<Child> {
-    let (program, arguments) = words.split_first().expect("clap requires one word");
-    let mut command = Command::new(program);
-    // In its own process group, the command does not get the Ctrl-C of the terminal, which would end it before the
-    // drain. But a command that reads from the terminal must stay in the group of the terminal.
-    if !std::io::stdin().is_terminal() {
-        command.process_group(0);
-    }
-    // These variables hold secrets of the agent.
-    for variable in SECRET_VARIABLES {
-        command.env_remove(variable);
-    }
-    command.args(arguments).kill_on_drop(true).spawn()
 }
 
 async fn end_at_once(child: &mut Child) {

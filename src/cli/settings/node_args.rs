@@ -148,11 +148,17 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_DRAIN_TIMEOUT", value_name = "TIME", default_value = "5s", value_parser = parse_span)]
     pub(crate) drain_timeout: Duration,
 
+    /// How long a drain lasts at least, so that callers that poll learn of it
+    ///
+    /// A proxy that asks DNS or reads a template goes on calling for a moment. The services are draining during this
+    /// delay, and --drain-timeout counts from its end. A second signal or --drain-timeout 0s skips it.
+    #[arg(long, env = "TIDINGS_DRAIN_DELAY", value_name = "TIME", default_value = "0s", value_parser = parse_span)]
+    pub(crate) drain_delay: Duration,
+
     /// How long the other members keep the services after SIGUSR2, until the agent is back [default: 30s]
     ///
     /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
     #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = parse_restart_timeout)]
-    #[arg(hide_short_help = true)]
     pub(crate) restart_timeout: Option<Duration>,
 
     /// The location of the member, such as a rack or an availability zone
@@ -254,7 +260,7 @@ pub(crate) struct NodeArgs {
 impl NodeArgs {
     /// Whether HTTP or DNS uses the port number of gossip over TCP, which the connections of neighbours would take.
     fn serves_at_gossip_port(&self) -> bool {
-        let served = self.http.http.into_iter().chain(self.dns.dns);
+        let served = self.http.addresses().chain(self.dns.dns);
         self.bind.port() != 0 && served.into_iter().any(|addr| addr.port() == self.bind.port())
     }
 

@@ -41,6 +41,7 @@ const NEEDS: &[(&str, &[&str])] = &[
     ("import_consul_ca", &["import_consul"]),
     ("import_consul_cert", &["import_consul", "import_consul_key"]),
     ("import_consul_key", &["import_consul", "import_consul_cert"]),
+    ("expect_service", &["http"]),
     ("import_etcd", &["map_prefix"]),
     ("export_etcd", &["import_etcd"]),
     ("import_etcd_user", &["import_etcd", "import_etcd_password_file"]),
@@ -218,7 +219,7 @@ fn check_services(args: &NodeArgs) -> Result<(), String> {
 /// Refuses addresses that this machine does not have, and two servers on one port. The ports themselves are not tried,
 /// because the agent whose settings are checked may be running.
 fn check_addresses(args: &NodeArgs) -> Result<(), CliFailure> {
-    for addr in [Some(args.bind), args.http.http, args.dns.dns].into_iter().flatten() {
+    for addr in [args.bind].into_iter().chain(args.http.addresses()).chain(args.dns.dns) {
         let mut any_port = addr;
         any_port.set_port(0);
         let failed = |error| CliFailure::new(Exit::Failed, format!("cannot listen on {addr}: {error}"));
@@ -228,7 +229,7 @@ fn check_addresses(args: &NodeArgs) -> Result<(), CliFailure> {
     let Some(dns) = args.dns.dns.filter(|dns| dns.port() != 0) else { return Ok(()) };
     let covers = |a: SocketAddr, b: SocketAddr| a.ip() == b.ip() || (a.ip().is_unspecified() && b.is_ipv4());
     let collides = |other: SocketAddr| other.port() == dns.port() && (covers(other, dns) || covers(dns, other));
-    match args.http.http.into_iter().chain([args.bind]).find(|other| collides(*other)) {
+    match args.http.addresses().chain([args.bind]).find(|other| collides(*other)) {
         Some(other) => Err(CliFailure::new(Exit::Failed, format!("DNS needs a port of its own, not that of {other}"))),
         None => Ok(()),
     }

@@ -268,19 +268,6 @@ CONF
 
     python3 "$here/load.py" shares "http://127.0.0.1:$proxied/" 4200 10,10,1 || wrong "shares are within 5 %"
 
-    echo "-- one drains under load"
-    python3 "$here/load.py" under "http://127.0.0.1:$proxied/" 8 >"$work/drained.txt" &
-    local load=$!
-    sleep 2
-    # The agent announces the drain and withdraws the instance. The backend runs on, like a program that finishes its
-    # work.
-    curl -sSf -o /dev/null -X POST "127.0.0.1:$((http + 1))/v2/registrations/b1/drain" -d '{}' || wrong "it can be drained"
-    wait "$load" || true
-    cat "$work/drained.txt"
-    grep -q ' 0 failed' "$work/drained.txt" && ok "none failed" || wrong "some failed when one was drained"
-    offer 1 "{\"service\": \"shop\", \"id\": \"b1\", \"address\": {\"host\": \"127.0.0.1\", \"port\": $((first + 41))}, \"weight\": 10}"
-    sleep 3
-
     echo "-- kill -9 of one, with its agent, under load"
     python3 "$here/load.py" under "http://127.0.0.1:$proxied/" 12 >"$work/by_dns.txt" &
     local a=$!
@@ -325,26 +312,10 @@ stop_cart() {
     kill -9 "$cart_0" "$cart_1" "$cart_2" 2>/dev/null || true
 }
 
-# under_load NAME URL: drains one of the backends of cart under load. Its program ends two seconds later, when no DNS
-# response contains it any more. Then kills one together with its agent.
+# under_load NAME URL: kills one of the backends of cart under load, together with its agent. deployment.py tests drains.
 under_load() {
     local name=$1 url=$2 load
     within 15 names "$url" 3 || { wrong "$name calls all three"; tail -5 "$work/$name.log" >&2; return; }
-    echo "-- one drains under load"
-    python3 "$here/load.py" under "$url" 8 >"$work/$name-drained.txt" &
-    load=$!
-    sleep 2
-    curl -sSf -o /dev/null -X POST "127.0.0.1:$((http + 1))/v2/registrations/b1/drain" -d '{}' || wrong "it can be drained"
-    sleep 2
-    kill -9 "$cart_1"
-    wait "$load" || true
-    cat "$work/$name-drained.txt"
-    grep -q ' 0 failed' "$work/$name-drained.txt" && ok "$name: none failed" || wrong "$name: some failed when one was drained"
-    backend b1 "$cart" 127.0.1.2
-    cart_1=${pids[-1]}
-    offer_cart 1
-    within 15 names "$url" 3 || wrong "$name calls it again"
-
     echo "-- kill -9 of one, with its agent, under load"
     python3 "$here/load.py" under "$url" 8 >"$work/$name-killed.txt" &
     load=$!

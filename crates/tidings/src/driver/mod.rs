@@ -5,6 +5,7 @@ mod check_runner;
 mod check_status;
 mod command;
 mod data_dir_writer;
+mod drain_delay;
 mod effect_runner;
 mod event_publisher;
 pub(crate) mod explanation;
@@ -75,9 +76,9 @@ use crate::net::target::Target;
 use crate::store::copy_check;
 use crate::store::data_dir::DataDirError;
 use crate::store::recorder::{RecordError, RecordPlan, Recorder};
+use crate::trust::expiry::warn_of_expiry;
 use crate::trust::rotate::{Rotation, Trust, TrustError};
 use crate::trust::seal::Seal;
-use crate::trust::tls::EXPIRES_SOON;
 use tidings_core::effect::{DeliveryResult, Input};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::{Config, Node, Tuning};
@@ -128,6 +129,7 @@ pub(crate) struct DriverConfig {
     pub(crate) neighbour_connections: bool,
     /// Whether other members may ask for changes of this member's instances.
     pub(crate) remote_changes: bool,
+    pub(crate) drain_delay: Duration,
     /// Whether the program is an agent, which registers its saved instances after the start.
     pub(crate) is_agent: bool,
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
@@ -255,9 +257,11 @@ impl Driver {
             copy_check::replace_copied_id(&mut config, last, &plan.trust, clock).await?;
         }
         let tls = plan.trust.tls(tag)?;
-        if tls.expires_soon() {
-            tracing::warn!(target: NODE_LOG, "the certificate expires within {} days, and streams fail after that",
-                EXPIRES_SOON.as_secs() / (24 * 60 * 60));
+        let certificate_end = tls.end();
+        if let Some(files) = &plan.trust.pem {
+            let advice = "joins and large records need it, so renew it and restart this member";
+            let warn = warn_of_expiry(files.certificate.clone(), advice, move || certificate_end);
+            tokio::spawn(panics.clone().contained("warns of the certificate's end", warn));
         }
         let (queue, inbound) = mpsc::channel(INBOUND_QUEUE_MAX);
         let streams = Streams::start(Arc::clone(&socket), &tls, StreamLimits::default(), queue, panics.clone())?;
@@ -287,6 +291,8 @@ impl Driver {
             stories: Stories::new(),
             desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
             gate: Gate::new(),
+            drain_delay: drain_delay::DrainDelay::new(plan.drain_delay, clock),
+            has_drain_begun: AtomicBool::new(false),
             has_drain_timed_out: AtomicBool::new(false),
             survey_answered: Notify::new(),
             keyring: watch::Sender::new(plan.trust.ring.clone()),
@@ -297,6 +303,8 @@ impl Driver {
             peer: ArcSwap::from_pointee(node.peer()),
             refusal: ArcSwapOption::empty(),
             join_diagnosis: ArcSwapOption::empty(),
+            certificate_end,
+            expired_peers: streams.expired_peers(),
             status: watch::Sender::new(Status::Joining),
             serials: AtomicU64::new(0),
             service_counters: ServiceCounters::default(),
@@ -561,8 +569,7 @@ impl Driver {
             DriverCommand::Drain { within, confirm_within, done } => {
                 let (tell, heard) = oneshot::channel();
                 self.effects.handle_until_confirmed(Input::Drain(confirm_within), tell);
-                let until = self.shared.clock.now() + within;
-                tokio::spawn(close_gate(Arc::clone(&self.shared), until, heard, done));
+                tokio::spawn(close_gate(Arc::clone(&self.shared), within, heard, done));
             }
             DriverCommand::Confirm { key, within, done } => {
                 self.effects.handle_until_confirmed(Input::Confirm(key, within), done);
@@ -640,13 +647,15 @@ async fn reply_after(span: Duration, mut done: oneshot::Sender<()>) {
 }
 
 /// Closes the gate shortly after all members know that this one drains, so that calls that were already sent are still
-/// accepted. Closes the gate at `until` at the latest.
+/// accepted, and not before the delay is over. The wait for members and calls ends after `within`.
 async fn close_gate(
     shared: Arc<SharedDriverState>,
-    until: Time,
+    within: Duration,
     heard: oneshot::Receiver<Arc<DeliveryResult>>,
     done: oneshot::Sender<Arc<DeliveryResult>>,
 ) {
+    let began = shared.clock.now();
+    let until = began + within;
     // There is no result if the member leaves or stops. Then the gate is closed elsewhere, when the member has stopped.
     let Ok(heard) = heard.await else { return };
     let others = heard.confirmed + heard.unconfirmed.len();
@@ -655,6 +664,7 @@ async fn close_gate(
     if others > 0 {
         tokio::time::sleep(CALL_IN_FLIGHT_MAX.min(until.since(shared.clock.now()))).await;
     }
+    shared.drain_delay.wait(began, within, tokio::time::sleep).await;
     shared.gate.close();
 }
 

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
 
+use super::drain_delay::DrainDelay;
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
 use super::shared_ledger::SharedLedger;
@@ -17,7 +18,9 @@ use crate::driver::name_counters::ServiceCounters;
 use crate::driver::operator::OperatorDesk;
 use crate::host::clock::MemberClock;
 use crate::host::panics::Panics;
+use crate::net::streams::expired_peers::ExpiredPeers;
 use crate::store::saved_view::SavedView;
+use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
 use tidings_core::membership::Peer;
@@ -44,6 +47,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) gate: Gate,
     /// Whether a drain of the member has timed out.
     pub(crate) has_drain_timed_out: AtomicBool,
+    pub(crate) has_drain_begun: AtomicBool,
+    pub(crate) drain_delay: DrainDelay,
     /// Notifies waiters when a member has answered a survey.
     pub(crate) survey_answered: Notify,
     /// Counters by service.
@@ -60,6 +65,9 @@ pub(crate) struct SharedDriverState {
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
     pub(crate) join_diagnosis: ArcSwapOption<String>,
+    /// When this member's certificate expires; `None` unless it is from files.
+    pub(crate) certificate_end: Option<CertificateEnd>,
+    pub(super) expired_peers: ExpiredPeers,
     pub(super) peer: ArcSwap<Peer>,
     /// The last warning about a process that has another cluster, wire version or key.
     pub(super) refusal: ArcSwapOption<Warning>,

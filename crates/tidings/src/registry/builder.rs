@@ -93,6 +93,7 @@ impl Builder {
             canary_every: CANARY_EVERY,
             neighbour_connections: true,
             remote_changes: true,
+            drain_delay: Duration::ZERO,
             is_agent: false,
             watched: None,
             tags: Default::default(),
@@ -190,6 +191,15 @@ impl Builder {
     /// or a maintenance, and drain or withdraw an instance. Each change is logged with the member that asked for it.
     pub fn remote_changes(mut self, are_allowed: bool) -> Self {
         self.plan.remote_changes = are_allowed;
+        self
+    }
+
+    /// The least duration of a drain, for callers that poll, such as a proxy that asks DNS once a second. The member
+    /// accepts calls meanwhile, and the timeout of the drain counts from the end of this delay. The default is zero.
+    ///
+    /// A drain with a timeout of zero has no delay.
+    pub fn drain_delay(mut self, delay: Duration) -> Self {
+        self.plan.drain_delay = delay;
         self
     }
 

@@ -1,6 +1,5 @@
 //! Takes a member, or one of its instances, out of service without losing a call.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -21,10 +20,28 @@ pub const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(5);
 /// A tag that a member gives itself just before it leaves, if its drain was not [clean](Drained::is_clean).
 pub const DRAIN_TIMED_OUT_TAG: &str = "tidings-drain-timed-out";
 
+/// A tag with which a member says that its program has ended unasked: with `code N`, `signal N` or `an error`. Agents
+/// then take the end of its instances for a failure.
+pub const PROGRAM_ENDED_TAG: &str = "tidings-program-ended";
+
 /// The time that gossip gets to spread [`DRAIN_TIMED_OUT_TAG`]. Members ignore it after the leave message.
 const TAG_SPREADS_WITHIN: Duration = Duration::from_millis(250);
 
 impl Registry {
+    /// Sets [`PROGRAM_ENDED_TAG`], unless a drain has begun. Returns whether it did.
+    #[doc(hidden)]
+    pub async fn announce_program_end(&self, how: &str) -> bool {
+        let Ok(tags) = MemberTags::new([(PROGRAM_ENDED_TAG, how)]) else { return false };
+        !self.driver().shared().has_drain_begun.load(Ordering::Relaxed)
+            && self.change_tags(tags, Vec::<String>::new()).await.is_ok()
+    }
+
+    /// Lets the drains go on that wait for callers that poll, and later ones too. The program serves no calls any more.
+    #[doc(hidden)]
+    pub fn skip_drain_delay(&self) {
+        self.driver().shared().drain_delay.set(Duration::ZERO);
+    }
+
     /// Whether any drain of this member timed out before it was complete.
     #[doc(hidden)]
     pub fn has_drain_timed_out(&self) -> bool {
@@ -36,20 +53,26 @@ impl Registry {
 pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Drained, LeaveError> {
     let (clock, gate) = (driver.shared().clock, &driver.shared().gate);
     let began = clock.now();
-    let mut is_over = pin!(driver.sleep(timeout));
     let heard = match announce_drain(driver, timeout) {
         Ok(heard) => driver.wait_for_reply(heard).await,
         Err(_) => Err(driver.shared().stop_reason().await),
     };
     let heard = heard.map_err(|reason| LeaveError { reason })?;
     let confirmed_after = clock.now().since(began);
+    let delayed_until = tokio::select! {
+        biased;
+        end = driver.shared().drain_delay.wait(began, timeout, |span| driver.sleep(span)) => end,
+        // An earlier drain has waited already.
+        () = gate.closed() => clock.now(),
+    };
+    let is_over = driver.sleep((delayed_until + timeout).since(clock.now()));
     let (calls_left, tasks_left) = tokio::select! {
         biased;
         // All work has ended, so both counts are 0. They are not read again, because the gate also counts a call that
         // it refuses for a moment.
         () = gate.idle() => (0, 0),
         // This timer also completes when the member stops.
-        _ = &mut is_over => (gate.calls(), gate.tasks()),
+        _ = is_over => (gate.calls(), gate.tasks()),
     };
     let DeliveryResult { confirmed, unconfirmed } = DeliveryResult::clone(&heard);
     let took = clock.now().since(began);
@@ -78,6 +101,7 @@ pub(super) fn announce_drain(
     driver: &DriverHandle,
     timeout: Duration,
 ) -> Result<oneshot::Receiver<Arc<DeliveryResult>>, StopReason> {
+    driver.shared().has_drain_begun.store(true, Ordering::Relaxed);
     let (done, heard) = oneshot::channel();
     driver.send(DriverCommand::Drain { within: timeout, confirm_within: timeout.min(CONFIRM_WAIT_MAX), done })?;
     Ok(heard)
@@ -108,6 +132,7 @@ pub(super) async fn wait_until_confirmed(
     if members > 1 {
         driver.sleep(CALL_IN_FLIGHT_MAX.min(timeout.saturating_sub(clock.now().since(began)))).await?;
     }
+    driver.shared().drain_delay.wait(began, timeout, |span| driver.sleep(span)).await;
     Ok(DrainedInstance { members, confirmed, took: clock.now().since(began) })
 }
 

@@ -46,7 +46,7 @@ impl Builder {
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
-    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `TAGS` and `FAILOVER`.
+    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `TAGS` and `FAILOVER`.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
@@ -94,6 +94,7 @@ impl Variables<'_> {
             false => builder.join_policy(JoinPolicy::default()),
         };
         builder = options.apply(builder).insecure(self.switch("TIDINGS_INSECURE")?);
+        builder = builder.drain_delay(self.read("TIDINGS_DRAIN_DELAY", parse_span)?.unwrap_or_default());
         self.with_security(builder, self.keys()?)
     }
 

@@ -423,11 +423,11 @@ impl Registry {
     ///    but no longer than [`CONFIRM_WAIT_MAX`](super::CONFIRM_WAIT_MAX). Calls are still accepted, because other
     ///    members may still send them.
     /// 2. Waits [`CALL_IN_FLIGHT_MAX`](super::CALL_IN_FLIGHT_MAX) longer, for calls that were already sent, and closes
-    ///    the [`gate`](Self::gate).
+    ///    the [`gate`](Self::gate), but not before the [delay](super::Builder::drain_delay) is over.
     /// 3. Waits until all work that passed the gate has ended, and [leaves](Self::leave).
     ///
-    /// All of this except the leave message takes `timeout` at most. Work that is not done by then is reported, not
-    /// waited for. Unreachable members are not waited for either, and are reported by name.
+    /// All of this except the delay and the leave message takes `timeout` at most. Work that is not done by then is
+    /// reported, not waited for. Unreachable members are not waited for either, and are reported by name.
     ///
     /// If this future is dropped early, the member stays draining; call this again to continue. If other code lets the
     /// member [leave](Self::leave) during the drain, the drain ends and reports the remaining work.

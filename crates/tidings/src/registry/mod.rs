@@ -2,6 +2,7 @@
 
 mod agreement;
 mod builder;
+mod certificate;
 mod diagnosed_start;
 mod discover;
 mod drain;
@@ -29,7 +30,7 @@ mod watch;
 pub use self::builder::{ALONE_AFTER, Builder, CANARY_EVERY, JOIN_MAX, JOIN_WAIT, JoinPolicy, StartError};
 pub use self::diagnosed_start::DiagnosedStartError;
 pub use self::discover::MissingServices;
-pub use self::drain::{CONFIRM_WAIT_MAX, DRAIN_TIMED_OUT_TAG, Drained, DrainedInstance, LeaveError};
+pub use self::drain::{CONFIRM_WAIT_MAX, DRAIN_TIMED_OUT_TAG, Drained, DrainedInstance, LeaveError, PROGRAM_ENDED_TAG};
 pub use self::environment::EnvError;
 #[doc(hidden)]
 pub use self::handle::IdReader;

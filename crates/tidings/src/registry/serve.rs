@@ -37,6 +37,7 @@ async fn serve_until<E: Into<Box<dyn Error + Send + Sync>>>(
     let server = server.into_future();
     let mut server = pin!(async move {
         let result = server.await;
+        registry.skip_drain_delay();
         drop(pass);
         result
     });
@@ -45,6 +46,9 @@ async fn serve_until<E: Into<Box<dyn Error + Send + Sync>>>(
         result = &mut server => ended = Some(result),
         _ = &mut signal => {}
         () = registry.gate().closed() => {}
+    }
+    if matches!(ended, Some(Err(_))) {
+        registry.announce_program_end("an error").await;
     }
     let mut drain = pin!(registry.drain(timeout));
     let drained = loop {

@@ -54,7 +54,7 @@ def main():
     # Ids are unique within a member only.
     twin = ("--service", f"name=twin,id=t,addr=127.0.0.1:{FIRST + 53}")
     nowhere = ("--service", "name=nowhere,id=n,addr=nowhere.invalid:80") if SERVER == "haproxy" else ()
-    agent(0, *twin, *nowhere)
+    agent(0, "--drain-delay", "3s", *twin, *nowhere)
     other = agent(1, "--join", f"127.0.0.1:{FIRST + 10}", *twin,
                   "--service", f"name=web,id=w2,addr=127.0.0.1:{FIRST + 52}")
     for n in range(2):
@@ -94,11 +94,10 @@ def main():
     load.failed.clear()
     began = time.monotonic()
     ask("POST", FIRST, "/v2/registrations/w0/drain", {"timeout_ms": 4000})
-    until(lambda: f":{FIRST + 50}" not in text(OUT), "a drained backend is out of the file")
-    until(lambda: reloads() == 1, "one change, one reload")
-    time.sleep(0.5)
     backends[0].shutdown()
     backends[0].server_close()
+    until(lambda: f":{FIRST + 50}" not in text(OUT), "a drained backend is out of the file")
+    until(lambda: reloads() == 1, "one change, one reload")
     calls = load.all()
     until(lambda: load.all() > calls + 200, "calls go on")
     drained, took = len(load.failed), time.monotonic() - began

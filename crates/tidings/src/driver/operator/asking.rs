@@ -25,6 +25,9 @@ const ANSWER_WAIT: Duration = Duration::from_secs(5);
 /// How long a member waits after the answer until gossip has brought the change into its own view.
 const OWN_VIEW_WAIT: Duration = Duration::from_secs(1);
 
+/// How long a drain at another member is waited for. After a longer delay, the answer says that it still drains.
+const DRAIN_DELAY_WAIT: Duration = Duration::from_secs(600);
+
 /// How often a refused stream is tried again. A member takes few connections, and frees an idle one after 100 ms.
 const REFUSALS_MAX: usize = 4;
 const RETRY_REFUSED_AFTER: Duration = Duration::from_millis(150);
@@ -49,10 +52,17 @@ impl Registry {
         change: OperatorChange,
         has_token: bool,
     ) -> Result<ChangedInstance, OwnerError> {
+        let is_drain = matches!(change, OperatorChange::Drain { .. });
         let subject = OperatorSubject::Change { id: id.clone(), change };
         let changed = |answer| if let OperatorAnswer::Changed(changed) = answer { Some(*changed) } else { None };
         let changed = self.ask_member(owner, subject, has_token, changed).await?;
-        self.wait_until_seen(owner, &changed).await;
+        self.wait_until_seen(owner, &changed, OWN_VIEW_WAIT).await;
+        if is_drain && !changed.is_withdrawn {
+            let withdrawn = ChangedInstance::withdrawn(changed.record.clone(), None);
+            if self.wait_until_seen(owner, &withdrawn, DRAIN_DELAY_WAIT).await {
+                return Ok(withdrawn);
+            }
+        }
         Ok(changed)
     }
 
@@ -104,13 +114,14 @@ impl Registry {
         Err(OwnerError::Refused { name, refusal })
     }
 
-    async fn wait_until_seen(&self, owner: NodeId, changed: &ChangedInstance) {
+    async fn wait_until_seen(&self, owner: NodeId, changed: &ChangedInstance, limit: Duration) -> bool {
         let mut watch = self.scoped(LookupScope::all()).watch(&changed.record.service);
         let seen = async { while !shows(watch.current(), owner, changed) && watch.published().await.is_ok() {} };
         tokio::select! {
             () = seen => {}
-            _ = self.driver().sleep(OWN_VIEW_WAIT) => {}
+            _ = self.driver().sleep(limit) => {}
         }
+        shows(watch.current(), owner, changed)
     }
 }
 

@@ -14,8 +14,9 @@ use crate::NODE_LOG;
 use crate::driver::{DriverCommand, WeakDriverHandle};
 use crate::net::streams::InboundRequest;
 use crate::registry::Registry;
-use tidings_core::records::Key;
+use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
+use tidings_core::view::scope::LookupScope;
 
 /// The most requests that are served at a time. More are refused.
 const SERVED_AT_ONCE: usize = 64;
@@ -144,10 +145,40 @@ async fn answer(
     let desk = registry.operator_desk();
     desk.check_rights(subject, has_token)?;
     Ok(match subject {
-        OperatorSubject::Change { id, change } => OperatorAnswer::Changed(apply(registry, id, change).await?.into()),
+        OperatorSubject::Change { id, change } => {
+            OperatorAnswer::Changed(apply_in_time(registry, id, change).await?.into())
+        }
         OperatorSubject::Stats => OperatorAnswer::Stats(desk.with_added_stats(registry.stats().await?.each())),
         OperatorSubject::Settings => OperatorAnswer::Settings(desk.settings()),
     })
+}
+
+/// A drain whose delay is longer than the asking member waits for an answer goes on afterwards. That member then
+/// waits until the instance is gone.
+async fn apply_in_time(
+    registry: &Registry,
+    id: &Key,
+    change: &OperatorChange,
+) -> Result<ChangedInstance, OwnerRefusal> {
+    let (delay, wait_max) = (registry.driver().shared().drain_delay.span(), Duration::from_millis(DRAIN_WAIT_MAX_MS));
+    if delay <= wait_max || !matches!(change, OperatorChange::Drain { .. }) {
+        return apply(registry, id, change).await;
+    }
+    let (own, key, change) = (registry.clone(), id.clone(), change.clone());
+    let mut drain = tokio::spawn(async move { apply(&own, &key, &change).await });
+    let ended = match (tokio::time::timeout(wait_max, &mut drain).await, own_record(registry, id)) {
+        (Ok(ended), _) => ended,
+        (Err(_), Some(draining)) => return Ok(ChangedInstance::published(draining)),
+        (Err(_), None) => drain.await,
+    };
+    ended.unwrap_or_else(|error| Err(OwnerRefusal::new(OwnerRefusalKind::Failed, error)))
+}
+
+fn own_record(registry: &Registry, id: &Key) -> Option<Instance> {
+    let services = registry.reader().scoped(LookupScope::all()).services();
+    let mut all = services.iter().flat_map(|service| service.packed());
+    let own = all.find(|one| one.instance.id() == id && one.member.peer.id == registry.id())?;
+    Some(Arc::unwrap_or_clone(own.instance.unpack()))
 }
 
 async fn apply(registry: &Registry, id: &Key, change: &OperatorChange) -> Result<ChangedInstance, OwnerRefusal> {
