@@ -189,9 +189,11 @@ impl ClientConnections {
         self.table().answered_early
     }
 
-    /// How many connections may have streams or sessions.
-    const fn streaming_max(&self) -> u64 {
-        self.max - self.max / SPARE_CONNECTIONS_DIVISOR
+    /// How many connections may have streams or sessions. Renewals may use half of the spare ones, because an instance
+    /// ends without them.
+    const fn streaming_max(&self, renews_lease: bool) -> u64 {
+        let spare = self.max / SPARE_CONNECTIONS_DIVISOR;
+        self.max - if renews_lease { spare / 2 } else { spare }
     }
 
     fn make_room(&self, table: &mut ConnectionsState) -> bool {
@@ -274,13 +276,13 @@ impl ClientConnection {
     ///
     /// # Errors
     /// Such connections have used up their share.
-    pub(crate) fn begin_stream(&self) -> Result<(), TooManyStreams> {
+    pub(crate) fn begin_stream(&self, renews_lease: bool) -> Result<(), TooManyStreams> {
         let mut usage = self.usage();
         if usage.is_streaming {
             return Ok(());
         }
         let mut table = self.all.table();
-        if table.streaming >= self.all.streaming_max() {
+        if table.streaming >= self.all.streaming_max(renews_lease) {
             self.all.warn(&mut table, "new streams and sessions are refused");
             return Err(TooManyStreams(table.streaming));
         }

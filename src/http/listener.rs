@@ -221,6 +221,9 @@ impl ConnectionHandler {
     }
 }
 
+/// The gRPC methods with which clients of etcd and Nacos keep their instances registered.
+const LEASE_METHODS: [&str; 5] = ["/LeaseGrant", "/LeaseKeepAlive", "KV/Put", "/Request/request", "/requestBiStream"];
+
 /// Answers a request. The connection counts as in use from the moment when the whole request has arrived, or when the
 /// response begins if that is sooner. It stays in use until the whole response is written.
 fn respond(
@@ -232,6 +235,7 @@ fn respond(
 ) -> impl Future<Output = Result<Response<impl Body<Data = Bytes, Error = axum::Error>>, Infallible>> {
     let open = Arc::new(OpenRequest { connection, is_admitted: OnceLock::new() });
     let old_keys = compat::routes::translate(&mut request);
+    let renews_lease = LEASE_METHODS.iter().any(|method| request.uri().path().ends_with(method));
     let is_http2 = request.version() == Version::HTTP_2;
     let is_open = !request.body().is_end_stream() || open.received();
     let answer = is_open.then(|| router.call(request.map(|body| TrackedRequestBody { body, open: Arc::clone(&open) })));
@@ -244,7 +248,7 @@ fn respond(
             return std::future::pending().await;
         }
         if UnsentResponses::size(&answer).is_none()
-            && let Err(error) = open.connection.begin_stream()
+            && let Err(error) = open.connection.begin_stream(renews_lease)
         {
             counters.streams_refused.fetch_add(1, Ordering::Relaxed);
             answer = ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, error.to_string()).as_json();

@@ -123,7 +123,7 @@ impl ZooKeeperClient {
         if scope.is_some() && !std::mem::replace(&mut self.is_in_use, true) && !self.connection.request_received() {
             return Err(ConnectionEnd::ByAgent);
         }
-        if self.is_in_use && self.connection.begin_stream().is_err() {
+        if self.is_in_use && self.connection.begin_stream(true).is_err() {
             self.api.http.counters.zookeeper_limited.fetch_add(1, Ordering::Relaxed);
             return Err(ConnectionEnd::ByAgent);
         }
