@@ -2,7 +2,7 @@
 # Tests Prometheus with three agents. It finds its targets with http_sd, dns_sd (through unbound), eureka_sd and, if
 # that is built in, consul_sd. It drops the targets of a killed agent at its next refresh, and scrapes /metrics in both
 # formats. promtool checks the metrics, the alerts and the tests of the alerts. The reference parser of OpenMetrics
-# reads the page, and every query of the Grafana dashboard is run.
+# reads the page, and every query of the Grafana dashboard is run. Then alerts.py makes the alerts fire.
 #
 # dns_sd uses only the resolver in /etc/resolv.conf, where no port can be given. So the test runs in its own namespaces
 # (network, mounts, processes), with unbound on port 53. Needs root. Missing programs are installed with apt and pip. If
@@ -34,7 +34,7 @@ if [ -z "${INSIDE:-}" ]; then
     fi
     export PATH="$PATH:$kept/usr/bin:/usr/sbin:/sbin"
     command -v promtool >/dev/null || lack "promtool is not installed"
-    need unbound unbound ip iproute2 unshare util-linux python3 python3
+    need unbound unbound ip iproute2 unshare util-linux python3 python3 nft nftables openssl openssl
     if [ ! -x "$kept/python/bin/pip" ]; then
         python3 -m venv "$kept/python" >/dev/null 2>&1 || { need ensurepip python3-venv && python3 -m venv "$kept/python"; } \
             || lack "python3-venv cannot be installed"
@@ -51,6 +51,11 @@ if [ -z "${INSIDE:-}" ]; then
     # All processes in the new PID namespace end with the first of them.
     INSIDE=1 work=$work kept=$kept tidings=$tidings timeout 600 \
         unshare --net --mount --pid --fork --kill-child --mount-proc bash "$here/prometheus.sh"
+
+    echo "== the alerts fire by their causes"
+    mkdir "$work/alerts"
+    cd "$work/alerts"
+    TIDINGS=$tidings timeout 900 unshare --net --mount --pid --fork --kill-child --mount-proc python3 "$here/alerts.py"
     exit
 fi
 
