@@ -134,14 +134,16 @@ pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, 
 
 pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result<Response, ErrorResponse> {
     let index = api.wait_for_change(WatchedSubject::Services, &query).await;
-    let services = if api.http.fallback.is_active() {
+    let services: Vec<ServiceSummaryJson> = if api.http.fallback.is_active() {
         let services = api.http.fallback.services(&api.http.within(&query.scope)).into_iter();
         services.flat_map(|service| service.parts().iter().map(summary).collect::<Vec<_>>()).collect()
     } else {
         api.summaries.within(&query.scope, summary).into_iter().map(Arc::unwrap_or_clone).collect()
     };
     let stale = api.http.why_outdated().is_some();
-    let outages = Some(super::outages::within(&api.http, &query.scope));
+    let outages = super::outages::within(&api.http, &query.scope);
+    // An empty list tells a client that the services without a healthy instance are being drained.
+    let outages = (!outages.is_empty() || services.iter().any(|row| row.healthy == 0)).then_some(outages);
     Ok(with_index(index, &ServicesJson { stale, services, outages }))
 }
 
