@@ -439,7 +439,7 @@ pub(super) async fn member_result<T>(
             let known = api.read::<MembersJson>("/v2/members").await.map(|known| known.members).unwrap_or_default();
             let next = match spec::nearest(member, known.iter().map(|known| &*known.member)) {
                 Some(meant) => format!("did you mean {meant}?"),
-                None => "tidings members lists those that are".to_owned(),
+                None => "tidings members lists those that are, and tidings services the services".to_owned(),
             };
             Err(CliFailure::new(Exit::NotFound, format!("no member {member:?} is known; {next}")))
         }

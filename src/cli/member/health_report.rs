@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tidings_agent::checks::Level;
 use tidings_agent::services::{LocalInstance, LocalServices};
-use tidings_core::records::{InstanceStatus, Key};
+use tidings_core::records::{Instance, InstanceStatus, Key};
 use tokio::time::{Instant, sleep_until};
 
 use crate::cli::LogFormat;
@@ -32,7 +32,7 @@ pub(crate) fn tell(format: LogFormat, text: &str) {
 pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -> Infallible {
     let mut changes = services.changes();
     let started = Instant::now() + START_MAX;
-    let mut reported = BTreeMap::<Key, InstanceStatus>::new();
+    let mut reported = BTreeMap::<Key, (InstanceStatus, bool)>::new();
     loop {
         changes.mark_unchanged();
         let is_starting = Instant::now() < started;
@@ -43,7 +43,8 @@ pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -
                 InstanceStatus::Starting | InstanceStatus::Draining => true,
                 _ => is_starting && !reported.contains_key(id),
             };
-            if !is_expected && reported.insert(id.clone(), status.clone()).as_ref() != Some(status) {
+            let health = (status.clone(), is_stalled(&local.instance));
+            if !is_expected && reported.insert(id.clone(), health.clone()) != Some(health) {
                 tell(format, &health_line(&local));
             }
         }
@@ -55,9 +56,16 @@ pub(crate) async fn report_health(services: &LocalServices, format: LogFormat) -
     }
 }
 
+fn is_stalled(instance: &Instance) -> bool {
+    instance.meta.contains_key(Instance::STALLED)
+}
+
 fn health_line(local: &LocalInstance) -> String {
     let instance = &local.instance;
     let health = match &instance.status {
+        InstanceStatus::Passing if is_stalled(instance) => {
+            "accepts no connections; it gets calls only while no other instance passes".to_owned()
+        }
         InstanceStatus::Passing => "is healthy".to_owned(),
         InstanceStatus::Warning => format!("has a warning{}", reason(local)),
         InstanceStatus::Maintenance(reason) => format!("is in maintenance and gets no calls: {reason}"),

@@ -55,7 +55,7 @@ The command starts after the member has joined the cluster. If the member stops,
 SIGTERM and SIGINT start a drain: the other members confirm that they will send no new work, and proxies get time to \
 learn of it (see --drain-delay). Then the command gets the signal. A second signal is passed on at once. \
 SIGHUP, SIGQUIT, SIGUSR1 and SIGUSR2 are \
-always passed on at once.
+always passed on at once. Ctrl-C reaches the command without a drain, unless standard input is no terminal.
 
 When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
@@ -200,10 +200,7 @@ pub(crate) async fn run(
         return Err(failure);
     }
     tell(log_format, &joined(&args.node, &agent.registry));
-    let status = tokio::select! {
-        status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals, log_format) => status?,
-        never = report_health(&agent.services, log_format) => match never {},
-    };
+    let status = wait_for_command(&args.node, &agent, &notify, &mut child, &mut signals, log_format).await?;
     // 130 is the code after Ctrl-C, which a command in the terminal gets as well.
     if ![0, 130].contains(&exit_code(status)) && !agent.registry.gate().is_closed() {
         tell(log_format, &format!("the command has ended with {status}"));
@@ -272,8 +269,11 @@ async fn wait_for_command(
     let registry = &agent.registry;
     // The running command counts as work, so a drain waits until it has ended.
     let pass = registry.gate().task();
+    // A command that is told to end fails its checks, which is no news.
+    let mut reports = std::pin::pin!(report_health(&agent.services, log_format));
     let first = loop {
         tokio::select! {
+            never = &mut reports => match never {},
             status = child.wait() => {
                 let status = waited(status)?;
                 // Ctrl-C in a terminal ends the command on purpose.
@@ -295,6 +295,12 @@ async fn wait_for_command(
         }
     };
     notify.stopping(args.drain_delay + args.drain_timeout + LEAVE_WAIT_MAX);
+    if !args.drain_delay.is_zero() && !args.drain_timeout.is_zero() {
+        tell(
+            log_format,
+            &format!("draining for {:?} (--drain-delay); a second signal ends the wait", args.drain_delay),
+        );
+    }
     let (mut told, mut is_drained) = (false, false);
     let drain = async {
         if !args.drain_timeout.is_zero()

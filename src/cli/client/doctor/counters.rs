@@ -95,7 +95,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         let found = format!("{} log lines were dropped since the start", of("log_lines_dropped"));
         report.say(Grade::Warn, "log", found, "look at the program that reads the agent's standard error");
     }
-    if of("neighbours") > 0 && of("neighbours_connected") == 0 {
+    if of("neighbours") > 0 && of("neighbours_connected") == 0 && !report.is_only_member {
         report.say(
             Grade::Warn,
             "neighbours",

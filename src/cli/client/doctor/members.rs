@@ -26,6 +26,7 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
     if by_state.is_empty() {
         report.ok("members", format!("all {reachable} are reachable"));
     }
+    report.is_only_member = reachable == 1;
     report.unreachable = by_state.get("unreachable").map_or(0, Vec::len);
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();

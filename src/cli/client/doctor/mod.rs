@@ -78,6 +78,8 @@ pub(super) struct DoctorReport {
     findings: Vec<Value>,
     /// The number of unreachable members. Other checks ignore these members, because they are reported already.
     unreachable: usize,
+    /// Whether the agent is the only reachable member.
+    is_only_member: bool,
     has_data_dir: bool,
 }
 

@@ -39,7 +39,8 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
 pub(super) fn about_gone_services(report: &mut DoctorReport, services: &ServicesJson) {
     for outage in gone(services).take(NAMED_MAX) {
         let found = format!("{} is gone: {}", outage_name(outage), outage.reason.as_deref().unwrap_or_default());
-        report.say(Grade::Wrong, "services", found, format!("start it; tidings explain {}", outage.service));
+        let end = "without --expect-service, this ends after an hour or after a start and a drain";
+        report.say(Grade::Wrong, "services", found, format!("start it; tidings explain {}; {end}", outage.service));
     }
     let more: Vec<_> = gone(services).skip(NAMED_MAX).map(outage_name).collect();
     if !more.is_empty() {
