@@ -114,11 +114,12 @@ class Site(contextlib.ExitStack):
 
 
 def call() -> str:
-    """The name of the program that has answered."""
-    with contextlib.suppress(*NO_ANSWER):
-        if (answer := ask(SITE, "/", seconds=8)).status == 200:
-            return answer.text.strip()
-    return FAILED
+    """The name of the program that has answered, or why the request has failed."""
+    try:
+        answer = ask(SITE, "/", seconds=8)
+    except NO_ANSWER as error:
+        return f"{FAILED}: {error!r}"
+    return answer.text.strip() if answer.status == 200 else f"{FAILED}: status {answer.status}"
 
 
 @contextlib.contextmanager
@@ -145,7 +146,7 @@ def deploy(site: Site, proxy: Proxy, way: str) -> Counter[str]:
     programs = [site.start_program(number) for number in range(BACKENDS)]
     until("all are healthy", lambda: len(ask(HTTP_PORT, "/v1/health/service/web?passing").body) == BACKENDS)
     site.start_proxy(proxy, way)
-    until("the proxy calls all", lambda: len({call() for _ in range(20)} - {FAILED}) == BACKENDS)
+    until("the proxy calls all", lambda: {call() for _ in range(20)} == {f"web-{n}" for n in range(BACKENDS)})
     answers: list[str] = []
 
     def replace(old: Process, number: int) -> None:
@@ -167,8 +168,11 @@ def main() -> int:
         for way in ("DNS", "template"):
             with Site(str(Path(sys.argv[1]).resolve()), sys.argv[2:]) as site:
                 answers = deploy(site, proxy, way)
-            print(f"| {proxy.name} | {way} | {answers.total()} | {answers[FAILED]} |")
-            failed += answers[FAILED]
+            failures = Counter(answer for answer in answers.elements() if answer.startswith(FAILED))
+            print(f"| {proxy.name} | {way} | {answers.total()} | {failures.total()} |")
+            for why, count in failures.items():
+                print(count, why, file=sys.stderr)
+            failed += failures.total()
     return 1 if failed else 0
 
 
