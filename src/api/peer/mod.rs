@@ -102,8 +102,8 @@ fn changed(http: &HttpState, cursor: &mut ChangeCursor, export: &Export) -> Vec<
     exported.map(|name| (Arc::clone(&name), instances(&name))).collect()
 }
 
-/// Two running members with one name have instances with equal ids, of which a peer would keep only one. The node of
-/// each further one gets a number.
+/// If two running members have the same name, their instances have equal ids, and a peer would keep only one instance.
+/// So each further instance gets a number after the name of its node.
 fn with_distinct_ids(instances: Vec<Import>) -> impl Iterator<Item = Import> {
     let mut counts = BTreeMap::new();
     instances.into_iter().map(move |mut import| {

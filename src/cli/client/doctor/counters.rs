@@ -42,7 +42,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     let answered = stats.stats.get("probes_answered_permille").copied();
     match answered {
         None => {}
-        // Nobody answers the probes of an unreachable member, which is reported already.
+        // An unreachable member answers no probes, and another finding reports that member already.
         Some(permille) if permille >= ANSWERED_PERMILLE_MIN || of("probes_sent") == 0 || report.unreachable > 0 => {
             report.ok("udp", format!("{:.1} % of probes are answered", permille as f64 / 10.0));
         }
