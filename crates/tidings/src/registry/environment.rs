@@ -1,5 +1,7 @@
 //! Takes the settings of a member from the variables that the agent reads too.
 
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fmt::Display;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -48,13 +50,20 @@ impl Builder {
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
     /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `TAGS` and `FAILOVER`.
     ///
-    /// The [watchdog](Self::watchdog) is on. No configuration file is read.
+    /// The [watchdog](Self::watchdog) is on. No configuration file is read. A misspelt variable gets a warning.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
     ///
     /// # Errors
     /// A variable has a wrong value, names a key file that cannot be used, or needs another variable.
     pub fn from_env() -> Result<Self, EnvError> {
-        Variables(&|name| variable(name)).builder()
+        let known = RefCell::new(BTreeSet::new());
+        let read = |name: &str| {
+            known.borrow_mut().insert(name.to_owned());
+            variable(name)
+        };
+        let builder = Variables(&read).builder();
+        super::misspelt::warn_of_variables(&known.borrow());
+        builder
     }
 }
 

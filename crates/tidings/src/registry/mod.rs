@@ -17,6 +17,7 @@ mod health;
 mod key_confirmation;
 mod measure;
 mod metrics;
+mod misspelt;
 mod options;
 mod protocol;
 mod pulse;
