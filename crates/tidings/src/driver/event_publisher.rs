@@ -249,9 +249,9 @@ fn log(event: &Event) {
             tracing::warn!(target: NODE_LOG, "no member answers: this member is cut off and suspects no other");
         }
         Event::CutOff(false) => tracing::info!(target: NODE_LOG, "members answer again"),
-        Event::MassDrop { service, lost, healthy: kept } => {
-            tracing::warn!(target: NODE_LOG, %service, lost, kept,
-                "{lost} instances were lost at once: they are kept as the last known good");
+        Event::MassDrop { service, lost, healthy } => {
+            tracing::warn!(target: NODE_LOG, %service, lost, kept = healthy,
+                "{lost} instances were lost at once, and {healthy} are left: the lost ones are kept as the last known good");
         }
         Event::MassDropOver { service } => {
             tracing::info!(target: NODE_LOG, %service, "no instances are kept as the last known good any more");
