@@ -103,12 +103,15 @@ impl ServiceOutages {
         self.losses().contains_key(&ScopedServiceName::of(instance))
     }
 
-    /// All services without a healthy instance, sorted by name, except those that are being drained.
+    /// All services that get no calls, sorted by name, except those that are being drained.
     pub(crate) fn all(&self, reader: &ViewReader) -> Vec<ServiceOutage> {
         let mut all = self.gone(reader);
-        for part in reader.services().iter().flat_map(Service::parts).filter(|part| part.healthy_len() == 0) {
+        for part in reader.services().iter().flat_map(Service::parts).filter(|part| !gets_calls(part)) {
             let name = ScopedServiceName::new(part.name(), part.namespace(), part.group());
-            let reason = self.losses().get(&name).map(|loss| Arc::clone(&loss.reason));
+            let reason = match part.healthy_len() {
+                0 => self.losses().get(&name).map(|loss| Arc::clone(&loss.reason)),
+                _ => Some(Arc::from("all healthy instances have the weight 0")),
+            };
             let is_drained = part.packed().all(|one| is_draining(&one.instance));
             if !is_drained || reason.is_some() || self.expected.contains(part.name()) {
                 all.push(ServiceOutage { name, instances: part.len(), reason });
@@ -138,6 +141,10 @@ impl ServiceOutages {
     fn losses(&self) -> MutexGuard<'_, BTreeMap<ScopedServiceName, ServiceLoss>> {
         self.losses.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn gets_calls(service: &Service) -> bool {
+    service.packed().take(service.healthy_len()).any(|one| one.instance.has_weight())
 }
 
 pub(crate) fn is_draining(instance: &PackedInstance) -> bool {

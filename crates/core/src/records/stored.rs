@@ -258,7 +258,8 @@ impl PackedInstance {
         self.0.health().is_some_and(|health| health.is_shared)
     }
 
-    pub(crate) fn has_weight(&self) -> bool {
+    /// Whether the weight is above 0.
+    pub fn has_weight(&self) -> bool {
         self.0.health().is_some_and(|health| health.has_weight)
     }
 

@@ -13,11 +13,12 @@ use tower::discover::Change;
 use tower::{Layer, Service};
 
 use super::candidate::InstanceRef;
+use super::candidate_set::ServiceSnapshot;
 use super::guarded_body::GuardedBody;
 use super::selector::Selector;
 use crate::registry::{Draining, Gate, Pass, Registry, ServiceWatch};
 use tidings_core::records::Instance;
-use tidings_core::view::{ServiceInstance, StopReason};
+use tidings_core::view::{ServiceInstance, StopReason, ViewReader};
 
 #[doc(hidden)]
 pub use crate::compat::paths::select_layers::*;
@@ -31,11 +32,13 @@ type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 /// and replaces its old version. Other changes, such as a new weight, are not reported, because the program would make
 /// a new connection for each. When the member stops, the last item is an error.
 pub struct Discovered {
+    reader: ViewReader,
+    service: String,
     selector: Selector,
     inserted: BTreeMap<InstanceRef, ServiceInstance>,
     todo: Vec<Change<InstanceRef, ServiceInstance>>,
     /// `None` once the member has stopped.
-    next: Option<BoxedFuture<(ServiceWatch, Result<(), StopReason>)>>,
+    next: Option<BoxedFuture<(Vec<ServiceWatch>, Result<(), StopReason>)>>,
 }
 
 impl std::fmt::Debug for Discovered {
@@ -49,13 +52,19 @@ impl Discovered {
     /// ratio of healthy instances are ignored.
     pub fn new(registry: &Registry, service: &str, selector: Selector) -> Self {
         let selector = selector.within(registry.reader().scope());
-        let watch = registry.scoped(selector.whole_region()).watch(service);
-        let next: BoxedFuture<_> = Box::pin(async move { (watch, Ok(())) });
-        Self { selector, inserted: BTreeMap::new(), todo: Vec::new(), next: Some(next) }
+        let reader = registry.reader().scoped(selector.whole_region());
+        let regions = reader.failover_regions();
+        let watch = |region: &ViewReader| registry.scoped(region.scope().clone()).watch(service);
+        let watches = regions.iter().chain([&reader]).map(watch).collect();
+        let next: BoxedFuture<_> = Box::pin(async move { (watches, Ok(())) });
+        let service = service.to_owned();
+        Self { reader, service, selector, inserted: BTreeMap::new(), todo: Vec::new(), next: Some(next) }
     }
 
-    fn compare(&mut self, watch: &ServiceWatch) {
-        let wanted = watch.current().healthy().iter().filter(|offered| self.selector.mismatch(offered).is_none());
+    fn compare(&mut self) {
+        let snapshot = ServiceSnapshot::of(&self.reader, &self.service, &self.selector);
+        let healthy = snapshot.iter().flat_map(|one| one.service().healthy());
+        let wanted = healthy.filter(|offered| self.selector.mismatch(offered).is_none());
         let now: BTreeMap<InstanceRef, ServiceInstance> =
             wanted.map(|offered| (InstanceRef::of(offered), offered.clone())).collect();
         for place in self.inserted.keys().filter(|place| !now.contains_key(place)) {
@@ -72,6 +81,14 @@ impl Discovered {
     }
 }
 
+async fn first_change(watches: &mut [ServiceWatch]) -> Result<(), StopReason> {
+    let mut changes: Vec<_> = watches.iter_mut().map(|watch| Box::pin(watch.published())).collect();
+    std::future::poll_fn(|context| {
+        changes.iter_mut().map(|change| change.as_mut().poll(context)).find(Poll::is_ready).unwrap_or(Poll::Pending)
+    })
+    .await
+}
+
 fn has_moved(before: &Instance, after: &Instance) -> bool {
     (&before.address, &before.ports, &before.addresses) != (&after.address, &after.ports, &after.addresses)
 }
@@ -85,15 +102,15 @@ impl Stream for Discovered {
                 return Poll::Ready(Some(Ok(change)));
             }
             let Some(next) = &mut self.next else { return Poll::Ready(None) };
-            let (mut watch, result) = ready!(next.as_mut().poll(context));
+            let (mut watches, result) = ready!(next.as_mut().poll(context));
             if let Err(reason) = result {
                 self.next = None;
                 return Poll::Ready(Some(Err(reason)));
             }
-            self.compare(&watch);
+            self.compare();
             self.next = Some(Box::pin(async move {
-                let result = watch.changed().await.map(drop);
-                (watch, result)
+                let result = first_change(&mut watches).await;
+                (watches, result)
             }));
         }
     }

@@ -106,13 +106,13 @@ pub struct ServicesJson {
     pub stale: bool,
     /// Sorted by name.
     pub services: Vec<ServiceSummaryJson>,
-    /// The services of this agent's region that have no healthy instance, except those that were drained on purpose.
+    /// The services of this agent's region that get no calls, except those that were drained on purpose.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<OutageJson>>,
 }
 
-/// A service without a healthy instance. One that has lost all instances is listed for an hour, and one that
-/// `--expect-service` names until it has an instance.
+/// A service without a healthy instance whose weight is above 0. One that has lost all instances is listed for an hour,
+/// and one that `--expect-service` names until it has an instance.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct OutageJson {
     /// The name of the service.

@@ -18,7 +18,10 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
     let (unhealthy, kept) = (names(&|row| row.healthy == 0), names(&|row| row.kept.is_some()));
     let dead = match &services.outages {
         // An agent of an earlier release lists no outages, and nor does one that has reached no other member.
-        Some(all) if !services.stale => all.iter().filter(|outage| outage.instances > 0).map(outage_name).collect(),
+        Some(all) if !services.stale => {
+            let outages: BTreeSet<_> = all.iter().map(outage_name).collect_tree();
+            unhealthy.iter().filter(|name| outages.contains(*name)).cloned().collect()
+        }
         _ => unhealthy.clone(),
     };
     if let Some(first) = kept.first() {
@@ -54,7 +57,7 @@ pub(super) fn about_failover(report: &mut DoctorReport, services: &ServicesJson)
         outages.filter_map(|one| Some(format!("{} to {}", outage_name(one), one.failover.as_ref()?))).collect();
     if !moved.is_empty() {
         let found = format!("lookups with failover go to another region: {}", named(&moved));
-        report.say(Grade::Warn, "failover", found, "they return when this region has a healthy instance");
+        report.say(Grade::Warn, "failover", found, "they return when this region has a healthy instance with a weight");
     }
 }
 

@@ -5,10 +5,12 @@ use std::path::Path;
 use hickory_proto::op::{Message as DnsMessage, MessageType, OpCode, Query, ResponseCode};
 use hickory_proto::rr::{Name, RecordType};
 use tidings::registry::{LookupScope, Registration};
+use tidings::select::layers::Discovered;
 use tidings::select::{Picker, Selector};
 use tidings::{Endpoint, Event, Instance};
 use tidings_agent::dns::{DnsCountersHandle, DnsHandler, DnsServerConfig, QuerySource};
 use tidings_agent::sources::{ExportedServices, PeerRegion, SourceAccess, Sources, SourcesConfig};
+use tower::discover::Change;
 
 use crate::other_registries::*;
 use crate::support::certificates::{localhost, pem};
@@ -302,13 +304,18 @@ async fn failover_leaves_a_region_that_has_nothing_for_the_lookup() {
     let picker = Picker::new(eu.registry.reader(), "web").with_selector(Selector::new().failover().tag("new"));
     let picks = |host: &str| picker.pick().is_ok_and(|pick| pick.address().host.to_string() == host);
     assert!(picker.pick().is_err());
+    let mut discovered = Discovered::new(&eu.registry, "web", Selector::new().failover().tag("new"));
+    let inserted = tokio::spawn(async move { discovered.next().await });
     let _importing = import(&eu.registry, "us", &[&us]).await;
+    let inserted = soon(inserted).await.unwrap();
+    assert!(matches!(inserted, Some(Ok(Change::Insert(_, one))) if one.instance.origin.is_some()));
     polling::eventually("the tag is found abroad", async || picks("10.2.0.1")).await;
     assert_eq!(eu.each("/v2/services/web?failover=true&tag=new", "/instances", "/record/address/host"), ["10.2.0.1"]);
     at_home.update(|one| *one = one.clone().with_tag("new")).await.unwrap();
     assert!(picks("10.1.0.1"));
     at_home.update(|one| one.weight = 0).await.unwrap();
     eu.assert_failover_gives("10.2.0.1", "us").await;
+    assert_eq!(eu.each("/v2/services", "/outages", "/failover"), ["us"]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
