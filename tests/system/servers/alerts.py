@@ -24,9 +24,8 @@ from pathlib import Path
 TIDINGS = os.environ["TIDINGS"]
 RULES = (Path(__file__).resolve().parents[3] / "contrib/prometheus/alerts.yml").read_text()
 PATIENCE_S = 60
-# The first needs a bug in tidings, and the second more load than a small machine can make. alerts_test.yml tests their
-# rules, and `idle_agent` looks for their series.
-WITHOUT_CAUSE = {"TidingsBug", "TidingsQueueFills"}
+# It needs a bug in tidings. alerts_test.yml tests its rule, and `idle_agent` looks for its series.
+WITHOUT_CAUSE = {"TidingsBug"}
 
 fired: set[str] = set()
 
@@ -227,15 +226,29 @@ def many_dns_connections(cluster: Cluster) -> None:
         cluster.fires("TidingsLimitHit")
 
 
+def steady_changes(cluster: Cluster) -> None:
+    """Above 500 changes a second, a member sends batches, and these need few rumors."""
+    cluster.agent(1)
+    cluster.grow(2)
+    assert cluster.is_quiet("TidingsQueueFills")
+
+    def change() -> None:
+        began = time.monotonic()
+        for number in range(2000):
+            cluster.register(1, {"Name": f"web-{number % 100}", "ID": os.urandom(8).hex(), "Port": 80})
+            time.sleep(max(0, began + number / 450 - time.monotonic()))
+
+    cluster.fires("TidingsQueueFills", labels='queue="rumors"', meanwhile=change)
+
+
 def idle_agent(cluster: Cluster) -> None:
     cluster.agent(1)
     until("tidings_bugs_total == 0 and on (instance) tidings_seal_not_sealed_total == 0")
-    until("tidings_queue_length / on (job, instance, queue) tidings_queue_limit > 0")
 
 
 CASES = [
     lost_service, certificates, full_disk, lost_gateway, forgotten_join, old_key, pauses, partition,
-    blocked_udp, small_mtu, many_dns_connections, idle_agent,
+    blocked_udp, small_mtu, many_dns_connections, steady_changes, idle_agent,
 ]
 
 
