@@ -25,6 +25,9 @@ pub use crate::compat::paths::select_layers::*;
 
 type BoxedFuture<T> = Pin<Box<dyn Future<Output = T> + Send>>;
 
+/// Gives the watches back when one of them has a change.
+type NextChange = BoxedFuture<(Vec<ServiceWatch>, Result<(), StopReason>)>;
+
 /// The healthy instances of a service, as a stream of changes. It implements [`Discover`](tower::discover::Discover),
 /// so a program can map the instances to connections.
 ///
@@ -38,7 +41,7 @@ pub struct Discovered {
     inserted: BTreeMap<InstanceRef, ServiceInstance>,
     todo: Vec<Change<InstanceRef, ServiceInstance>>,
     /// `None` once the member has stopped.
-    next: Option<BoxedFuture<(Vec<ServiceWatch>, Result<(), StopReason>)>>,
+    next: Option<NextChange>,
 }
 
 impl std::fmt::Debug for Discovered {
