@@ -59,6 +59,15 @@ impl Endpoint {
         Self { host: Host::Name(host.into()), port }
     }
 
+    /// The endpoint as a socket address; `None` if its host is a DNS name. To connect to either kind, pass
+    /// `to_string()` to a function that resolves names, such as `TcpStream::connect`.
+    pub const fn socket_addr(&self) -> Option<SocketAddr> {
+        match self.host {
+            Host::Ip(ip) => Some(SocketAddr::new(ip, self.port)),
+            Host::Name(_) => None,
+        }
+    }
+
     /// Reads `HOST:PORT`, or `:PORT` for the [wildcard](Host::WILDCARD).
     ///
     /// # Errors
@@ -130,6 +139,41 @@ impl FromStr for Endpoint {
             return Err(wrong());
         }
         Ok(Self { host: Host::Name(Arc::from(host)), port })
+    }
+}
+
+/// An address for [`Instance::new`](super::Instance::new): a text such as `"db.example:5432"` or `"[::1]:80"`, or
+/// anything that converts into an [`Endpoint`], such as a [`SocketAddr`].
+#[diagnostic::on_unimplemented(note = "pass a text such as \"host:8080\", a `SocketAddr` or an `Endpoint`")]
+pub trait IntoEndpoint {
+    /// The endpoint that `address` names. A DNS name is not resolved.
+    ///
+    /// # Errors
+    /// [`InstanceError::Address`] if a text is not `HOST:PORT`.
+    fn into_endpoint(address: Self) -> Result<Endpoint, InstanceError>;
+}
+
+impl<T: Into<Endpoint>> IntoEndpoint for T {
+    fn into_endpoint(address: Self) -> Result<Endpoint, InstanceError> {
+        Ok(address.into())
+    }
+}
+
+impl IntoEndpoint for &str {
+    fn into_endpoint(address: Self) -> Result<Endpoint, InstanceError> {
+        address.parse()
+    }
+}
+
+impl IntoEndpoint for String {
+    fn into_endpoint(address: Self) -> Result<Endpoint, InstanceError> {
+        address.parse()
+    }
+}
+
+impl IntoEndpoint for &String {
+    fn into_endpoint(address: Self) -> Result<Endpoint, InstanceError> {
+        address.parse()
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::endpoint::{Endpoint, Host};
+use super::endpoint::{Endpoint, Host, IntoEndpoint};
 use super::instance_error::{InstanceError, check_count, check_name, check_text, truncated};
 use super::instance_status::InstanceStatus;
 use super::{Key, Origin, limits};
@@ -17,11 +17,9 @@ use super::{Key, Origin, limits};
 /// is not validated yet, see [`Instance::check`].
 ///
 /// ```
-/// use tidings_core::records::{Endpoint, Instance};
-///
+/// # use tidings_core::records::Instance;
 /// # fn main() -> Result<(), tidings_core::records::InstanceError> {
-/// let address: Endpoint = "127.0.0.1:8080".parse()?;
-/// let web = Instance::new("web", address)?
+/// let web = Instance::new("web", "127.0.0.1:8080")?
 ///     .with_version("1.2.0")
 ///     .with_tag("v1")
 ///     .with_weight(10)
@@ -141,13 +139,15 @@ impl Instance {
     /// An instance with only the two required parts; the `with_` methods add more. What they add is validated by
     /// [`check`](Self::check), and by `register`, which refuses an invalid instance.
     ///
+    /// The address is a text of the form `"host:port"`, a `SocketAddr` or an [`Endpoint`].
+    ///
     /// # Errors
     /// [`InstanceError`] if the service name or the address breaks a rule or a limit.
-    pub fn new(service: impl Into<Arc<str>>, address: impl Into<Endpoint>) -> Result<Self, InstanceError> {
+    pub fn new(service: impl Into<Arc<str>>, address: impl IntoEndpoint) -> Result<Self, InstanceError> {
         let instance = Self {
             service: service.into(),
             id: Key::member(),
-            address: address.into(),
+            address: IntoEndpoint::into_endpoint(address)?,
             version: None,
             ports: BTreeMap::new(),
             addresses: BTreeMap::new(),

@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-pub use endpoint::{Endpoint, Host};
+pub use endpoint::{Endpoint, Host, IntoEndpoint};
 pub use instance::Instance;
 pub use instance_error::{InstanceError, check_name};
 pub use instance_set::InstanceSet;

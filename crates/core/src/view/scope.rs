@@ -15,8 +15,7 @@ use crate::records::{Instance, PackedInstance};
 /// [`failover`](Self::failover).
 ///
 /// ```
-/// use tidings_core::view::scope::LookupScope;
-///
+/// # use tidings_core::view::scope::LookupScope;
 /// let test = LookupScope::new().namespace("test");
 /// assert!(test.takes(Some("test"), None) && !test.takes(None, None));
 /// assert!(LookupScope::all().takes(Some("test"), Some("vip")));

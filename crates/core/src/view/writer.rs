@@ -202,7 +202,15 @@ impl View {
         now
     }
 
-    fn knows_others(&self) -> bool {
+    /// The services of this region that the next [`publish`](Self::publish) replaces.
+    #[doc(hidden)]
+    pub fn unpublished_services(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.changed.iter()
+    }
+
+    /// Whether the member knows other members, and has fetched their records.
+    #[doc(hidden)]
+    pub fn knows_others(&self) -> bool {
         self.members.len() > 1 && !self.lacks_records
     }
 
