@@ -213,7 +213,7 @@ fn set_log_level(level: Option<&LogLevel>) {
     let LogLevel { targets, doubtful } = asked.clone().unwrap_or_default();
     if let Some(handle) = LOG_FILTER.get() {
         // This fails only if the logger has been dropped, and it is never dropped.
-        let _ = handle.reload(without_dns_warnings(compat::arguments::log_targets(targets)));
+        let _ = handle.reload(without_noise(compat::arguments::log_targets(targets)));
     }
     if let Err(error) = asked {
         tracing::warn!("RUST_LOG is not understood ({error}); logging warnings");
@@ -223,14 +223,19 @@ fn set_log_level(level: Option<&LogLevel>) {
     }
 }
 
-/// Turns the log lines of `hickory_proto` off, unless the filter names that target. hickory logs a warning for each DNS
-/// query that it can parse only in part, so any client could fill the log. The counter `dns_answers_formerr` counts
-/// malformed queries.
-fn without_dns_warnings(targets: Targets) -> Targets {
-    const NOISY: &str = "hickory_proto";
-    match targets.iter().any(|(target, _)| target.starts_with(NOISY)) {
+/// Turns the log lines of two targets off, unless the filter names them:
+///
+/// - hickory logs a warning for each DNS query that it can parse only in part, so any client could fill the log. The
+///   counter `dns_answers_formerr` counts malformed queries.
+/// - The library logs a member's start, its drain and changes of services. The commands have their own output for that.
+fn without_noise(targets: Targets) -> Targets {
+    ["hickory_proto", tidings::LIFECYCLE_LOG].into_iter().fold(targets, off_unless_named)
+}
+
+fn off_unless_named(targets: Targets, noisy: &str) -> Targets {
+    match targets.iter().any(|(target, _)| target.starts_with(noisy)) {
         true => targets,
-        false => targets.with_target(NOISY, LevelFilter::OFF),
+        false => targets.with_target(noisy, LevelFilter::OFF),
     }
 }
 
@@ -334,9 +339,18 @@ mod tests {
     fn dns_clients_cannot_fill_the_log_unless_the_target_is_named() {
         let logs = |targets: &str| {
             let targets: Targets = targets.parse().expect("targets");
-            without_dns_warnings(targets).would_enable("hickory_proto::op::message", &tracing::Level::WARN)
+            without_noise(targets).would_enable("hickory_proto::op::message", &tracing::Level::WARN)
         };
         assert!(!logs("warn") && !logs("info,tidings=debug"));
         assert!(logs("error,hickory_proto=warn"));
+    }
+
+    #[test]
+    fn the_lifecycle_of_the_member_is_logged_only_if_the_filter_names_it() {
+        let logs = |filter: &str| {
+            without_noise(filter.parse().expect("a filter")).would_enable(tidings::LIFECYCLE_LOG, &tracing::Level::INFO)
+        };
+        assert!(!logs("info") && !logs("tidings=debug"));
+        assert!(logs("tidings::lifecycle=info"));
     }
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 
 use super::{Registry, TagEdit};
+use crate::LIFECYCLE_LOG;
 use crate::driver::gate::CALL_IN_FLIGHT_MAX;
 use crate::driver::{DriverCommand, DriverHandle};
 use tidings_core::effect::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
@@ -81,6 +82,8 @@ pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Dr
         announce_timeout(driver, drained.confirmed > 0).await;
     }
     leave(driver).await?;
+    tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, ?took, is_clean = drained.is_clean(),
+        "drained, and left the cluster");
     Ok(drained)
 }
 
@@ -101,9 +104,12 @@ pub(super) fn announce_drain(
     driver: &DriverHandle,
     timeout: Duration,
 ) -> Result<oneshot::Receiver<Arc<DeliveryResult>>, StopReason> {
-    driver.shared().has_drain_begun.store(true, Ordering::Relaxed);
+    let had_begun = driver.shared().has_drain_begun.swap(true, Ordering::Relaxed);
     let (done, heard) = oneshot::channel();
     driver.send(DriverCommand::Drain { within: timeout, confirm_within: timeout.min(CONFIRM_WAIT_MAX), done })?;
+    if !had_begun {
+        tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, ?timeout, "draining");
+    }
     Ok(heard)
 }
 

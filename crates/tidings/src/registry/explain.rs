@@ -7,6 +7,7 @@ use crate::driver::DriverCommand;
 use tidings_core::membership::NodeId;
 use tidings_core::wire::StorySubject;
 
+/// # For operators: why a member or an instance gets no calls
 impl Registry {
     /// Explains the state of a member: which member suspected it, which ones confirmed that, and when. `None` if no
     /// member has this id.

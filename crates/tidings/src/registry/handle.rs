@@ -7,8 +7,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::watch;
-
 use super::discover::{self, MissingServices};
 use super::drain::{self, Drained, DrainedInstance, LeaveError};
 use super::serve::{self, ServeError};
@@ -21,17 +19,19 @@ use crate::host::panics::Panics;
 use crate::select::ServiceClient;
 use crate::select::run::Clients;
 use crate::store::saved_view::SavedView;
-use crate::trust::keys::{ClusterKey, KeyId, Keyring};
-use crate::trust::rotate::{KeyChange, KeysError, KeysStatus};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::InputError;
 use tidings_core::membership::{LastHeard, NodeId, Peer};
 use tidings_core::node::Agreement;
-use tidings_core::records::{Instance, Key};
+use tidings_core::records::{Instance, InstanceError, Key};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{LookupError, Members, Service, Status, StopReason, ViewReader};
 
 /// A handle to a running member. Clones are handles to the same member.
+///
+/// Most programs start it with [`Builder::from_env`], and need three methods:
+/// [`register_listener`](Self::register_listener), [`service`](Self::service) and
+/// [`serve_until_signal`](Self::serve_until_signal). The methods below are ordered by task, the rare ones last.
 ///
 /// If the last handle is dropped without [`leave`](Self::leave), the member stops at once and sends no leave message,
 /// so the other members believe that it has crashed. A [`Registration`] is also a handle. The member's thread ends and
@@ -43,68 +43,12 @@ pub struct Registry {
     clients: Arc<Clients>,
 }
 
+/// # Starting, and offering a service
 impl Registry {
-    pub(crate) fn new(driver: DriverHandle) -> Self {
-        Self { reader: driver.shared().reader.clone(), driver, clients: Arc::default() }
-    }
-
-    pub(crate) fn driver(&self) -> &DriverHandle {
-        &self.driver
-    }
-
     /// Prepares a member named `name` in the cluster `cluster`. Member names are unique in a cluster. This ignores the
     /// environment; [`Builder::from_env`] reads it.
     pub fn builder(cluster: &str, name: &str) -> Builder {
         Builder::new(cluster, name)
-    }
-
-    /// The id, address and generation of this member as they are now.
-    pub fn peer(&self) -> Peer {
-        self.driver.shared().peer()
-    }
-
-    /// The id of this member. With a data directory it stays the same after a restart.
-    pub fn id(&self) -> NodeId {
-        self.peer().id
-    }
-
-    /// The name of this member.
-    pub fn name(&self) -> &Arc<str> {
-        &self.driver.shared().name
-    }
-
-    /// The local address that this member's UDP port is bound to.
-    pub fn local_addr(&self) -> SocketAddr {
-        self.driver.shared().local
-    }
-
-    /// Whether a process without a key can join through this member: either this member has no key and other machines
-    /// can reach its port ([`Builder::insecure`]), or it accepts unencrypted datagrams ([`Builder::accept_plaintext`]).
-    pub fn is_insecure(&self) -> bool {
-        self.driver.shared().is_insecure
-    }
-
-    /// A handle to the same member whose lookups, watches and pickers cover the instances in this scope. A handle
-    /// without a scope covers the instances that name no namespace and no group.
-    ///
-    /// ```
-    /// # use tidings::{Instance, Registry};
-    /// use tidings::registry::LookupScope;
-    ///
-    /// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
-    /// # let registry = Registry::builder("demo", "shop").start().await?;
-    /// # let address: std::net::SocketAddr = "127.0.0.1:80".parse()?;
-    /// let _instance = registry.register(Instance::new("payments", address)?.with_namespace("test")).await?;
-    /// assert!(registry.lookup("payments").is_err());
-    /// let test = registry.scoped(LookupScope::new().namespace("test"));
-    /// assert!(test.lookup("payments").is_ok());
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// # })?;
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// ```
-    #[must_use]
-    pub fn scoped(&self, scope: LookupScope) -> Self {
-        Self { reader: self.reader.scoped(scope), ..self.clone() }
     }
 
     /// Registers an instance until the returned guard is dropped, the instance is withdrawn, or the member leaves.
@@ -123,29 +67,51 @@ impl Registry {
         result
     }
 
-    /// Catches the panics of tasks that work for this member.
-    #[doc(hidden)]
-    pub fn panics(&self) -> &Panics {
-        &self.driver.shared().panics
+    /// Registers an instance of the service at the address of a listening socket, of `std` or of tokio. A socket that
+    /// listens on `0.0.0.0` or `::` is published at the present address of this member. To say more about the instance,
+    /// [`register`](Self::register) it.
+    ///
+    /// # Errors
+    /// See [`RegisterError`]; nothing is registered.
+    #[cfg(unix)]
+    pub async fn register_listener(
+        &self,
+        service: &str,
+        listener: &(impl std::os::fd::AsFd + Sync),
+    ) -> Result<Registration, RegisterError> {
+        let bound = socket2::SockRef::from(listener).local_addr().ok().and_then(|bound| bound.as_socket());
+        let bound = bound.filter(|bound| bound.port() != 0);
+        let address = bound.ok_or_else(|| InstanceError::Address { value: "a socket without an IP port".to_owned() });
+        let instance = address.and_then(|address| Instance::new(service, address));
+        self.register(instance.map_err(RegisterError::Invalid)?).await
     }
+}
 
-    /// The counters that this member keeps for each service.
-    #[doc(hidden)]
-    pub fn service_counters(&self) -> &ServiceCounters {
-        &self.driver.shared().service_counters
-    }
-
-    /// Registers an instance without counting the registration, for callers that count their requests themselves.
-    #[doc(hidden)]
-    pub async fn register_uncounted(&self, instance: Instance) -> Result<Registration, RegisterError> {
-        Registration::begin(self, instance, Registrant::Program).await
-    }
-
-    /// Registers an instance for an agent, which counts its registrations and makes the changes of operators itself.
-    /// [`Instance::registered_at`] is set only if it is 0.
-    #[doc(hidden)]
-    pub async fn register_for_agent(&self, instance: Instance) -> Result<Registration, RegisterError> {
-        Registration::begin(self, instance, Registrant::Agent).await
+/// # Calling and finding services
+impl Registry {
+    /// Returns a client that picks an instance of the service for each call, and another one if the call fails. The
+    /// service need not be known yet. All clients of the same service share what earlier calls showed about its
+    /// instances. A client does not keep the member running. Keep the client or clone it, because this method takes a
+    /// lock.
+    ///
+    /// ```
+    /// # use tidings::{Instance, Registry};
+    /// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+    /// # let registry = Registry::builder("demo", "shop").start().await?;
+    /// # let _instance = registry.register(Instance::new("payments", "127.0.0.1:80")?).await?;
+    /// use tidings::Outcome;
+    ///
+    /// let payments = registry.service("payments");
+    /// let pick = payments.pick()?;
+    /// assert_eq!(pick.address().to_string(), "127.0.0.1:80");
+    /// // ... and once the instance has answered:
+    /// pick.finish(Outcome::Succeeded);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    pub fn service(&self, name: &str) -> ServiceClient {
+        self.clients.of(&self.reader, name)
     }
 
     /// Returns the service if it has at least one healthy instance. Never waits for the member. The first lookup of a
@@ -160,47 +126,26 @@ impl Registry {
         self.reader.lookup(service)
     }
 
-    /// Like [`lookup`](Self::lookup), but passes the service to `read` by reference: see [`ViewReader::read`].
-    ///
-    /// # Errors
-    /// As for [`lookup`](Self::lookup).
-    pub fn read<R>(&self, service: &str, read: impl FnOnce(&Service) -> R) -> Result<R, LookupError> {
-        self.reader.read(service, read)
-    }
-
-    /// Like [`lookup`](Self::lookup), but also returns a service that has only its last known good instances left: see
-    /// [`ViewReader::last_known`].
-    ///
-    /// # Errors
-    /// As for [`lookup`](Self::lookup).
-    pub fn last_known(&self, service: &str) -> Result<Arc<Service>, LookupError> {
-        self.reader.last_known(service)
-    }
-
-    /// Returns a client that picks an instance of the service for each call, and another one if the call fails. The
-    /// service need not be known yet. All clients of the same service share what earlier calls showed about its
-    /// instances. A client does not keep the member running. Keep the client or clone it, because this method takes a
-    /// lock.
+    /// Watches a service for changes from now on. The service need not be known yet. Does not keep the member running.
     ///
     /// ```
-    /// # use tidings::{Instance, Registry};
-    /// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
-    /// # let registry = Registry::builder("demo", "shop").start().await?;
-    /// # let address: std::net::SocketAddr = "127.0.0.1:80".parse()?;
-    /// # let _instance = registry.register(Instance::new("payments", address)?).await?;
-    /// use tidings::select::Outcome;
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "till"]).await?;
+    /// # let registry = cluster.member("shop").clone();
+    /// # use tidings::Instance;
+    /// # let other_member = cluster.member("till");
+    /// let mut payments = registry.watch("payments");
+    /// let _instance = other_member.register(Instance::new("payments", "127.0.0.1:8080")?).await?;
     ///
-    /// let payments = registry.service("payments");
-    /// let pick = payments.pick()?;
-    /// println!("calling {}", pick.address());
-    /// // ... and once the instance has answered:
-    /// pick.finish(Outcome::Succeeded);
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
-    /// # })?;
-    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// let change = payments.changed().await?;
+    /// assert_eq!(change.added[0].instance.address.port, 8080);
+    /// assert_eq!(payments.current().all().len(), 1);
+    /// # Ok(())
+    /// # }
     /// ```
-    pub fn service(&self, name: &str) -> ServiceClient {
-        self.clients.of(&self.reader, name)
+    pub fn watch(&self, service: &str) -> ServiceWatch {
+        ServiceWatch::new(self.driver.shared(), service, &self.reader)
     }
 
     /// Waits until the service has a healthy instance, and returns the service. Returns at once if there is one
@@ -215,9 +160,17 @@ impl Registry {
     /// Waits until this member has joined and each of the services has a healthy instance. A program can call this when
     /// it starts, to find missing dependencies early.
     ///
-    /// ```no_run
-    /// # async fn start(registry: tidings::Registry) -> Result<(), tidings::registry::MissingServices> {
-    /// registry.require_services(["payments", "stock"], std::time::Duration::from_secs(10)).await?;
+    /// ```
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "till"]).await?;
+    /// # let registry = cluster.member("shop").clone();
+    /// # use std::time::Duration;
+    /// # cluster.member("till").register(tidings::Instance::on_port("payments", 8080)?).await?.keep();
+    /// registry.require_services(["payments"], Duration::from_secs(10)).await?;
+    ///
+    /// let missing = registry.require_services(["payments", "stock"], Duration::from_millis(10)).await;
+    /// assert!(missing.is_err_and(|error| error.to_string().contains("stock")));
     /// # Ok(())
     /// # }
     /// ```
@@ -233,181 +186,76 @@ impl Registry {
         discover::require_services(self, services, timeout).await
     }
 
-    /// Returns a function that reads this member's id, which may change. It does not keep the member running.
-    #[doc(hidden)]
-    pub fn id_reader(&self) -> IdReader {
-        let shared = Arc::clone(self.driver.shared());
-        Box::new(move || shared.peer().id)
-    }
-
-    /// Returns a reader of this member's view. It does not keep the member running.
-    pub fn reader(&self) -> ViewReader {
-        self.reader.clone()
-    }
-
-    /// The services of other members as an earlier start of this member saved them. This needs a data directory. In a
-    /// [`Chain`](crate::select::chain::Chain) that tries the live view first, the saved view lets a program find
-    /// instances even if no other member answers. Start such a program with
-    /// [`JoinPolicy::Background`](super::JoinPolicy::Background).
-    pub fn saved_view(&self) -> Option<SavedView> {
-        self.driver.shared().saved.clone()
-    }
-
     /// Every service with a known instance in this handle's scope, healthy or not, sorted by name.
     pub fn services(&self) -> Vec<Arc<Service>> {
         self.reader.services()
     }
 
-    /// Every known member, sorted by name, then by id. Members that are down stay listed until they are forgotten.
-    pub fn members(&self) -> Arc<Members> {
-        self.driver.shared().reader.members()
+    /// A handle to the same member whose lookups, watches and pickers cover the instances in this scope. A handle
+    /// without a scope covers the instances that name no namespace and no group.
+    ///
+    /// ```
+    /// # use tidings::{Instance, Registry};
+    /// use tidings::registry::LookupScope;
+    ///
+    /// # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
+    /// # let registry = Registry::builder("demo", "shop").start().await?;
+    /// let _instance = registry.register(Instance::new("payments", "127.0.0.1:80")?.with_namespace("test")).await?;
+    /// assert!(registry.lookup("payments").is_err());
+    /// let test = registry.scoped(LookupScope::new().namespace("test"));
+    /// assert!(test.lookup("payments").is_ok());
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// # })?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use]
+    pub fn scoped(&self, scope: LookupScope) -> Self {
+        Self { reader: self.reader.scoped(scope), ..self.clone() }
     }
+}
 
-    /// Watches a service for changes from now on. The service need not be known yet. Does not keep the member running.
-    pub fn watch(&self, service: &str) -> ServiceWatch {
-        ServiceWatch::new(self.driver.shared(), service, &self.reader)
-    }
-
-    /// Receives every event from now on. Does not keep the member running.
-    pub fn events(&self) -> EventStream {
-        EventStream::new(self.driver.shared())
-    }
-
-    /// The counters of this member since its start, and its current sizes.
+/// # Ending without losing a call
+impl Registry {
+    /// Runs a server until SIGTERM or SIGINT arrives or a drain is [begun](Self::begin_drain), and then
+    /// [drains](Self::drain) the member: the server continues until all members know of the drain. Then it answers the
+    /// requests that it has already accepted, and the member leaves. After `timeout` the remaining work is cut off,
+    /// with a warning in the log. A second signal ends the process at once.
+    ///
+    /// The server should end when the [`gate`](Self::gate) closes:
+    ///
+    /// ```
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "till"]).await?;
+    /// # let registry = cluster.member("shop").clone();
+    /// # use std::time::Duration;
+    /// # use tidings::registry::{Status, StopReason};
+    /// # let (app, address) = (axum::Router::new(), "127.0.0.1:0");
+    /// let listener = tokio::net::TcpListener::bind(address).await?;
+    /// let _shop = registry.register_listener("shop", &listener).await?;
+    /// let server = axum::serve(listener, app).with_graceful_shutdown(registry.gate().closed());
+    /// # registry.begin_drain(Duration::from_secs(20))?;
+    /// registry.serve_until_signal(server, Duration::from_secs(20)).await?;
+    /// assert_eq!(registry.status(), Status::Stopped(StopReason::Left));
+    /// # Ok(())
+    /// # }
+    /// ```
+    ///
+    /// If the member stops by itself, because its name belongs to another member or its socket failed, the server is
+    /// ended too, because callers would no longer find it. Let the process end with the error, so that its supervisor
+    /// restarts it. A new member in the same process would fail for the same reason.
     ///
     /// # Errors
-    /// The member stopped.
-    pub async fn stats(&self) -> Result<Stats, StopReason> {
-        self.driver.request(DriverCommand::Stats).await
-    }
-
-    /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster
-    /// a member probes only some of the others, so not all times are known.
+    /// See [`ServeError`].
     ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn rtts(&self) -> Result<BTreeMap<NodeId, Rtt>, StopReason> {
-        self.driver.request(DriverCommand::Rtts).await
-    }
-
-    /// A handle that does not keep the member running.
-    pub fn downgrade(&self) -> WeakRegistry {
-        WeakRegistry { driver: self.driver.downgrade() }
-    }
-
-    /// Declares an unreachable member gone, at the request of an operator. This does not wait for the time
-    /// `evict_after` or for the end of a suspected partition. Other members first probe the unreachable member once
-    /// more, which takes a few seconds at most. Then it is down at every member. If it still runs after all, it begins
-    /// a new generation when it can reach the others again.
-    ///
-    /// # Errors
-    /// See [`ForgetError`]; the member stays as it was.
-    pub async fn forget(&self, id: NodeId) -> Result<(), ForgetError> {
-        let result = self.driver.request(|done| DriverCommand::Forget(id, done)).await;
-        result.map_err(ForgetError::Stopped)?.map_err(ForgetError::Refused)
-    }
-
-    /// Returns the cluster keys of this member, and asks every other present member for its keys.
-    ///
-    /// Takes as long as the slowest answer: at most five seconds for every sixteen members that do not answer.
-    ///
-    /// # Errors
-    /// See [`KeysError`].
-    pub async fn keys(&self) -> Result<KeysStatus, KeysError> {
-        self.request_keys(None).await
-    }
-
-    /// Accepts an additional cluster key from now on, at this member and at every other present one. Absent members get
-    /// the key when they return.
-    ///
-    /// # Errors
-    /// See [`KeysError`]; nothing changed, unless the member stopped.
-    pub async fn add_key(&self, key: ClusterKey) -> Result<KeysStatus, KeysError> {
-        self.request_keys(Some(KeyChange::Add(key))).await
-    }
-
-    /// Seals with this key of the keyring from now on, at this member and at every other present one. A member that
-    /// lacks the key ([`KeysStatus::lacking`]) cannot communicate until it gets the key; that happens by itself as long
-    /// as it shares another key with the others.
-    ///
-    /// # Errors
-    /// As for [`add_key`](Self::add_key).
-    pub async fn use_key(&self, id: KeyId) -> Result<KeysStatus, KeysError> {
-        self.request_keys(Some(KeyChange::Use(id))).await
-    }
-
-    /// Stops accepting this key, at this member and at every other present one. An absent member that has no other key
-    /// cannot return until an operator gives it a new one.
-    ///
-    /// # Errors
-    /// As for [`add_key`](Self::add_key).
-    pub async fn remove_key(&self, id: KeyId) -> Result<KeysStatus, KeysError> {
-        self.request_keys(Some(KeyChange::Remove(id))).await
-    }
-
-    /// Notifies of every change of this member's keyring, so that a program can save it for a restart. The value
-    /// contains the secret keys. It is `None` if the member has no key.
-    pub fn keyring(&self) -> watch::Receiver<Option<Keyring>> {
-        self.driver.shared().keyring.subscribe()
-    }
-
-    pub(super) async fn request_keys(&self, change: Option<KeyChange>) -> Result<KeysStatus, KeysError> {
-        self.driver.request(|done| DriverCommand::Keys(change, done)).await.map_err(KeysError::Stopped)?
-    }
-
-    /// Whether the member is joining, ready or stopped.
-    pub fn status(&self) -> Status {
-        self.driver.shared().reader.status()
-    }
-
-    /// Waits until the member has joined. Before that, its view may lack what other members know.
-    ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn ready(&self) -> Result<(), StopReason> {
-        match self.driver.shared().wait_for_status(|status| *status != Status::Joining).await {
-            Status::Stopped(reason) => Err(reason),
-            Status::Joining | Status::Ready => Ok(()),
-        }
-    }
-
-    /// Waits until the member has stopped, and returns the reason. Its port is free by then.
-    pub async fn stopped(&self) -> StopReason {
-        self.driver.shared().stop_reason().await
-    }
-
-    /// Sends a leave message to all members and stops. The other members remove this member and its instances at once.
-    /// When this returns, after less than a second, the port and the data directory are free, and every handle refers
-    /// to a stopped member.
-    ///
-    /// Once begun, leaving continues even if this future is dropped. Further calls wait until the member has left.
-    ///
-    /// # Errors
-    /// The member stopped for another reason before it had left. The other members may not have received a leave
-    /// message.
-    pub async fn leave(&self) -> Result<(), LeaveError> {
-        drain::leave(&self.driver).await
-    }
-
-    /// Counts the members that have the same records as this one and know the same members. Asks those of which this is
-    /// not known yet, and waits for their answers for at most a quarter of a second.
-    ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn agreement(&self) -> Result<Agreement, StopReason> {
-        self.wait_for_agreement(1.0, agreement::SURVEY_WAIT).await
-    }
-
-    /// Waits until the share `min` (0 to 1) of all members has the same records as this one and knows the same members,
-    /// but no longer than `within`. Returns the last count; compare its [`Agreement::share`] with `min`.
-    ///
-    /// While an update spreads, some members have it and others do not. So in a cluster that changes all the time,
-    /// there may never be a moment at which all members agree.
-    ///
-    /// # Errors
-    /// The member stopped.
-    pub async fn wait_for_agreement(&self, min: f64, within: Duration) -> Result<Agreement, StopReason> {
-        agreement::wait_for_agreement(&self.driver, min, within).await
+    /// # Panics
+    /// If there is no current tokio runtime with I/O and timers.
+    pub async fn serve_until_signal<E: Into<Box<dyn Error + Send + Sync>>>(
+        &self,
+        server: impl IntoFuture<Output = Result<(), E>>,
+        timeout: Duration,
+    ) -> Result<(), ServeError> {
+        serve::serve_until_signal(self, server, timeout).await
     }
 
     /// The gate for the program's work. Let every call and every job take a [`Pass`](super::Pass), and a
@@ -465,10 +313,19 @@ impl Registry {
     /// Use this in the handler of a request that asks for a drain, such as the `preStop` hook of a Kubernetes pod:
     ///
     /// ```
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop"]).await?;
+    /// # let registry = cluster.member("shop").clone();
     /// # use std::time::Duration;
-    /// # async fn sample(registry: tidings::Registry) {
     /// let drain = async move || registry.begin_drain(Duration::from_secs(20)).map_err(|stopped| stopped.to_string());
     /// let app = axum::Router::<()>::new().route("/drain", axum::routing::get(drain));
+    /// # let request = axum::http::Request::get("/drain").body(String::new())?;
+    /// # let response = tower::ServiceExt::oneshot(app, request).await?;
+    /// # assert_eq!(response.status(), 200);
+    /// # tokio::time::timeout(Duration::from_secs(20), cluster.member("shop").gate().closed()).await?;
+    /// # assert_eq!(cluster.member("shop").status(), tidings::registry::Status::Ready, "it does not leave by itself");
+    /// # Ok(())
     /// # }
     /// ```
     ///
@@ -478,40 +335,116 @@ impl Registry {
         drain::announce_drain(&self.driver, timeout).map(drop)
     }
 
-    /// Runs a server until SIGTERM or SIGINT arrives or a drain is [begun](Self::begin_drain), and then
-    /// [drains](Self::drain) the member: the server continues until all members know of the drain. Then it answers the
-    /// requests that it has already accepted, and the member leaves. After `timeout` the remaining work is cut off,
-    /// with a warning in the log. A second signal ends the process at once.
+    /// Sends a leave message to all members and stops. The other members remove this member and its instances at once.
+    /// When this returns, after less than a second, the port and the data directory are free, and every handle refers
+    /// to a stopped member.
     ///
-    /// The server should end when the [`gate`](Self::gate) closes:
-    ///
-    /// ```no_run
-    /// # use std::time::Duration;
-    /// # use tidings::{Instance, Registry};
-    /// # async fn serve(registry: Registry, app: axum::Router) -> Result<(), Box<dyn std::error::Error>> {
-    /// let listener = tokio::net::TcpListener::bind("0.0.0.0:8080").await?;
-    /// let _shop = registry.register(Instance::on_port("shop", 8080)?).await?;
-    /// let server = axum::serve(listener, app).with_graceful_shutdown(registry.gate().closed());
-    /// registry.serve_until_signal(server, Duration::from_secs(20)).await?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// If the member stops by itself, because its name belongs to another member or its socket failed, the server is
-    /// ended too, because callers would no longer find it. Let the process end with the error, so that its supervisor
-    /// restarts it. A new member in the same process would fail for the same reason.
+    /// Once begun, leaving continues even if this future is dropped. Further calls wait until the member has left.
     ///
     /// # Errors
-    /// See [`ServeError`].
+    /// The member stopped for another reason before it had left. The other members may not have received a leave
+    /// message.
+    pub async fn leave(&self) -> Result<(), LeaveError> {
+        drain::leave(&self.driver).await
+    }
+}
+
+/// # This member and its cluster
+impl Registry {
+    /// The name of this member.
+    pub fn name(&self) -> &Arc<str> {
+        &self.driver.shared().name
+    }
+
+    /// The [zone](Builder::zone) of this member; `None` if it has none, or has left.
+    pub fn zone(&self) -> Option<Arc<str>> {
+        let (members, id) = (self.members(), self.id());
+        let own = members.iter().find(|member| member.peer.id == id)?;
+        (!own.zone.is_empty()).then(|| Arc::clone(&own.zone))
+    }
+
+    /// The id of this member. With a data directory it stays the same after a restart.
+    pub fn id(&self) -> NodeId {
+        self.peer().id
+    }
+
+    /// The id, address and generation of this member as they are now.
+    pub fn peer(&self) -> Peer {
+        self.driver.shared().peer()
+    }
+
+    /// The local address that this member's UDP port is bound to.
+    pub fn local_addr(&self) -> SocketAddr {
+        self.driver.shared().local
+    }
+
+    /// Every known member, sorted by name, then by id. Members that are down stay listed until they are forgotten.
+    pub fn members(&self) -> Arc<Members> {
+        self.driver.shared().reader.members()
+    }
+
+    /// Receives every event from now on. Does not keep the member running.
+    pub fn events(&self) -> EventStream {
+        EventStream::new(self.driver.shared())
+    }
+
+    /// Whether the member is joining, ready or stopped.
+    pub fn status(&self) -> Status {
+        self.driver.shared().reader.status()
+    }
+
+    /// Waits until the member has joined. Before that, its view may lack what other members know.
     ///
-    /// # Panics
-    /// If there is no current tokio runtime with I/O and timers.
-    pub async fn serve_until_signal<E: Into<Box<dyn Error + Send + Sync>>>(
-        &self,
-        server: impl IntoFuture<Output = Result<(), E>>,
-        timeout: Duration,
-    ) -> Result<(), ServeError> {
-        serve::serve_until_signal(self, server, timeout).await
+    /// # Errors
+    /// The member stopped.
+    pub async fn ready(&self) -> Result<(), StopReason> {
+        match self.driver.shared().wait_for_status(|status| *status != Status::Joining).await {
+            Status::Stopped(reason) => Err(reason),
+            Status::Joining | Status::Ready => Ok(()),
+        }
+    }
+
+    /// Waits until the member has stopped, and returns the reason. Its port is free by then.
+    pub async fn stopped(&self) -> StopReason {
+        self.driver.shared().stop_reason().await
+    }
+}
+
+/// # Rarely needed
+impl Registry {
+    /// Like [`lookup`](Self::lookup), but passes the service to `read` by reference: see [`ViewReader::read`].
+    ///
+    /// # Errors
+    /// As for [`lookup`](Self::lookup).
+    pub fn read<R>(&self, service: &str, read: impl FnOnce(&Service) -> R) -> Result<R, LookupError> {
+        self.reader.read(service, read)
+    }
+
+    /// Like [`lookup`](Self::lookup), but also returns a service that has only its last known good instances left: see
+    /// [`ViewReader::last_known`].
+    ///
+    /// # Errors
+    /// As for [`lookup`](Self::lookup).
+    pub fn last_known(&self, service: &str) -> Result<Arc<Service>, LookupError> {
+        self.reader.last_known(service)
+    }
+
+    /// Returns a reader of this member's view. It does not keep the member running.
+    pub fn reader(&self) -> ViewReader {
+        self.reader.clone()
+    }
+
+    /// The services of other members as an earlier start of this member saved them. This needs a data directory. In a
+    /// [`Chain`](crate::select::chain::Chain) that tries the live view first, the saved view lets a program find
+    /// instances even if no other member answers. Start such a program with
+    /// [`JoinPolicy::Background`](super::JoinPolicy::Background).
+    pub fn saved_view(&self) -> Option<SavedView> {
+        self.driver.shared().saved.clone()
+    }
+
+    /// A handle that does not keep the member running.
+    pub fn downgrade(&self) -> WeakRegistry {
+        WeakRegistry { driver: self.driver.downgrade() }
     }
 
     /// Joins through these addresses, in addition to the configured join targets, until the member stops. An address
@@ -525,9 +458,96 @@ impl Registry {
         self.driver.send(DriverCommand::Join(addresses.into_iter().collect()))
     }
 
+    /// Counts the members that have the same records as this one and know the same members. Asks those of which this is
+    /// not known yet, and waits for their answers for at most a quarter of a second.
+    ///
+    /// # Errors
+    /// The member stopped.
+    pub async fn agreement(&self) -> Result<Agreement, StopReason> {
+        self.wait_for_agreement(1.0, agreement::SURVEY_WAIT).await
+    }
+
+    /// Waits until the share `min` (0 to 1) of all members has the same records as this one and knows the same members,
+    /// but no longer than `within`. Returns the last count; compare its [`Agreement::share`] with `min`.
+    ///
+    /// While an update spreads, some members have it and others do not. So in a cluster that changes all the time,
+    /// there may never be a moment at which all members agree.
+    ///
+    /// # Errors
+    /// The member stopped.
+    pub async fn wait_for_agreement(&self, min: f64, within: Duration) -> Result<Agreement, StopReason> {
+        agreement::wait_for_agreement(&self.driver, min, within).await
+    }
+
+    /// The counters of this member since its start, and its current sizes.
+    ///
+    /// # Errors
+    /// The member stopped.
+    pub async fn stats(&self) -> Result<Stats, StopReason> {
+        self.driver.request(DriverCommand::Stats).await
+    }
+
+    /// The round-trip times to the members that this one has probed, as used for its probe timeouts. In a large cluster
+    /// a member probes only some of the others, so not all times are known.
+    ///
+    /// # Errors
+    /// The member stopped.
+    pub async fn rtts(&self) -> Result<BTreeMap<NodeId, Rtt>, StopReason> {
+        self.driver.request(DriverCommand::Rtts).await
+    }
+
     /// How long ago the member that this evidence belongs to was last heard from; `None` if never.
     pub fn age(&self, evidence: &LastHeard) -> Option<Duration> {
         evidence.last().map(|at| self.driver.shared().clock.now().since(at))
+    }
+
+    /// Whether a process without a key can join through this member: either this member has no key and other machines
+    /// can reach its port ([`Builder::insecure`]), or it accepts unencrypted datagrams ([`Builder::accept_plaintext`]).
+    pub fn is_insecure(&self) -> bool {
+        self.driver.shared().is_insecure
+    }
+}
+
+#[doc(hidden)]
+impl Registry {
+    pub(crate) fn new(driver: DriverHandle) -> Self {
+        Self { reader: driver.shared().reader.clone(), driver, clients: Arc::default() }
+    }
+
+    pub(crate) fn driver(&self) -> &DriverHandle {
+        &self.driver
+    }
+
+    /// Catches the panics of tasks that work for this member.
+    #[doc(hidden)]
+    pub fn panics(&self) -> &Panics {
+        &self.driver.shared().panics
+    }
+
+    /// The counters that this member keeps for each service.
+    #[doc(hidden)]
+    pub fn service_counters(&self) -> &ServiceCounters {
+        &self.driver.shared().service_counters
+    }
+
+    /// Registers an instance without counting the registration, for callers that count their requests themselves.
+    #[doc(hidden)]
+    pub async fn register_uncounted(&self, instance: Instance) -> Result<Registration, RegisterError> {
+        Registration::begin(self, instance, Registrant::Program).await
+    }
+
+    /// Registers an instance for an agent, which counts its registrations and makes the changes of operators itself.
+    /// [`Instance::registered_at`] is set only if it is 0.
+    #[doc(hidden)]
+    pub async fn register_for_agent(&self, instance: Instance) -> Result<Registration, RegisterError> {
+        Registration::begin(self, instance, Registrant::Agent).await
+    }
+
+    /// Returns a function that reads this member's id, which may change. It does not keep the member running.
+    #[doc(hidden)]
+    pub fn id_reader(&self) -> IdReader {
+        let shared = Arc::clone(self.driver.shared());
+        Box::new(move || shared.peer().id)
     }
 
     /// The clock from which the driver gives the node its time.

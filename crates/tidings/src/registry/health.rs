@@ -76,12 +76,24 @@ impl Registration {
     /// member running until then.
     ///
     /// ```
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop"]).await?;
+    /// # let registry = cluster.member("shop").clone();
     /// # use std::time::Duration;
-    /// use tidings::registry::HealthCheck;
+    /// use tidings::{HealthCheck, Instance};
     ///
-    /// # fn sample(web: tidings::Registration) -> Result<(), Box<dyn std::error::Error>> {
-    /// let database = || async { tokio::net::TcpStream::connect("127.0.0.1:5432").await.map(drop) };
-    /// web.set_check(HealthCheck::new(database).every(Duration::from_secs(5)))?;
+    /// # let closed = tokio::net::TcpSocket::new_v4()?;
+    /// # closed.bind("127.0.0.1:0".parse()?)?;
+    /// # let database = closed.local_addr()?;
+    /// let web = registry.register(Instance::on_port("web", 8080)?).await?;
+    /// # let mut watch = registry.watch("web");
+    /// let reaches_database = move || async move { tokio::net::TcpStream::connect(database).await.map(drop) };
+    /// web.set_check(HealthCheck::new(reaches_database).every(Duration::from_secs(5)))?;
+    ///
+    /// // Once the check has found the database down:
+    /// # tokio::time::timeout(Duration::from_secs(20), watch.changed()).await??;
+    /// assert!(registry.lookup("web").is_err());
     /// # Ok(())
     /// # }
     /// ```

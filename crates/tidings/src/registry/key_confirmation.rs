@@ -33,6 +33,7 @@ pub enum KeyConfirmationError {
 
 tidings_core::debug_as_message!(KeyConfirmationError);
 
+/// # For operators: changing keys only if all members confirm
 impl Registry {
     /// Like [`use_key`](Self::use_key), but only if every present member answers that it has the key. Members that are
     /// down or have left are not asked.

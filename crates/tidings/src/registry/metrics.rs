@@ -4,17 +4,28 @@ use super::Registry;
 use crate::metrics::{AddedSeries, MetricsFormat, MetricsPage, write_member};
 use tidings_core::view::StopReason;
 
+/// # For operators: metrics
 impl Registry {
     /// All metrics of this member in Prometheus's text format 0.0.4: its [`stats`](Self::stats), its view, and the
     /// picks, retries and ejections of its clients and pickers, by service. They have the same names as on `/metrics`
     /// of an agent. Serve the text as `text/plain`, alone or after the program's own metrics.
     ///
     /// ```
+    /// # #[tokio::main(flavor = "current_thread")]
+    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let cluster = tidings::test_cluster::TestCluster::start(["shop"]).await?;
+    /// # let registry = cluster.member("shop").clone();
     /// use axum::http::StatusCode;
     ///
-    /// # fn sample(registry: tidings::Registry) {
+    /// # registry.register(tidings::Instance::on_port("payments", 8080)?).await?.keep();
     /// let metrics = async move || registry.metrics().await.map_err(|_| StatusCode::SERVICE_UNAVAILABLE);
     /// let app = axum::Router::<()>::new().route("/metrics", axum::routing::get(metrics));
+    /// # let request = axum::http::Request::get("/metrics").body(String::new())?;
+    /// # let response = tower::ServiceExt::oneshot(app, request).await?;
+    /// # assert!(response.headers()["content-type"].to_str()?.starts_with("text/plain"));
+    /// # let text = axum::body::to_bytes(response.into_body(), usize::MAX).await?;
+    /// # assert!(str::from_utf8(&text)?.contains(r#"service="payments""#));
+    /// # Ok(())
     /// # }
     /// ```
     ///

@@ -1,8 +1,15 @@
 //! The handle to a member that a program holds: start it, register instances, look services up, watch them, leave.
+//!
+//! Start at the [first page](crate), which has the usual types. This module adds their errors, and what few programs
+//! need: cluster keys, protocol settings, scopes, counters and explanations.
+
+// rustdoc lists the methods of `Registry` in the order of these modules, and the usual ones are here.
+mod handle;
 
 mod agreement;
 mod builder;
 mod certificate;
+mod cluster_keys;
 mod diagnosed_start;
 mod discover;
 mod drain;
@@ -12,7 +19,6 @@ mod explain;
 #[cfg(test)]
 pub(crate) mod fixture;
 mod force_forget;
-mod handle;
 mod health;
 mod key_confirmation;
 mod measure;
@@ -66,6 +72,7 @@ pub use tidings_core::effect::{
     DeliveryResult, Fatal, ForgetRefusal, InputError, Partition, UnconfirmedMember, UnconfirmedReason, Warning,
 };
 pub use tidings_core::node::{Agreement, Tuning};
+pub use tidings_core::records::IntoEndpoint;
 pub use tidings_core::settings::SettingError;
 pub use tidings_core::settings::profile::Profile;
 pub use tidings_core::sources::{ImporterStatus, Origin, SourceKind, SourceStatus};

@@ -30,27 +30,6 @@ pub struct Registration {
     withdraws_on_drop: bool,
 }
 
-#[cfg(unix)]
-impl Registry {
-    /// Registers an instance of the service at the address of a listening socket, of `std` or of tokio. A socket that
-    /// listens on `0.0.0.0` or `::` is published at the present address of this member. To say more about the instance,
-    /// [`register`](Self::register) it.
-    ///
-    /// # Errors
-    /// See [`RegisterError`]; nothing is registered.
-    pub async fn register_listener(
-        &self,
-        service: &str,
-        listener: &(impl std::os::fd::AsFd + Sync),
-    ) -> Result<Registration, RegisterError> {
-        let bound = socket2::SockRef::from(listener).local_addr().ok().and_then(|bound| bound.as_socket());
-        let bound = bound.filter(|bound| bound.port() != 0);
-        let address = bound.ok_or_else(|| InstanceError::Address { value: "a socket without an IP port".to_owned() });
-        let instance = address.and_then(|address| Instance::new(service, address));
-        self.register(instance.map_err(RegisterError::Invalid)?).await
-    }
-}
-
 impl Registration {
     /// Registers an instance; see [`Registry::register`].
     pub(super) async fn begin(

@@ -22,6 +22,10 @@ impl Builder {
     /// let registry = Registry::builder("demo", "shop").failover(["us", "asia"]).start().await?;
     /// let anywhere = registry.scoped(LookupScope::new().failover()).service("payments");
     /// let in_us = registry.scoped(LookupScope::new().region("us")).service("payments");
+    ///
+    /// let _at_home = registry.register(tidings::Instance::on_port("payments", 8080)?).await?;
+    /// assert!(anywhere.pick().is_ok(), "the own region comes first");
+    /// assert!(in_us.pick().is_err(), "a named region has no fallback");
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// # })?;
     /// # Ok::<(), Box<dyn std::error::Error>>(())
@@ -32,6 +36,7 @@ impl Builder {
     }
 }
 
+/// # For operators: regions and other sources
 impl Registry {
     /// The sources that agents of this cluster import, sorted by name: other regions, Kubernetes, other registries.
     pub fn sources(&self) -> Arc<Vec<SourceStatus>> {

@@ -27,6 +27,7 @@ impl Builder {
     }
 }
 
+/// # Tags of this member
 impl Registry {
     /// The tags of this member; none once it has left. Those of every member are in
     /// [`Member::tags`](crate::Member::tags).

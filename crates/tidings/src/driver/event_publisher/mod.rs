@@ -1,10 +1,13 @@
 //! Publishes the events of a node: to the view, to the log, and to all callers that wait for an event.
 
+mod lifecycle_log;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
+use self::lifecycle_log::LifecycleLog;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
@@ -19,6 +22,7 @@ const DEPARTED_MAX: usize = 256;
 /// Collects events, and publishes them together.
 pub(super) struct EventPublisher {
     view: View,
+    lifecycle: LifecycleLog,
     shared: Arc<SharedDriverState>,
     unpublished: Vec<Report>,
     /// Callers that wait until a member is forgotten.
@@ -37,6 +41,7 @@ impl EventPublisher {
     pub(super) fn new(view: View, shared: Arc<SharedDriverState>) -> Self {
         Self {
             view,
+            lifecycle: LifecycleLog::start(&shared),
             shared,
             unpublished: Vec::new(),
             forget_waiters: BTreeMap::new(),
@@ -118,7 +123,9 @@ impl EventPublisher {
         }
         self.view.apply_imports(&imports);
         events.extend(imports.local);
+        self.lifecycle.before_publication(&self.view);
         let services = self.view.publish();
+        self.lifecycle.after_publication(&self.view, &services);
         for (done, result) in forget_results {
             // Sending fails only if the caller no longer waits.
             let _ = done.send(result);
