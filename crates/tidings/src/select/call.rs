@@ -8,11 +8,26 @@ use super::hash::key_hash;
 /// tried.
 ///
 /// ```
-/// use tidings::select::Call;
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "a", "b"]).await?;
+/// # for name in ["a", "b"] {
+/// #     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+/// #     cluster.member(name).register_listener("payments", &listener).await?.keep();
+/// # }
+/// # cluster.settle().await?;
+/// # let registry = cluster.member("shop").clone();
+/// use tidings::select::shard::Shards;
+/// use tidings::select::{Call, InstanceRef, Selector};
 ///
-/// // With a balancer by key, all calls for this customer go to the same instance while it exists.
-/// let call = Call::by_key(b"customer-4711");
-/// # let _ = call;
+/// // All calls for this customer go to the instance that owns the key.
+/// let shards = Shards::of(&*registry.lookup("payments")?, &Selector::new());
+/// for _ in 0..20 {
+///     let pick = registry.service("payments").pick_for(&Call::by_key(b"customer-4711"))?;
+///     assert_eq!(Some(&InstanceRef::of(pick.offered())), shards.assign(b"customer-4711"));
+/// }
+/// # Ok(())
+/// # }
 /// ```
 #[derive(Clone, Default, Debug)]
 pub struct Call {
@@ -33,15 +48,19 @@ impl Call {
         Self::default()
     }
 
-    /// A call with a key. Balancers by key send calls with the same key to the same instance. Other balancers ignore
-    /// the key.
+    /// A call with a key. It goes to the instance that owns the key in [`Shards`](super::shard::Shards), whatever the
+    /// caller's zone or subset. If that instance is ejected or the call has tried it, the key's next owner gets it.
+    ///
+    /// A balancer that the program has set decides instead, within [near zones](super::Selector::near) and the subset.
+    /// If that balancer does not choose by key, the picker logs a warning.
     pub fn by_key(key: &[u8]) -> Self {
         Self { key: Some(key_hash(key)), ..Self::default() }
     }
 
     /// Prefers the instance with this [token](super::InstanceRef::token). If that instance cannot take the call, the
     /// balancer chooses. This makes sessions sticky: give the token of the [pick](super::Pick::token) to the client,
-    /// and pass it here when the client calls again.
+    /// and pass it here when the client calls again. The instance must be one of the picker's
+    /// [candidates](super::Picker::candidates), so a preference for zones comes first.
     #[must_use]
     pub fn to(mut self, token: u64) -> Self {
         self.to = Some(token);
@@ -51,6 +70,8 @@ impl Call {
     /// Marks the call as safe to make twice. A try that failed or timed out is then repeated at another instance,
     /// although the first one may have done the work. So is an open try whose member becomes unreachable. Other calls
     /// are repeated only if the first instance certainly did nothing.
+    ///
+    /// Over HTTP and gRPC, the body must fit into `select::http::REPEATED_BODY_MAX`.
     #[must_use]
     pub fn idempotent(self) -> Self {
         Self { is_idempotent: true, ..self }
@@ -65,6 +86,13 @@ impl Call {
     #[must_use]
     pub fn within(self, time: Duration) -> Self {
         Self { within: Some(time), ..self }
+    }
+
+    /// Sets the deadline, unless the call has an earlier one.
+    #[cfg(any(feature = "reqwest", feature = "tonic"))]
+    pub(super) fn within_at_most(self, time: Duration) -> Self {
+        let earlier = self.within.map_or(time, |own| own.min(time));
+        self.within(earlier)
     }
 
     /// The token of the instance that should get the call.

@@ -85,16 +85,19 @@ impl CandidateSet {
 
     /// Chooses a candidate for the call. Returns its index.
     pub(super) fn choose(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
-        if let Some(token) = call.preferred() {
-            let is_it = |candidate: &Arc<Candidate>| candidate.token() == token && ask.allows(candidate);
-            if let Some(index) = self.candidates.iter().position(is_it) {
-                return Some(index);
-            }
+        if let Some(index) = self.preferred(call, ask) {
+            return Some(index);
         }
         if self.zones.is_empty() {
             return self.balancer.choose(&self.candidates, ask);
         }
-        self.choose_by_zone(ask)
+        self.choose_by_zone(call, ask)
+    }
+
+    /// The candidate that the call names with [`Call::to`], if it may get the call.
+    pub(super) fn preferred(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
+        let token = call.preferred()?;
+        self.candidates.iter().position(|candidate| candidate.token() == token && ask.allows(candidate))
     }
 
     /// The zones that share the calls. `candidates` begins with the instances of the first locality, followed by those
@@ -117,8 +120,8 @@ impl CandidateSet {
 
     /// Chooses a candidate from the zone that the call's hash selects, or else from the nearest zone where a candidate
     /// may get the call. Calls with the same key go to the same zone.
-    fn choose_by_zone(&self, ask: &BalancerContext<'_>) -> Option<usize> {
-        let hash = scramble(ask.key().unwrap_or_else(|| ask.draw()));
+    fn choose_by_zone(&self, call: &Call, ask: &BalancerContext<'_>) -> Option<usize> {
+        let hash = scramble(call.key_hash().unwrap_or_else(|| ask.draw()));
         let at = (hash >> 11) as f64 / (1_u64 << 53) as f64;
         let own = self.zones.iter().position(|zone| at < zone.share_end).unwrap_or(0);
         let choose = |zone: &ZoneShare| {

@@ -151,6 +151,12 @@ impl Failover {
         }
     }
 
+    /// Whether hedging is asked for, but other settings prevent it.
+    pub(super) fn is_hedge_impossible(&self) -> bool {
+        let Some(after) = self.hedge_after else { return false };
+        self.tries_max == 1 || [self.deadline, self.per_try].into_iter().flatten().any(|limit| limit <= after)
+    }
+
     /// Begins a call, and adds its deposit to the retry budget.
     pub fn begin(&self, call: Call, budget: &Budget, now: Time) -> Tries {
         budget.deposit(now);

@@ -24,19 +24,42 @@ pub use crate::compat::paths::select_grpc::*;
 /// A channel for generated clients: `GreeterClient::new(channel)`. It is always ready. Clones share their connections.
 ///
 /// If no connection can be made, the call goes to another instance. If there is no instance, a call with a timeout
-/// ([`tonic::Request::set_timeout`]) or a deadline waits for one. A call that was sent is not repeated.
+/// ([`tonic::Request::set_timeout`]) or a deadline waits for one. A call that was sent is repeated only if it is
+/// marked with [`Call::idempotent`], its messages fit into [`REPEATED_BODY_MAX`](super::http::REPEATED_BODY_MAX), and
+/// its response has not begun.
 ///
-/// To send a call to the instance of a key, put a [`Call`] into the extensions of the request:
+/// To mark a call, or to send it to the instance of a key, put a [`Call`] into the extensions of the request:
 ///
 /// ```
-/// # fn payments(registry: &tidings::Registry) {
+/// # use tonic::transport::{Server, server::TcpIncoming};
+/// # use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient};
+/// # static REACHED: std::sync::Mutex<Vec<&str>> = std::sync::Mutex::new(Vec::new());
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "a", "b"]).await?;
+/// # for name in ["a", "b"] {
+/// #     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+/// #     cluster.member(name).register_listener("payments", &listener).await?.keep();
+/// #     let note = move |request| { REACHED.lock().unwrap().push(name); Ok(request) };
+/// #     let mut server = Server::builder().layer(tonic::service::InterceptorLayer::new(note));
+/// #     let server = server.add_service(tonic_health::server::health_reporter().1);
+/// #     tokio::spawn(server.serve_with_incoming(TcpIncoming::from(listener)));
+/// # }
+/// # cluster.settle().await?;
+/// # let registry = cluster.member("shop").clone();
 /// use tidings::select::Call;
 /// use tidings::select::grpc::Channel;
 ///
-/// let channel = Channel::new(registry.service("payments"));
-/// let mut request = tonic::Request::new("a message");
-/// request.extensions_mut().insert(Call::by_key(b"customer-4711"));
-/// # let _ = (channel, request);
+/// let mut client = HealthClient::new(Channel::new(registry.service("payments")));
+/// for _ in 0..20 {
+///     let mut request = tonic::Request::new(HealthCheckRequest::default());
+///     request.extensions_mut().insert(Call::by_key(b"customer-4711").idempotent());
+///     client.check(request).await?;
+/// }
+/// # let mut servers_reached = REACHED.lock().unwrap().clone();
+/// # servers_reached.dedup();
+/// assert_eq!(servers_reached.len(), 1);
+/// # Ok(())
 /// # }
 /// ```
 #[derive(Debug)]
@@ -80,7 +103,7 @@ impl<P: InstancePicker + Send + Sync + 'static> Service<Request<Body>> for Chann
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         if let Some(timeout) = timeout(request.headers()) {
             let call = request.extensions_mut().get_or_insert_default::<Call>();
-            *call = std::mem::take(call).within(timeout);
+            *call = std::mem::take(call).within_at_most(timeout);
         }
         let answer = self.http.request(request);
         Box::pin(async move { Ok(answer.await.map_err(|error| status(&error))?.map(Body::new)) })

@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::io;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -26,15 +26,23 @@ use tower::util::BoxCloneSyncService;
 use tower::{Service, service_fn};
 
 use super::candidate::{Candidate, InFlight};
+use super::exchange::{Payload, Tried, last_answer, outcome_of};
 use super::guarded_body::GuardedBody;
 use super::outcome::Outcome;
-use super::request_body::{AttemptBody, BoxError, SharedRequestBody};
-use super::run::{CallError, Failure, ServiceClient};
+use super::request_body::{AttemptBody, BoxError, boxed};
+use super::run::{CallError, ServiceClient};
 use super::{Call, InstancePicker, Picker};
 use tidings_core::records::Endpoint;
 
 /// Maximum time to make a connection, including TLS.
 pub const CONNECT_WITHIN: Duration = Duration::from_secs(2);
+
+/// The longest body, in bytes, that is kept so that a call with [`Call::idempotent`] can be repeated. For gRPC, it
+/// includes five bytes for each message.
+///
+/// A longer body is sent once. So is a body with trailers, and a stream of unknown length that is not complete when the
+/// call begins. Each client logs a warning at the first such call.
+pub const REPEATED_BODY_MAX: usize = 64 * 1024;
 
 /// How long the other side of a connection may leave keepalive probes unanswered. Without this limit, calls to a
 /// machine that vanished would wait for a quarter of an hour, and for ever if no data is on the way.
@@ -50,24 +58,35 @@ pub type ServiceResponse = Response<GuardedBody<Incoming, InFlight>>;
 /// instance. Clones are cheap and share their connections.
 ///
 /// If no connection can be made, the request goes to another instance, whatever its body. If a request fails later, it
-/// is repeated only if that does no harm: its body is empty, and its method is idempotent or a [`Call`] in its
-/// extensions says that it is. The `Call` can also set a key or a deadline. If every try fails, the caller gets the
-/// last response, even if that is an error response. A request that can be repeated also moves to another instance if
-/// its member becomes unreachable before the response begins.
+/// is repeated only if that does no harm: its method is idempotent and its body is empty, or its extensions have a
+/// [`Call::idempotent`] and its body fits into [`REPEATED_BODY_MAX`]. The `Call` can also set a key or a deadline. If
+/// every try fails, the caller gets the last response, even if that is an error response. A request that can be
+/// repeated also moves to another instance if its member becomes unreachable before the response begins.
 ///
 /// The client is a [`tower::Service`] for every kind of body. So it can be the fallback of a router, and act as a
 /// reverse proxy. The request keeps its `Host` header. Headers that concern a single connection are removed, including
 /// `Upgrade`, so WebSockets are not forwarded.
 ///
 /// ```
-/// # async fn pay(registry: &tidings::Registry) -> Result<(), Box<dyn std::error::Error>> {
+/// # #[tokio::main(flavor = "current_thread")]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let cluster = tidings::test_cluster::TestCluster::start(["shop", "a", "b"]).await?;
+/// # for name in ["a", "b"] {
+/// #     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+/// #     cluster.member(name).register_listener("payments", &listener).await?.keep();
+/// #     let app = axum::Router::new().fallback(async || "42");
+/// #     if name == "a" { tokio::spawn(async { axum::serve(listener, app).await }); }
+/// # }
+/// # cluster.settle().await?;
+/// # let registry = cluster.member("shop").clone();
 /// use http_body_util::Empty;
 /// use hyper::body::Bytes;
 /// use tidings::select::http::HttpClient;
 ///
+/// // One of the two instances refuses connections.
 /// let payments = HttpClient::new(registry.service("payments"));
 /// let answer = payments.request(hyper::Request::get("/balance").body(Empty::<Bytes>::new())?).await?;
-/// println!("{}", answer.status());
+/// assert_eq!(answer.status(), 200);
 /// # Ok(())
 /// # }
 /// ```
@@ -79,6 +98,7 @@ pub struct HttpClient<P = Picker> {
     is_http2: bool,
     /// The `Host` header for requests that name no host.
     host: Option<HeaderValue>,
+    long_body_warning: Arc<Once>,
 }
 
 /// Makes the connections. All its errors are [`io::Error`]s, so that they can be told from errors of the connection
@@ -88,7 +108,14 @@ type Connector = BoxCloneSyncService<Uri, MaybeHttpsStream<TokioIo<TcpStream>>, 
 impl<P> Clone for HttpClient<P> {
     fn clone(&self) -> Self {
         let (service, client) = (self.service.clone(), self.client.clone());
-        Self { service, client, scheme: self.scheme.clone(), is_http2: self.is_http2, host: self.host.clone() }
+        Self {
+            service,
+            client,
+            scheme: self.scheme.clone(),
+            is_http2: self.is_http2,
+            host: self.host.clone(),
+            long_body_warning: Arc::clone(&self.long_body_warning),
+        }
     }
 }
 
@@ -122,7 +149,7 @@ impl<P: InstancePicker> HttpClient<P> {
             .pool_idle_timeout(IDLE_WITHIN)
             .http2_only(is_http2)
             .build(connector(tls, is_http2));
-        Self { service, client, scheme, is_http2, host }
+        Self { service, client, scheme, is_http2, host, long_body_warning: Arc::new(Once::new()) }
     }
 }
 
@@ -166,14 +193,13 @@ impl<P: InstancePicker + Send + Sync + 'static> HttpClient<P> {
         B: Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
     {
         let (mut parts, body) = request.into_parts();
-        let body = SharedRequestBody::new(body);
-        let call = parts.extensions.remove::<Call>().unwrap_or_default();
-        let is_idempotent = call.is_idempotent() || parts.method.is_idempotent();
-        // A body is used up while it is sent, so only an empty one can be sent again.
-        let is_repeatable = is_idempotent && body.is_empty();
-        let call = call.with_idempotent(is_repeatable);
-        let (service, outgoing) = (self.service.clone(), OutgoingRequest::new(self, parts, body, is_repeatable));
-        async move { outgoing.through(&service, call).await }
+        let (client, body) = (self.clone(), boxed(body));
+        let mut call = parts.extensions.remove::<Call>().unwrap_or_default();
+        async move {
+            let service = client.service.clone();
+            let body = Payload::prepare(&service, &mut call, &parts.method, body, &client.long_body_warning).await?;
+            OutgoingRequest::new(client, parts, body).through(&service, call).await
+        }
     }
 }
 
@@ -200,13 +226,11 @@ struct OutgoingRequest {
     client: Client<Connector, AttemptBody>,
     scheme: Scheme,
     parts: Parts,
-    body: SharedRequestBody,
-    /// Whether the request may be sent again after an instance has received it.
-    is_repeatable: bool,
+    body: Payload,
 }
 
 impl OutgoingRequest {
-    fn new<P>(client: &HttpClient<P>, mut parts: Parts, body: SharedRequestBody, is_repeatable: bool) -> Arc<Self> {
+    fn new<P>(client: HttpClient<P>, mut parts: Parts, body: Payload) -> Arc<Self> {
         // In a proxy, the request may have come over another HTTP version than the instance uses. HTTP/2 has the host
         // in the URI, HTTP/1.1 in a header.
         parts.version = Version::HTTP_11;
@@ -221,8 +245,7 @@ impl OutgoingRequest {
                 parts.headers.insert(HOST, host);
             }
         }
-        let (client, scheme) = (client.client.clone(), client.scheme.clone());
-        Arc::new(Self { client, scheme, parts, body, is_repeatable })
+        Arc::new(Self { client: client.client, scheme: client.scheme, parts, body })
     }
 
     async fn through<P: InstancePicker>(
@@ -236,41 +259,17 @@ impl OutgoingRequest {
             let outgoing = Arc::clone(&self);
             async move { outgoing.attempt(&instance).await }
         };
-        match service.call(call, attempt).await {
-            Ok(answer) => Ok(answer),
-            // The caller gets an error response like any other response.
-            Err(CallError::Failed { last: Some(Ok(answer)), .. } | CallError::Rejected(Ok(answer))) => Ok(answer),
-            Err(CallError::Failed { tries, why, last }) => {
-                Err(CallError::Failed { tries, why, last: last.and_then(Result::err) })
-            }
-            Err(CallError::Rejected(Err(error))) => Err(CallError::Rejected(error)),
-            Err(CallError::NoInstance(nobody)) => Err(CallError::NoInstance(nobody)),
-        }
+        last_answer(service.call(call, attempt).await)
     }
 
-    async fn attempt(
-        &self,
-        instance: &Candidate,
-    ) -> Result<ServiceResponse, Failure<Result<ServiceResponse, ClientError>>> {
+    async fn attempt(&self, instance: &Candidate) -> Tried<ServiceResponse, ClientError> {
         match self.send(&instance.address()).await {
             Ok(mut answer) => {
                 remove_hop_by_hop(answer.headers_mut());
                 let answer = answer.map(|body| GuardedBody::new(body, Some(instance.in_flight())));
-                match outcome_of(&answer) {
-                    Outcome::Succeeded => Ok(answer),
-                    // An instance that answers "unavailable" may still have done something.
-                    Outcome::TurnedAway if !self.is_repeatable => Err(Failure::Failed(Ok(answer))),
-                    outcome => Err(Failure::new(outcome, Ok(answer))),
-                }
+                self.body.answered(outcome_of(answer.status(), answer.headers()), answer)
             }
-            // The body of the request failed, for example because a proxy's client hung up. The instance did nothing
-            // wrong.
-            Err(error) if self.body.is_broken() => Err(Failure::Rejected(Err(error))),
-            Err(error) => match Outcome::of_error(&error) {
-                // A part of the body was sent, so the request cannot be sent to another instance.
-                outcome if outcome.did_nothing() && self.body.is_taken() => Err(Failure::Failed(Err(error))),
-                outcome => Err(Failure::new(outcome, Err(error))),
-            },
+            Err(error) => self.body.unanswered(Outcome::of_error(&error), error),
         }
     }
 
@@ -311,19 +310,6 @@ fn uri_at(address: &Endpoint, scheme: &Scheme, uri: &Uri) -> Uri {
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
     let uri = Uri::builder().scheme(scheme.clone()).authority(address.to_string()).path_and_query(path).build();
     uri.unwrap_or_default()
-}
-
-/// What a response says about its instance. gRPC reports errors in the header `grpc-status`. If a gRPC call fails after
-/// its first message, the error comes in the trailers, which are not read here.
-fn outcome_of<B>(answer: &Response<B>) -> Outcome {
-    match answer.headers().get("grpc-status").map(http::HeaderValue::as_bytes) {
-        None => Outcome::of_status(answer.status().as_u16()),
-        // The gRPC codes "unavailable" and "resource exhausted".
-        Some(b"14" | b"8") => Outcome::TurnedAway,
-        // The gRPC codes "unknown", "deadline exceeded", "internal" and "data loss".
-        Some(b"2" | b"4" | b"13" | b"15") => Outcome::Failed,
-        Some(_) => Outcome::Succeeded,
-    }
 }
 
 #[cfg(test)]

@@ -12,11 +12,13 @@
 //! - A [`chain::Chain`] asks several sources in turn: gossip, and other sources that help while gossip knows no
 //!   instance.
 //! - With feature `http`, `http` has an HTTP client for a service. With feature `tonic`, `grpc` has a channel.
+//! - With feature `reqwest`, the module `reqwest` lets that client call `http://payments/orders`.
 //! - With feature `tower`, `layers` has a stream of instances, and a layer that rejects requests during a drain.
 //! - A [`discovery::Discovery`] is a source of instances: gossip, or a list from a test or a file.
 //!
 //! This module sends nothing to the cluster. What it learns about an instance stays in this process.
 
+mod adjust;
 pub mod balance;
 mod call;
 mod candidate;
@@ -26,6 +28,8 @@ mod clock;
 pub mod discovery;
 mod eject;
 mod error;
+#[cfg(feature = "http")]
+mod exchange;
 pub mod failover;
 pub mod filter;
 #[cfg(test)]
@@ -46,9 +50,13 @@ mod outcome;
 mod pick;
 mod pick_counter;
 mod picker;
+#[cfg(feature = "http")]
+mod read_ahead;
 mod ready;
 #[cfg(feature = "http")]
 mod request_body;
+#[cfg(feature = "reqwest")]
+pub mod reqwest;
 pub mod run;
 mod selector;
 pub mod shard;

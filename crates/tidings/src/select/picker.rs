@@ -1,11 +1,14 @@
 //! The picker chooses an instance of one service for each call, and learns from how the calls end.
 
+mod keyed;
+
 use std::hash::{BuildHasher, RandomState};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::sync::{Arc, MutexGuard, PoisonError, TryLockError};
 
 use arc_swap::{ArcSwap, Guard};
 
+use self::keyed::KeyRouting;
 use super::balance::{Balancer, BalancerContext, Ewma, SlowStart, Subset};
 use super::call::{ANY_CALL, Call};
 use super::candidate::{Candidate, InstanceRef};
@@ -90,6 +93,9 @@ pub struct Picker {
     name: Arc<str>,
     selector: Selector,
     subset: Option<Subset>,
+    /// The caller's zone, if calls without a key prefer it.
+    own_zone: Option<Arc<str>>,
+    keys: KeyRouting,
     pick_counter: Arc<PickCounter>,
 }
 
@@ -108,6 +114,8 @@ impl Picker {
             reader,
             name,
             subset: None,
+            own_zone: None,
+            keys: KeyRouting::default(),
             slow_start: None,
             clock: Clock::start(),
             seed,
@@ -125,13 +133,14 @@ impl Picker {
         let region = self.selector.whole_region().lookup_region().clone();
         self.reader = self.reader.scoped(self.reader.scope().clone().in_region(region));
         self.ejector = Arc::new(self.ejector.for_view(self.reader.clone()));
-        self
+        self.without_candidates()
     }
 
-    /// Sets the balancer, which chooses among the instances.
+    /// Sets the balancer, which chooses among the instances, also for [calls with a key](Call::by_key).
     #[must_use]
     pub fn with_balancer(mut self, balancer: Box<dyn Balancer>) -> Self {
         self.candidate_set = ArcSwap::from_pointee(CandidateSet::empty(balancer));
+        self.keys = KeyRouting::by_balancer();
         self
     }
 
@@ -142,7 +151,7 @@ impl Picker {
     pub fn with_ejection(mut self, ejection: Ejection) -> Result<Self, EjectionError> {
         ejection.check()?;
         self.ejector = Arc::new(Ejector::new(ejection, self.reader.clone(), Arc::clone(&self.name)));
-        Ok(self)
+        Ok(self.without_candidates())
     }
 
     /// Enables slow start: the share of an instance that becomes healthy grows slowly. Instances that exist at the
@@ -157,7 +166,40 @@ impl Picker {
     #[must_use]
     pub fn with_subset(mut self, subset: Subset) -> Self {
         self.subset = Some(subset);
+        self.without_candidates()
+    }
+
+    pub(super) fn with_own_zone(mut self, zone: Arc<str>) -> Self {
+        self.own_zone = Some(zone);
+        self.without_candidates()
+    }
+
+    /// Drops the candidates of earlier picks. They would hide a new setting until the service changes.
+    fn without_candidates(mut self) -> Self {
+        self.candidate_set.store(Arc::new(self.candidate_set.load().next_empty()));
+        self.keys = self.keys.unused();
         self
+    }
+
+    /// A picker with the same settings, which has learned nothing about the instances yet.
+    pub(super) fn unused(&self) -> Self {
+        // Balancers are promised that one thread at a time makes their successors.
+        let _changing = self.pick_counter.instances.lock().unwrap_or_else(PoisonError::into_inner);
+        Self {
+            candidate_set: ArcSwap::from_pointee(self.candidate_set.load().next_empty()),
+            reader: self.reader.clone(),
+            ejector: Arc::new(self.ejector.for_view(self.reader.clone())),
+            clock: self.clock,
+            random: AtomicU64::new(self.draw()),
+            seed: self.seed,
+            slow_start: self.slow_start,
+            name: Arc::clone(&self.name),
+            selector: self.selector.clone(),
+            subset: self.subset,
+            own_zone: self.own_zone.clone(),
+            keys: self.keys.unused(),
+            pick_counter: PickCounter::new(&self.name),
+        }
     }
 
     /// Sets the seed of all random choices. With the same seed, the same calls in the same order get the same
@@ -211,6 +253,19 @@ impl Picker {
     }
 
     fn choose(&self, call: &Call, now: Time, source: TimeSource) -> Result<Pick, PickError> {
+        match call.key_hash() {
+            None => self.choose_with(call, now, source, CandidateSet::choose),
+            Some(_) => self.choose_by_key(call, now, source),
+        }
+    }
+
+    fn choose_with(
+        &self,
+        call: &Call,
+        now: Time,
+        source: TimeSource,
+        choose: impl Fn(&CandidateSet, &Call, &BalancerContext<'_>) -> Option<usize>,
+    ) -> Result<Pick, PickError> {
         let set = self.current(now)?;
         let candidates = set.candidates();
         if candidates.is_empty() {
@@ -228,23 +283,30 @@ impl Picker {
         // An ejected instance gets one probe at a time. Another thread may take it between `choose` and `admit`. Then
         // this pick chooses again.
         for _ in 0..CHOICES_MAX {
-            let Some(index) = set.choose(call, &ask) else { break };
+            let Some(index) = choose(&set, call, &ask) else { break };
             let candidate = &candidates[index];
             match heeded.map_or(Admission::Admitted, |ejector| ejector.admit(candidate, now)) {
                 Admission::Rejected => {}
                 admission => return Ok(begin(candidate, admission)),
             }
         }
-        self.last_resort(&set, call, now, random).map(|index| begin(&candidates[index], Admission::Admitted))
+        self.last_resort(&set, call, now, random, choose).map(|index| begin(&candidates[index], Admission::Admitted))
     }
 
     /// The fallback when every candidate is ejected or was tried. The first try of a call goes to an ejected instance,
     /// which is better than no instance. Later tries fail.
     #[cold]
-    fn last_resort(&self, set: &CandidateSet, call: &Call, now: Time, random: u64) -> Result<usize, PickError> {
+    fn last_resort(
+        &self,
+        set: &CandidateSet,
+        call: &Call,
+        now: Time,
+        random: u64,
+        choose: impl Fn(&CandidateSet, &Call, &BalancerContext<'_>) -> Option<usize>,
+    ) -> Result<usize, PickError> {
         if call.tries() == 0 {
             let ask = BalancerContext::new(call, now, (self.seed, random), None, None);
-            if let Some(index) = set.choose(call, &ask) {
+            if let Some(index) = choose(set, call, &ask) {
                 return Ok(index);
             }
         }
@@ -269,7 +331,7 @@ impl Picker {
         scramble(random)
     }
 
-    /// Counters of the picker's ejections.
+    /// Counters of the picker's ejections. They leave out calls with a key that ignore the picker's zones or subset.
     pub fn stats(&self) -> EjectionStats {
         self.ejector.stats()
     }
@@ -347,7 +409,8 @@ impl Picker {
 
     /// Chooses the candidates from a new snapshot. `before` is the current set.
     fn next_set(&self, before: &CandidateSet, source: ServiceSnapshot, known: &KnownInstances) -> CandidateSet {
-        let mut localities = self.selector.select(source.service()).localities;
+        let selector = self.selector.clone().nearest(self.own_zone.clone());
+        let mut localities = selector.select(source.service()).localities;
         if let Some(subset) = &self.subset {
             localities.iter_mut().for_each(|locality| subset.keep(&mut locality.instances));
         }

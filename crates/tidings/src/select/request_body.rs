@@ -13,7 +13,11 @@ use http_body_util::combinators::UnsyncBoxBody;
 
 pub(super) type BoxError = Box<dyn Error + Send + Sync>;
 
-type Boxed = UnsyncBoxBody<Bytes, BoxError>;
+pub(super) type Boxed = UnsyncBoxBody<Bytes, BoxError>;
+
+pub(super) fn boxed(body: impl Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static) -> Boxed {
+    body.map_err(Into::into).boxed_unsync()
+}
 
 /// A request body that all tries of a call share. The first try that begins to send the body takes it.
 #[derive(Clone)]
@@ -23,16 +27,12 @@ pub(super) struct SharedRequestBody {
 }
 
 impl SharedRequestBody {
-    pub(super) fn new<B>(body: B) -> Self
-    where
-        B: Body<Data = Bytes, Error: Into<BoxError>> + Send + 'static,
-    {
-        let body = body.map_err(Into::into).boxed_unsync();
+    pub(super) fn new(body: Boxed) -> Self {
         Self { body: Arc::new(Mutex::new(Some(body))), is_broken: Arc::default() }
     }
 
     /// Whether the body is empty, so that it can be sent any number of times.
-    pub(super) fn is_empty(&self) -> bool {
+    fn is_empty(&self) -> bool {
         self.slot().as_ref().is_some_and(Body::is_end_stream)
     }
 

@@ -108,7 +108,6 @@ pub enum NoRetryReason {
 /// ```
 /// # use tidings::{Instance, Registry};
 /// use std::time::Duration;
-/// use tidings::select::failover::Failover;
 /// use tidings::select::{Call, Failure};
 /// use tokio::net::TcpStream;
 ///
@@ -116,8 +115,7 @@ pub enum NoRetryReason {
 /// # let registry = Registry::builder("demo", "shop").start().await?;
 /// # let server = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
 /// # let _payments = registry.register(Instance::new("payments", server.local_addr()?)?).await?;
-/// let patient = Failover::default().with_deadline(Duration::from_secs(2));
-/// let payments = registry.service("payments").with_failover(patient)?;
+/// let payments = registry.service("payments").with_deadline(Duration::from_secs(2));
 /// let stream = payments.call(Call::new(), async |instance| {
 ///     TcpStream::connect(instance.address().to_string()).await.map_err(Failure::Refused)
 /// });
@@ -148,14 +146,36 @@ impl<P: InstancePicker> ServiceClient<P> {
         Self { picker, budget, failover: Failover::default(), origin: Instant::now() }
     }
 
-    /// Sets how calls are retried. Existing clones keep their settings.
+    /// Sets how calls are retried. Existing clones keep their settings. This replaces what
+    /// [`with_deadline`](Self::with_deadline) and [`with_retries`](Self::with_retries) have set, so call it first.
     ///
     /// # Errors
     /// See [`FailoverError`].
-    pub fn with_failover(mut self, failover: Failover) -> Result<Self, FailoverError> {
+    pub fn with_failover(self, failover: Failover) -> Result<Self, FailoverError> {
         failover.check()?;
-        self.failover = failover;
-        Ok(self)
+        if self.failover.deadline.is_some() && failover.deadline.is_none() {
+            tracing::warn!(target: crate::NODE_LOG, "with_failover removes the deadline; call with_deadline after it");
+        }
+        Ok(self.retrying(failover))
+    }
+
+    pub(super) fn retrying(self, failover: Failover) -> Self {
+        if failover.is_hedge_impossible() {
+            tracing::warn!(
+                target: crate::NODE_LOG,
+                ?failover,
+                "hedge_after has no effect; it needs a second try, and must be less than deadline and per_try"
+            );
+        }
+        Self { failover, ..self }
+    }
+
+    pub(super) fn picking(self, picker: P) -> Self {
+        Self { picker: Arc::new(picker), ..self }
+    }
+
+    pub(super) fn retry_settings(&self) -> Failover {
+        self.failover
     }
 
     /// Sets a retry budget for this client. Existing clones keep the old one.
@@ -375,7 +395,7 @@ impl<T, E> TryResult<T, E> {
 }
 
 /// The output of the future; `None` if it takes longer than `limit`.
-async fn within<F: Future>(limit: Option<Duration>, future: F) -> Option<F::Output> {
+pub(super) async fn within<F: Future>(limit: Option<Duration>, future: F) -> Option<F::Output> {
     match limit {
         Some(limit) => timeout(limit, future).await.ok(),
         None => Some(future.await),

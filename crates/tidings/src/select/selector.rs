@@ -272,6 +272,16 @@ impl Selector {
         self
     }
 
+    /// Prefers this zone to all other near zones.
+    pub(super) fn nearest(mut self, zone: Option<Arc<str>>) -> Self {
+        self.near.splice(..0, zone);
+        self
+    }
+
+    pub(super) fn prefers_zones(&self) -> bool {
+        !self.near.is_empty()
+    }
+
     /// The part of a near zone's instances that must be healthy for the zone to take all calls, 0 to 1. The default is
     /// [`Self::NEAR_RATIO_MIN`]. If only half of that part is healthy, the zone takes half of the calls. Instances that
     /// drain, or that were taken out of service by hand, do not count.

@@ -1,7 +1,10 @@
 //! The library through its public API, with real members on loopback.
 
+mod clients;
 mod keys;
 mod old_rust_names;
+mod promises;
 mod recording;
 mod replay;
+mod shards;
 mod survival;

@@ -11,6 +11,8 @@
 //! | [`Maglev`] | constant | yes | keys, with many instances; a change of the instances costs milliseconds |
 //!
 //! n is the number of candidates. No choice allocates.
+//!
+//! Unless the program sets a balancer, [`Rendezvous`] chooses for calls with a key, and [`Ewma`] for all others.
 
 mod alias;
 mod ewma;
@@ -112,6 +114,7 @@ pub struct BalancerContext<'a> {
     now: Time,
     seed: u64,
     random: Cell<u64>,
+    was_key_read: Cell<bool>,
     ejector: Option<&'a Ejector>,
     slow_start: Option<SlowStart>,
 }
@@ -124,7 +127,7 @@ impl<'a> BalancerContext<'a> {
         ejector: Option<&'a Ejector>,
         slow_start: Option<SlowStart>,
     ) -> Self {
-        Self { call, now, seed, random: Cell::new(random), ejector, slow_start }
+        Self { call, now, seed, random: Cell::new(random), was_key_read: Cell::new(false), ejector, slow_start }
     }
 
     /// The time of the call, by the picker's clock.
@@ -134,7 +137,12 @@ impl<'a> BalancerContext<'a> {
 
     /// The hash of the call's key, if it has one.
     pub fn key(&self) -> Option<u64> {
+        self.was_key_read.set(true);
         self.call.key_hash()
+    }
+
+    pub(super) fn was_key_read(&self) -> bool {
+        self.was_key_read.get()
     }
 
     /// A number that is the same at each call of one picker, and differs between pickers.

@@ -7,8 +7,8 @@ use crate::select::candidate::Candidate;
 use crate::select::hash::bid;
 
 /// Chooses a candidate by the call's key, with weighted rendezvous hashing. All callers choose the same candidate for a
-/// key. If a candidate goes, only its own keys move. If it restarts, no key moves. A call without a key gets a random
-/// candidate, by weight.
+/// key. If a candidate goes, only its own keys move. If it restarts with the same member name and instance id, it gets
+/// the same keys; the default id contains the port. A call without a key gets a random candidate, by weight.
 ///
 /// Each choice reads every candidate, so its time grows with their number.
 #[derive(Clone, Copy, Default, Debug)]
