@@ -13,9 +13,8 @@ use axum::response::IntoResponse;
 use http_body_util::Empty;
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
-use tidings::select::http::HttpClient;
 use tidings::select::layers::DrainLayer;
-use tidings::{Instance, Registry};
+use tidings::{HttpClient, Instance, Registry};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 

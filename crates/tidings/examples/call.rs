@@ -2,8 +2,7 @@
 
 use std::error::Error;
 
-use tidings::select::{Call, Failure};
-use tidings::{Instance, Registry};
+use tidings::{Call, Failure, Instance, Registry};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

@@ -3,11 +3,8 @@
 //! In a real program each process has one member. At least one of them has a fixed address, which the others join.
 
 use std::error::Error;
-use std::net::SocketAddr;
 
-use tidings::Instance;
-use tidings::registry::Registry;
-use tidings::select::Outcome;
+use tidings::{Instance, Outcome, Registry};
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
@@ -17,19 +14,20 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     // A service can be watched before it has any instance.
     let mut payments = shop.watch("payments");
-    let address: SocketAddr = "127.0.0.1:8080".parse()?;
-    let guard = till.register(Instance::new("payments", address)?.with_version("1.2.0")).await?;
+    let guard = till.register(Instance::new("payments", "127.0.0.1:8080")?.with_version("1.2.0")).await?;
     while payments.current().healthy().is_empty() {
         payments.changed().await?;
     }
     let pick = shop.service("payments").pick()?;
     println!("{} is at {}, offered by {}", pick.instance().id, pick.address(), pick.offered().member.name);
+    assert_eq!(&*pick.offered().member.name, "till");
     pick.finish(Outcome::Succeeded);
 
     guard.update(|instance| instance.weight = 10).await?;
-    let change = payments.changed().await?;
-    for (before, after) in &change.changed {
-        println!("its weight went from {} to {}", before.instance.weight, after.instance.weight);
+    while payments.current().all()[0].instance.weight != 10 {
+        for (before, after) in &payments.changed().await?.changed {
+            println!("its weight went from {} to {}", before.instance.weight, after.instance.weight);
+        }
     }
 
     // Leaving withdraws every instance of the member. Dropping the guard would withdraw only the guard's own instance.

@@ -8,10 +8,8 @@ use std::time::Duration;
 
 use rustls::pki_types::CertificateDer;
 use rustls::{ClientConfig, RootCertStore};
-use tidings::select::balance::Maglev;
 use tidings::select::grpc::Channel;
-use tidings::select::{Call, Picker, ServiceClient};
-use tidings::{Instance, Registry};
+use tidings::{Call, Instance, Registry};
 use tokio::net::TcpListener;
 use tonic::Request;
 use tonic::transport::server::TcpIncoming;
@@ -28,7 +26,9 @@ async fn serve(name: &str, join: SocketAddr, identity: Identity) -> Result<Regis
     let listener = TcpListener::bind("127.0.0.1:0").await?;
     registry.register(Instance::new("health", listener.local_addr()?)?).await?.keep();
     // The server offers gRPC's standard health service, so this example needs no .proto file of its own.
-    let (_reporter, health) = tonic_health::server::health_reporter();
+    let (reporter, health) = tonic_health::server::health_reporter();
+    // Only this server knows its name, so a caller can tell whether it has reached it.
+    reporter.set_service_status(name, tonic_health::ServingStatus::Serving).await;
     let server = Server::builder().tls_config(ServerTlsConfig::new().identity(identity))?.add_service(health);
     tokio::spawn(server.serve_with_incoming_shutdown(TcpIncoming::from(listener), registry.gate().closed()));
     Ok(registry)
@@ -57,8 +57,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
         servers.push(serve(name, shop.local_addr(), identity.clone()).await?);
     }
 
-    let picker = Picker::new(shop.reader(), "health").with_balancer(Box::new(Maglev::default()));
-    let service = ServiceClient::new(picker);
+    let service = shop.service("health").with_deadline(Duration::from_secs(10));
     service.wait_ready(Duration::from_secs(10)).await?;
     let channel = Channel::tls(service, NAME.try_into()?, trusting(own.cert.der().clone())?);
     let mut client = HealthClient::new(channel);
@@ -77,8 +76,30 @@ async fn main() -> Result<(), Box<dyn Error>> {
         assert!(drained.await??.is_clean());
     }
     println!("{calls} calls over TLS while 3 servers were replaced: all answered");
+
+    shop.wait_for_agreement(1.0, Duration::from_secs(10)).await?;
+    let mut keys_of_five = 0;
+    for key in 0..32 {
+        let is_of_five = reaches(&mut client, key, "five").await?;
+        for _ in 0..3 {
+            assert_eq!(reaches(&mut client, key, "five").await?, is_of_five, "a key stays with its server");
+        }
+        keys_of_five += usize::from(is_of_five);
+    }
+    assert!((1..32).contains(&keys_of_five), "both servers have keys");
     shop.leave().await?;
     Ok(())
+}
+
+/// Whether a call with this key reaches the server with this name.
+async fn reaches(client: &mut HealthClient<Channel>, key: u8, server: &str) -> Result<bool, Box<dyn Error>> {
+    let mut request = Request::new(HealthCheckRequest { service: server.to_owned() });
+    request.extensions_mut().insert(Call::by_key(&[key]));
+    match client.check(request).await {
+        Ok(_) => Ok(true),
+        Err(status) if status.code() == tonic::Code::NotFound => Ok(false),
+        Err(status) => Err(status.into()),
+    }
 }
 
 #[test]

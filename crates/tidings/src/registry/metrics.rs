@@ -24,7 +24,7 @@ impl Registry {
     /// # let response = tower::ServiceExt::oneshot(app, request).await?;
     /// # assert!(response.headers()["content-type"].to_str()?.starts_with("text/plain"));
     /// # let text = axum::body::to_bytes(response.into_body(), usize::MAX).await?;
-    /// # assert!(str::from_utf8(&text)?.contains(r#"service="payments""#));
+    /// # assert!(str::from_utf8(&text)?.contains(r#"service_name="payments""#));
     /// # Ok(())
     /// # }
     /// ```
