@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::{broadcast, watch};
+use tokio::sync::{Notify, broadcast, watch};
 
 use tidings_core::effect::Report;
 use tidings_core::view::scope::LookupRegion;
@@ -17,6 +17,7 @@ pub(crate) const EVENTS_BEHIND_MAX: usize = 4_096;
 #[derive(Debug)]
 pub(crate) struct Hub {
     listeners: Mutex<Option<Listeners>>,
+    published: Notify,
 }
 
 /// How many publications a listener to other regions can fall behind.
@@ -36,7 +37,8 @@ impl Hub {
     pub(crate) fn new() -> Self {
         let events = broadcast::Sender::new(EVENTS_BEHIND_MAX);
         let abroad = broadcast::Sender::new(ABROAD_BEHIND_MAX);
-        Self { listeners: Mutex::new(Some(Listeners { services: BTreeMap::new(), events, abroad })) }
+        let listeners = Listeners { services: BTreeMap::new(), events, abroad };
+        Self { listeners: Mutex::new(Some(listeners)), published: Notify::new() }
     }
 
     /// Locks the listeners. A poisoned lock can be used, because nothing in here is left half changed.
@@ -52,6 +54,7 @@ impl Hub {
         own_region: Option<Arc<str>>,
         events: impl Iterator<Item = Report>,
     ) {
+        self.published.notify_waiters();
         let listeners = self.lock();
         let Some(listeners) = listeners.as_ref() else { return };
         for service in services {
@@ -67,6 +70,11 @@ impl Hub {
                 let _ = listeners.events.send(event);
             }
         }
+    }
+
+    /// Completes at the first [`publish`](Self::publish) after this call, even one without services and events.
+    pub(crate) fn next_publication(&self) -> impl Future<Output = ()> {
+        self.published.notified()
     }
 
     /// Sends services of other regions, and those that failover has chosen, to those that watch them.

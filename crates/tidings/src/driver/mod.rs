@@ -121,6 +121,8 @@ pub(crate) struct DriverConfig {
     pub(crate) bind: SocketAddr,
     pub(crate) advertise: Advertise,
     pub(crate) join: Vec<Target>,
+    /// Whether the user has named join targets. The default target of `Builder::from_env` does not count.
+    pub(crate) has_named_targets: bool,
     pub(crate) data_dir: Option<PathBuf>,
     pub(crate) trust: Trust,
     pub(crate) tuning: Tuning,
@@ -280,6 +282,7 @@ impl Driver {
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
             had_members: !config.remembered.is_empty(),
+            has_named_targets: plan.has_named_targets,
             clock,
             cluster: Arc::clone(&config.cluster),
             name: Arc::clone(&config.name),

@@ -43,6 +43,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) saved: Option<SavedView>,
     /// Whether an earlier start saved other members in the data directory.
     pub(crate) had_members: bool,
+    /// Whether the user has named join targets. The default target of `Builder::from_env` does not count.
+    pub(crate) has_named_targets: bool,
     /// Counts the program's calls and tasks, and admits no new ones once the member drains.
     pub(crate) gate: Gate,
     /// Whether a drain of the member has timed out.

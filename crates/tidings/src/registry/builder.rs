@@ -86,6 +86,7 @@ impl Builder {
             bind: SocketAddr::from(([127, 0, 0, 1], 0)),
             advertise: Advertise::Auto,
             join: Vec::new(),
+            has_named_targets: false,
             data_dir: None,
             trust: Trust::default(),
             tuning: Tuning::default(),
@@ -334,6 +335,7 @@ impl Builder {
         }
         self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
         self.plan.tuning = self.protocol.resolve()?;
+        self.plan.has_named_targets = !self.join.is_empty();
         self.plan.join = validate(&self.plan, join, self.is_insecure)?;
         Ok(())
     }
@@ -487,6 +489,18 @@ mod tests {
         until(&mut watch, |web| web.healthy().len() == 1).await;
         // Gossip may bring the instance before the join is complete.
         eventually("the join is complete", async || !a.reader().is_alone()).await;
+    }
+
+    #[tokio::test]
+    async fn a_lone_worker_with_only_the_default_target_owns_all_keys() {
+        use crate::select::{Selector, shard::KeyWatch};
+
+        let (_silent, seed) = silent();
+        let builder = Registry::builder(cluster(), "laptop").join_by_default(seed, Duration::from_millis(50));
+        let alone = soon(builder.start()).await.unwrap();
+        let _web = soon(alone.register(web(80))).await.unwrap();
+        let mut keys = KeyWatch::of(&alone, "web", Selector::new(), ["a", "b"]);
+        assert_eq!(soon(keys.next()).await.unwrap().gained, ["a", "b"]);
     }
 
     #[tokio::test]

@@ -7,7 +7,6 @@ use tokio::sync::{broadcast, watch};
 use crate::driver::SharedDriverState;
 use crate::driver::hub::{Hub, WatchedService};
 use tidings_core::effect::{Event, Report};
-use tidings_core::membership::NodeId;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Diff, Service, Status, StopReason, ViewReader};
 
@@ -28,11 +27,6 @@ impl ServiceWatch {
         let scope = reader.scope().clone();
         let current = updates.borrow().within_or_empty(&scope);
         Self { shared: Arc::clone(shared), updates: Some(updates), key: Hub::key(service, reader), scope, current }
-    }
-
-    /// The id of the member whose view this watches.
-    pub(crate) fn member_id(&self) -> NodeId {
-        self.shared.peer().id
     }
 
     /// The service as it was at the start of the watch, or at the last [`changed`](Self::changed).

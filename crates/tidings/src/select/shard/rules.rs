@@ -1,0 +1,160 @@
+//! Decides whether a worker may own keys, and among which instances they are divided. The result depends only on the
+//! snapshots and the times that are passed in.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::assignment::{ShardInstance, Shards};
+use crate::select::{InstanceRef, Selector};
+use tidings_core::membership::{MemberState, NodeId};
+use tidings_core::time::Time;
+use tidings_core::view::{KeepReason, Service, ServiceInstance};
+
+/// A worker counts for the majority for this long after its last message. Its state in the view is not enough: an
+/// overloaded member withholds its suspicions, and so may take a minute to notice that it is in a minority.
+const HEARD_WITHIN: Duration = Duration::from_millis(2_500);
+
+/// A worker that was quiet for this long is probed. That leaves time for six probes within [`HEARD_WITHIN`].
+const PROBE_AFTER: Duration = Duration::from_secs(1);
+
+/// How often the majority is counted. Messages cause no new snapshot.
+const COUNT_EVERY: Duration = Duration::from_millis(250);
+
+/// Why a worker owns no key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub(super) enum Abstention {
+    #[error("it has met no member yet; check the join targets, the cluster name and the cluster key")]
+    Alone,
+    #[error("it reaches no other member")]
+    Isolated,
+    #[error("it reaches {reached} of {workers} workers, and needs more than half")]
+    Minority { reached: usize, workers: usize },
+}
+
+#[derive(Debug)]
+pub(super) struct OwnershipRules {
+    selector: Selector,
+    grace: Duration,
+    stated_workers: Option<usize>,
+    /// The most workers that were reached at once, but no more than may still run. So a worker that replaces a silent
+    /// one does not add to the number.
+    seen_workers: usize,
+    absences: BTreeMap<InstanceRef, Absence>,
+}
+
+/// An instance that served until its member fell silent.
+#[derive(Debug)]
+struct Absence {
+    instance: ShardInstance,
+    grace_ends: Time,
+}
+
+impl OwnershipRules {
+    pub(super) fn new(selector: Selector) -> Self {
+        Self { selector, grace: Duration::ZERO, stated_workers: None, seen_workers: 0, absences: BTreeMap::new() }
+    }
+
+    pub(super) fn set_grace(&mut self, grace: Duration) {
+        self.grace = grace;
+    }
+
+    pub(super) fn set_majority_of(&mut self, workers: usize) {
+        self.stated_workers = Some(workers);
+    }
+
+    /// The healthy instances and those within their grace time, if this worker may own keys.
+    pub(super) fn decide(&mut self, service: &Service, me: NodeId, now: Time) -> Result<Shards, Abstention> {
+        let accepted: Vec<_> = service.all().iter().filter(|one| self.selector.mismatch(one).is_none()).collect();
+        if let Err(abstention) = check_contact(service).and_then(|()| self.check_majority(&accepted, me, now)) {
+            // The silent workers may be running on the other side. Their grace begins when this worker is back, or it
+            // would take the keys of those that it hears last.
+            self.absences.clear();
+            return Err(abstention);
+        }
+        self.note_absences(&accepted, now);
+        self.end_grace_of_returned(&accepted, now);
+        let healthy = accepted.into_iter().filter(|one| one.is_healthy()).map(ShardInstance::of);
+        Ok(Shards::among(healthy.chain(self.within_grace(now).map(|absence| absence.instance.clone()))))
+    }
+
+    /// When the decision may change without a new snapshot.
+    pub(super) fn next_due(&self, now: Time) -> Option<Time> {
+        let next_count = self.stated_workers.map(|_| now + COUNT_EVERY);
+        self.within_grace(now).map(|absence| absence.grace_ends).chain(next_count).min()
+    }
+
+    /// The workers that must answer a probe to go on counting for the majority, the most urgent first.
+    pub(super) fn workers_to_probe(&self, service: &Service, me: NodeId, now: Time) -> Vec<NodeId> {
+        if self.stated_workers.is_none() {
+            return Vec::new();
+        }
+        let reached = service.all().iter().filter(|one| is_reached(one) && self.selector.mismatch(one).is_none());
+        let by_quiet: BTreeSet<_> = reached.map(|one| (quiet_for(one, me, now), one.member.peer.id)).collect();
+        by_quiet.into_iter().rev().filter(|(quiet, _)| *quiet >= PROBE_AFTER).map(|(_, id)| id).collect()
+    }
+
+    /// How many more workers there are than stated.
+    pub(super) fn surplus(&self) -> usize {
+        self.stated_workers.map_or(0, |stated| self.seen_workers.saturating_sub(stated))
+    }
+
+    fn check_majority(&mut self, accepted: &[&ServiceInstance], me: NodeId, now: Time) -> Result<(), Abstention> {
+        let Some(stated) = self.stated_workers else { return Ok(()) };
+        let reached = count_workers(accepted, |one| is_reached(one) && quiet_for(one, me, now) < HEARD_WITHIN);
+        let may_run = count_workers(accepted, |one| !one.member.has_ended);
+        self.seen_workers = self.seen_workers.min(may_run).max(count_workers(accepted, is_reached));
+        let workers = stated.max(self.seen_workers);
+        if reached > workers / 2 { Ok(()) } else { Err(Abstention::Minority { reached, workers }) }
+    }
+
+    fn note_absences(&mut self, accepted: &[&ServiceInstance], now: Time) {
+        let absent: BTreeMap<_, _> =
+            accepted.iter().filter(|one| is_absent(one)).map(|one| (InstanceRef::of(one), one)).collect();
+        // A grace outlasts the record, because a restart erases the old instance before it registers the new one.
+        self.absences.retain(|place, absence| now < absence.grace_ends || absent.contains_key(place));
+        let grace_ends = now + self.grace;
+        for (place, one) in absent {
+            self.absences.entry(place).or_insert_with(|| Absence { instance: ShardInstance::of(one), grace_ends });
+        }
+    }
+
+    fn end_grace_of_returned(&mut self, accepted: &[&ServiceInstance], now: Time) {
+        for one in accepted.iter().filter(|one| is_reached(one)) {
+            self.absences.remove(&InstanceRef::of(one));
+            // The absence of an earlier start is kept, so that it gets no second grace.
+            let returned = ShardInstance::of(one);
+            for earlier in self.absences.values_mut().filter(|absence| absence.instance.has_name_of(&returned)) {
+                earlier.grace_ends = now;
+            }
+        }
+    }
+
+    fn within_grace(&self, now: Time) -> impl Iterator<Item = &Absence> {
+        self.absences.values().filter(move |absence| now < absence.grace_ends)
+    }
+}
+
+fn check_contact(service: &Service) -> Result<(), Abstention> {
+    if service.kept() == Some(KeepReason::Isolated) { Err(Abstention::Isolated) } else { Ok(()) }
+}
+
+/// A worker is a member, however many instances it has.
+fn count_workers(instances: &[&ServiceInstance], counts: impl Fn(&ServiceInstance) -> bool) -> usize {
+    instances.iter().filter(|one| counts(one)).map(|one| &one.member.name).collect::<BTreeSet<_>>().len()
+}
+
+fn quiet_for(one: &ServiceInstance, me: NodeId, now: Time) -> Duration {
+    if one.member.peer.id == me {
+        return Duration::ZERO;
+    }
+    one.member.last_heard.last().map_or(Duration::MAX, |heard| now.since(heard))
+}
+
+fn is_reached(one: &ServiceInstance) -> bool {
+    one.is_present && one.member.state == MemberState::Reachable
+}
+
+/// Whether the instance is gone without notice. One that drains or fails its check has given up its keys itself.
+fn is_absent(one: &ServiceInstance) -> bool {
+    one.instance.status.is_serving() && !is_reached(one) && one.member.state != MemberState::Left
+}
