@@ -4,7 +4,7 @@
 //! service's name, and only a client of its own can keep the connections of one instance apart.
 
 use std::any::Any;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
 
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
@@ -18,7 +18,7 @@ use crate::select::http::CONNECT_WITHIN;
 
 pub(super) struct InstanceClients {
     settings: Box<dyn Fn() -> ClientBuilder + Send + Sync>,
-    by_address: Mutex<HashMap<String, InstanceClient>>,
+    by_address: Mutex<BTreeMap<String, InstanceClient>>,
 }
 
 struct InstanceClient {
