@@ -109,6 +109,23 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
     );
 }
 
+#[test]
+fn no_example_in_a_doc_comment_is_only_compiled() {
+    let mut breaches = Vec::new();
+    for file in ["crates", "src"].into_iter().flat_map(|dir| files(dir, ".rs")) {
+        for (line, text) in file.lines() {
+            let Some(doc) = ["/// ", "//! "].iter().find_map(|mark| text.trim().strip_prefix(mark)) else { continue };
+            let is_skipped = doc.starts_with("```") && (doc.contains("no_run") || doc.contains("ignore"));
+            let opens_hidden_function =
+                (doc.starts_with("# fn ") || doc.starts_with("# async fn ")) && doc.ends_with('{');
+            if is_skipped || (opens_hidden_function && !doc.contains("fn main(")) {
+                breaches.push(file.breach(line, "run this example in `main`, and assert what it promises"));
+            }
+        }
+    }
+    none("examples are run", breaches);
+}
+
 /// A command of a code block, with all its lines.
 struct DocumentedCommand {
     line: usize,
