@@ -528,6 +528,8 @@ impl Detector {
     /// Notes that a message of another member arrived, so this one is not cut off.
     pub(crate) fn note_message(&mut self, now: Time) {
         if self.prober.connectivity.note_message(now) {
+            // Their probes were lost in the cut, and they would keep the next round from sending new ones.
+            self.attempts.clear();
             self.rounds.next_at = now;
             self.prober.act(DetectorAction::CutOff(false));
         }

@@ -209,6 +209,17 @@ fn a_member_that_is_cut_off_reports_no_other() {
 }
 
 #[test]
+fn a_member_that_was_cut_off_clears_all_suspects_at_once() {
+    for cut_ms in (6_000..10_000).step_by(250) {
+        let mut bench = DetectorBench::new(4);
+        bench.run(after(cut_ms), |_| false, |_, _| None);
+        bench.detector.note_message(bench.now);
+        bench.run(bench.now, |_| true, |_, _| None);
+        assert_eq!(bench.detector.suspicions.suspects.iter().count(), 0, "after {cut_ms} ms");
+    }
+}
+
+#[test]
 fn the_only_other_member_is_found_silent_without_helpers() {
     let mut bench = DetectorBench::new(1);
     let acts = bench.run(after(5_000), |_| false, |_, _| None);
