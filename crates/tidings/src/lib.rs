@@ -29,7 +29,8 @@
 //! ```
 //!
 //! A real program starts with `Builder::from_env()?.start().await?`. On a laptop it then joins the command
-//! `tidings dev`. In production, set `TIDINGS_CLUSTER`, `TIDINGS_JOIN` and `TIDINGS_KEY_FILE`: see
+//! `tidings dev`, or a program that has `TIDINGS_BIND=127.0.0.1:7900`.
+//! In production, set `TIDINGS_CLUSTER`, `TIDINGS_JOIN` and `TIDINGS_KEY_FILE`: see
 //! [`Builder::from_env`]. Install a subscriber of `tracing` at the level `info` to see what the member does.
 //!
 //! # Offer a service, and end without losing a call
@@ -114,11 +115,19 @@
 //!     .with_majority_of(3); // a worker that reaches neither of the other two owns no key
 //!
 //! # let mut owned = 0;
-//! while let Some(moved) = keys.next().await {
-//!     println!("stop {:?}, start {:?}", moved.lost, moved.gained);
-//! #   owned = moved.gained.len();
-//! #   break;
-//! }
+//! let work = async {
+//!     while let Some(moved) = keys.next().await {
+//!         println!("stop {:?}, start {:?}", moved.lost, moved.gained);
+//! #       owned += moved.gained.len();
+//! #       let _ = registry.begin_drain(Duration::from_secs(20));
+//!     }
+//! };
+//! // At SIGTERM the worker drains: the others take its keys at once, and then the gate closes.
+//! let until_drained = async {
+//!     tokio::select! { () = work => {}, () = registry.gate().closed() => {} }
+//!     std::io::Result::Ok(())
+//! };
+//! registry.serve_until_signal(until_drained, Duration::from_secs(20)).await?;
 //! # assert!((1..24).contains(&owned), "the workers share the keys");
 //! # Ok(())
 //! # }

@@ -82,7 +82,8 @@ pub(super) async fn drain(driver: &DriverHandle, timeout: Duration) -> Result<Dr
         announce_timeout(driver, drained.confirmed > 0).await;
     }
     leave(driver).await?;
-    tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, ?took, is_clean = drained.is_clean(),
+    tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, took = %format_args!("{took:.1?}"),
+        is_clean = drained.is_clean(),
         "drained, and left the cluster");
     Ok(drained)
 }

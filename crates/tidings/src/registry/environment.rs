@@ -43,7 +43,8 @@ impl Builder {
     /// | `TIDINGS_BIND` | a free port: on loopback without a key, and on all addresses with one |
     /// | `TIDINGS_JOIN` | the member at `127.0.0.1:7900`, unless `TIDINGS_BIND` is set |
     ///
-    /// If no member runs at that default address, this one starts alone after a second, and keeps trying.
+    /// If no member runs at that default address, this one starts alone after a second, and keeps trying. To have
+    /// one there, run `tidings dev`, or start one of your programs with `TIDINGS_BIND=127.0.0.1:7900`.
     ///
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,

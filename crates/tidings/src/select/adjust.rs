@@ -1,6 +1,5 @@
 //! The settings of a [`ServiceClient`] that take one line each.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Balancer, Call, InstancePicker, Picker, Selector, ServiceClient};
@@ -48,7 +47,7 @@ impl ServiceClient {
     /// ```
     #[must_use]
     pub fn prefer_own_zone(self, registry: &Registry) -> Self {
-        let Some(zone) = own_zone(registry) else {
+        let Some(zone) = registry.zone() else {
             let service = &**self.picker().service();
             tracing::warn!(target: NODE_LOG, service, "the member has no zone that calls can prefer; set TIDINGS_ZONE");
             return self;
@@ -84,10 +83,4 @@ impl<P: InstancePicker> ServiceClient<P> {
         let failover = self.retry_settings().with_tries_max(1 + retries.min(RETRIES_MAX));
         self.retrying(failover)
     }
-}
-
-fn own_zone(registry: &Registry) -> Option<Arc<str>> {
-    let (members, id) = (registry.members(), registry.id());
-    let own = members.iter().find(|member| member.peer.id == id)?;
-    (!own.zone.is_empty()).then(|| Arc::clone(&own.zone))
 }

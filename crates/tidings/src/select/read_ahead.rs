@@ -37,11 +37,12 @@ impl ReadAhead {
 
     /// A stream of unknown length must not be waited for: its next message may depend on the server's answer.
     async fn next_frame(&mut self, may_wait: bool) -> Poll<Option<Result<Frame<Bytes>, BoxError>>> {
-        poll_fn(|context| match Pin::new(&mut self.rest).poll_frame(context) {
+        let next = poll_fn(|context| match Pin::new(&mut self.rest).poll_frame(context) {
             Poll::Pending if may_wait => Poll::Pending,
             polled => Poll::Ready(polled),
-        })
-        .await
+        });
+        // In a task whose budget is spent, a message that is ready would look like an open stream.
+        tokio::task::unconstrained(next).await
     }
 
     fn data(&self) -> impl Iterator<Item = &[u8]> {

@@ -65,17 +65,22 @@ const TIMER_TICK: Duration = Duration::from_millis(1);
 /// **A host without a dot and without a port is a service,** except `localhost`. All other requests pass through.
 /// [`with_service`](Self::with_service) and [`pass_through`](Self::pass_through) make exceptions. What is registered
 /// does not matter: a service without instances is never looked up in DNS, and no member can take over a public name.
+/// A URL drops its default port, so `http://minio:80` is the service `minio` too.
 ///
 /// For a request to a service:
 /// - Retries follow the rules of [`HttpClient`](super::http::HttpClient). A [`Call`] goes into `with_extension`.
 /// - The `Host` header has the service's name. With `https`, every instance needs a certificate for that name.
-/// - The timeout of the request is the deadline for all tries. The timeout of the builder applies to each try.
+/// - The timeout of the request is the deadline for all tries. It replaces the service's deadline, and the timeout of
+///   the builder, which otherwise applies to each try.
 /// - The builder's proxies, resolver and redirect policy are not used. The caller gets a redirect as the response.
+///   Do not give the builder's `resolve` the name of a service: reqwest would send all its calls to that address.
 /// - The error is reqwest's error of the last try. If there is none, because no instance was found or the service's
-///   deadline has passed, it is an [`Error::Middleware`] with a [`CallError<Error>`].
+///   deadline has passed, it is an [`Error::Middleware`] with a [`CallError<Error>`]. `is_timeout` is false for that;
+///   set the timeout of the request if you rely on it.
 ///
 /// If a client has other middleware, add this one last, with `reqwest_middleware::ClientBuilder::with`. It sends the
-/// requests to services itself, so they reach neither later middleware nor the wrapped client.
+/// requests to services itself, so they reach neither later middleware nor the wrapped client. So pass the
+/// function that makes the wrapped client's builder to [`new`](Self::new), or they lack its headers and certificates.
 pub struct ByName {
     reader: ViewReader,
     services: Clients,
@@ -154,6 +159,14 @@ impl ByName {
     }
 }
 
+fn naming_service(error: CallError<Error>, service: &str) -> Error {
+    let message = format!("cannot call {service:?}: {error}");
+    match Error::middleware(error) {
+        Error::Middleware(cause) => Error::Middleware(cause.context(message)),
+        other => other,
+    }
+}
+
 fn is_service_name(host: &str) -> bool {
     !host.contains('.') && host != "localhost"
 }
@@ -171,7 +184,7 @@ impl Middleware for ByName {
         let call = extensions.get::<Call>().cloned().unwrap_or_default();
         self.call(&service, call, request).await.map_err(|error| match error {
             CallError::Failed { last: Some(last), .. } | CallError::Rejected(last) => last,
-            error => Error::middleware(error),
+            error => naming_service(error, service.picker().service()),
         })
     }
 }

@@ -30,7 +30,9 @@ const SHORT: Duration = Duration::from_millis(200);
 /// A caller, and three instances of `payments`. Only `a` is in the caller's zone.
 async fn cluster(mut serve: impl FnMut(&'static str, TcpListener)) -> (TestCluster, Registry) {
     let zone = |name: &str, member: tidings::Builder| member.zone(if name == "shop" { "a" } else { name });
-    let cluster = TestCluster::start_with(["shop", "a", "b", "c"], zone).await.unwrap();
+    // With the default timeout, a busy machine could take an instance out.
+    let patient = |name: &str, member| zone(name, member).probe_timeout(Duration::from_millis(600));
+    let cluster = TestCluster::start_with(["shop", "a", "b", "c"], patient).await.unwrap();
     for name in ["a", "b", "c"] {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         cluster.member(name).register_listener("payments", &listener).await.unwrap().keep();
@@ -89,7 +91,7 @@ async fn settings_add_up_and_change_no_other_client() {
 #[tokio::test]
 async fn an_option_without_effect_warns_once() {
     let (_cluster, shop) = cluster(|_, _| ()).await;
-    let zoneless = Registry::builder("zoneless", "shop").start().await.unwrap();
+    let zoneless = Registry::builder(tidings_test_support::cluster(), "shop").start().await.unwrap();
     let log = tempfile::NamedTempFile::new().unwrap();
     let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
     // With a single subscriber, tracing lets the first thread at a log line decide for all threads whether it is on.

@@ -8,3 +8,4 @@ mod recording;
 mod replay;
 mod shards;
 mod survival;
+mod workers;

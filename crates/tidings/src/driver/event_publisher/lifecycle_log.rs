@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use crate::LIFECYCLE_LOG;
 use crate::driver::SharedDriverState;
+use tidings_core::membership::MemberState;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, View, ViewReader};
 
@@ -51,8 +52,8 @@ impl LifecycleLog {
     pub(super) fn after_publication(&mut self, view: &View, published: &[Arc<Service>]) {
         if !self.has_joined && view.knows_others() {
             self.has_joined = true;
-            tracing::info!(target: LIFECYCLE_LOG, member = %self.member, members = self.reader.members().len(),
-                "joined the cluster");
+            let members = self.reader.members().iter().filter(|one| one.state == MemberState::Reachable).count();
+            tracing::info!(target: LIFECYCLE_LOG, member = %self.member, members, "joined the cluster");
         }
         for service in published {
             self.log_loss_or_return(service);

@@ -257,8 +257,8 @@ fn log(event: &Event) {
         }
         Event::CutOff(false) => tracing::info!(target: NODE_LOG, "members answer again"),
         Event::MassDrop { service, lost, healthy } => {
-            tracing::warn!(target: NODE_LOG, %service, lost, kept = healthy,
-                "{lost} instances were lost at once, and {healthy} are left: the lost ones are kept as the last known good");
+            tracing::warn!(target: NODE_LOG, %service, lost, kept = lost, left = healthy,
+                "{lost} instances were lost within a short time: they are kept as the last known good");
         }
         Event::MassDropOver { service } => {
             tracing::info!(target: NODE_LOG, %service, "no instances are kept as the last known good any more");

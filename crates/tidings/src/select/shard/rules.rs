@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::assignment::{ShardInstance, Shards};
 use crate::select::{InstanceRef, Selector};
-use tidings_core::membership::{MemberState, NodeId};
+use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::time::Time;
-use tidings_core::view::{KeepReason, Service, ServiceInstance};
+use tidings_core::view::{KeepReason, Members, Service, ServiceInstance};
 
 /// A worker counts for the majority for this long after its last message. Its state in the view is not enough: an
 /// overloaded member withholds its suspicions, and so may take a minute to notice that it is in a minority.
@@ -27,6 +27,8 @@ pub(super) enum Abstention {
     Alone,
     #[error("it reaches no other member")]
     Isolated,
+    #[error("no instance of that service is known; check its name and the selector, and register one")]
+    NoWorker,
     #[error("it reaches {reached} of {workers} workers, and needs more than half")]
     Minority { reached: usize, workers: usize },
 }
@@ -40,6 +42,8 @@ pub(super) struct OwnershipRules {
     /// one does not add to the number.
     seen_workers: usize,
     absences: BTreeMap<InstanceRef, Absence>,
+    /// The instances that were healthy at the last decision.
+    served: Vec<ServiceInstance>,
 }
 
 /// An instance that served until its member fell silent.
@@ -51,7 +55,14 @@ struct Absence {
 
 impl OwnershipRules {
     pub(super) fn new(selector: Selector) -> Self {
-        Self { selector, grace: Duration::ZERO, stated_workers: None, seen_workers: 0, absences: BTreeMap::new() }
+        Self {
+            selector,
+            grace: Duration::ZERO,
+            stated_workers: None,
+            seen_workers: 0,
+            absences: BTreeMap::new(),
+            served: Vec::new(),
+        }
     }
 
     pub(super) fn set_grace(&mut self, grace: Duration) {
@@ -73,8 +84,20 @@ impl OwnershipRules {
         }
         self.note_absences(&accepted, now);
         self.end_grace_of_returned(&accepted, now);
-        let healthy = accepted.into_iter().filter(|one| one.is_healthy()).map(ShardInstance::of);
+        self.served = accepted.into_iter().filter(|one| one.is_healthy()).cloned().collect();
+        let healthy = self.served.iter().map(ShardInstance::of);
         Ok(Shards::among(healthy.chain(self.within_grace(now).map(|absence| absence.instance.clone()))))
+    }
+
+    /// Begins the grace of workers that have started again since the last decision. A fast restart erases the instance
+    /// before any member misses it.
+    pub(super) fn note_restarts(&mut self, members: &Members, now: Time) {
+        let starts: BTreeMap<_, _> = members.iter().map(|member| (&member.name, member.peer.nonce)).collect();
+        let is_replaced = |member: &Member| starts.get(&member.name).is_some_and(|nonce| *nonce != member.peer.nonce);
+        for one in std::mem::take(&mut self.served).iter().filter(|one| is_replaced(&one.member)) {
+            let absence = Absence { instance: ShardInstance::of(one), grace_ends: now + self.grace };
+            self.absences.entry(InstanceRef::of(one)).or_insert(absence);
+        }
     }
 
     /// When the decision may change without a new snapshot.
@@ -83,14 +106,18 @@ impl OwnershipRules {
         self.within_grace(now).map(|absence| absence.grace_ends).chain(next_count).min()
     }
 
-    /// The workers that must answer a probe to go on counting for the majority, the most urgent first.
+    /// The workers that must answer a probe to count for the majority, the most urgent first.
     pub(super) fn workers_to_probe(&self, service: &Service, me: NodeId, now: Time) -> Vec<NodeId> {
         if self.stated_workers.is_none() {
             return Vec::new();
         }
-        let reached = service.all().iter().filter(|one| is_reached(one) && self.selector.mismatch(one).is_none());
-        let by_quiet: BTreeSet<_> = reached.map(|one| (quiet_for(one, me, now), one.member.peer.id)).collect();
-        by_quiet.into_iter().rev().filter(|(quiet, _)| *quiet >= PROBE_AFTER).map(|(_, id)| id).collect()
+        // An answer clears a suspect. After a partition, the detector may wait for seconds until its next probe.
+        let may_answer = |one: &ServiceInstance| is_reached(one) || one.member.state == MemberState::Suspect;
+        let workers = service.all().iter().filter(|one| may_answer(one) && self.selector.mismatch(one).is_none());
+        let by_urgency: BTreeSet<_> =
+            workers.map(|one| (is_reached(one), quiet_for(one, me, now), one.member.peer.id)).collect();
+        let is_due = |(is_reached, quiet, _): &(bool, Duration, NodeId)| !is_reached || *quiet >= PROBE_AFTER;
+        by_urgency.into_iter().rev().filter(is_due).map(|(.., id)| id).collect()
     }
 
     /// How many more workers there are than stated.
@@ -100,6 +127,9 @@ impl OwnershipRules {
 
     fn check_majority(&mut self, accepted: &[&ServiceInstance], me: NodeId, now: Time) -> Result<(), Abstention> {
         let Some(stated) = self.stated_workers else { return Ok(()) };
+        if accepted.is_empty() {
+            return Err(Abstention::NoWorker);
+        }
         let reached = count_workers(accepted, |one| is_reached(one) && quiet_for(one, me, now) < HEARD_WITHIN);
         let may_run = count_workers(accepted, |one| !one.member.has_ended);
         self.seen_workers = self.seen_workers.min(may_run).max(count_workers(accepted, is_reached));

@@ -122,6 +122,8 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
             let view_changed = shared.hub.next_publication();
             let now = shared.clock.now();
             if let Some(moved) = self.update(now) {
+                let (service, gained, lost) = (self.watch.current().name(), moved.gained.len(), moved.lost.len());
+                tracing::info!(target: NODE_LOG, gained, lost, owned = self.held().len(), "keys of {service} moved");
                 return Ok(moved);
             }
             let until_due = self.rules.next_due(now).map(|due| due.since(now));
@@ -158,6 +160,7 @@ impl<K: AsRef<[u8]> + Clone + Ord> KeyWatch<K> {
         let name = self.watch.current().name();
         let service = self.reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)));
         let surplus_before = self.rules.surplus();
+        self.rules.note_restarts(&self.reader.members(), now);
         let decision = self.rules.decide(&service, self.owned.me(), now);
         for worker in self.rules.workers_to_probe(&service, self.owned.me(), now) {
             self.reader.doubt(worker);
