@@ -184,6 +184,7 @@ impl Middleware for ByName {
         let call = extensions.get::<Call>().cloned().unwrap_or_default();
         self.call(&service, call, request).await.map_err(|error| match error {
             CallError::Failed { last: Some(last), .. } | CallError::Rejected(last) => last,
+            error @ CallError::NoInstance(_) => Error::middleware(error),
             error => naming_service(error, service.picker().service()),
         })
     }
