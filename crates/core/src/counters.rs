@@ -217,6 +217,10 @@ counters! {
     recoveries,
     /// Times that this process stalled for so long that its open probes did not count.
     stalls,
+    /// TCP connections that the detector asked for, to see whether the host of a silent member runs.
+    host_probes,
+    /// Such connections that were accepted, so that the member got the time `process_pause`.
+    host_probes_answered,
     /// Times that no other member answered this one any more.
     isolations,
     /// Members that left the cluster.

@@ -11,6 +11,8 @@ use crate::wire::Probe;
 pub(crate) enum DetectorAction {
     /// Send a probe message to a member.
     SendProbe { to: Peer, probe: Probe },
+    /// Connect to the TCP port of a member.
+    ProbeHost(Peer),
     /// This member no longer reaches the given one. Others may still reach it.
     Suspect(NodeId),
     /// This member reaches the given one again.
@@ -36,6 +38,7 @@ impl DetectorAction {
         let counter = match self {
             Self::SendProbe { probe: Probe::Ping { .. }, .. } => &mut counters.probes_sent,
             Self::SendProbe { probe: Probe::Heartbeat { .. }, .. } => &mut counters.heartbeats_sent,
+            Self::ProbeHost(_) => &mut counters.host_probes,
             Self::PublishFailure { .. } => &mut counters.suspicions_confirmed,
             Self::PublishRecovery { .. } => &mut counters.recoveries,
             Self::CutOff(true) => &mut counters.isolations,

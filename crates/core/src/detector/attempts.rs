@@ -1,11 +1,13 @@
 //! Attempts to reach members. Each attempt is a probe of one member and its quick retries.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use super::heartbeats::Heartbeats;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::prober::Prober;
-use crate::membership::{MemberState, NodeId, Peer};
+use crate::membership::roster::RosterEntry;
+use crate::membership::{MemberState, NodeId};
 use crate::time::Time;
 use crate::wire::HeartbeatRequest;
 
@@ -22,66 +24,111 @@ pub(super) struct Attempt {
     heartbeats: Option<HeartbeatRequest>,
     /// The attempt does not fail before this time, because of earlier waves of latency. `None` on other links.
     patient_until: Option<Time>,
+    /// When the pause that is allowed to the member's machine is over. The attempt sends its last probe no earlier.
+    pause_ends: Time,
 }
 
 impl Attempt {
     pub(super) fn has_probes_left(&self) -> bool {
         self.burst.probes.len() < usize::from(self.probes)
+            || self.burst.probes.last().is_some_and(|last| last.sent_at < self.pause_ends)
     }
 
     /// Whether a probe is unanswered, on a link on which that is unusual.
     pub(super) const fn has_lost_probe(&self) -> bool {
         self.burst.probes.len() > 1 && self.patient_until.is_none()
     }
+
+    fn probe(&mut self, now: Time, prober: &mut Prober) {
+        let (burst, wanted) = (&mut self.burst, usize::from(self.probes));
+        let id = burst.peer.id;
+        let timeout = if burst.probes.is_empty() { prober.timeout(id) } else { prober.timeout_after_loss(id) };
+        // Further probes during a pause replace the last one, because they say nothing about packet loss.
+        burst.probes.truncate(wanted.max(2) - 1);
+        burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(self.heartbeats)));
+        burst.next_at = if burst.probes.len() < wanted {
+            now + timeout
+        } else if now < self.pause_ends {
+            self.pause_ends.min(now + prober.settings.probe_interval)
+        } else {
+            self.patient_until.unwrap_or(now).max(now + timeout)
+        };
+    }
 }
 
 /// The attempts that are under way, by member.
 #[derive(Default, Debug)]
-pub(super) struct Attempts(BTreeMap<NodeId, Attempt>);
+pub(super) struct Attempts {
+    open: BTreeMap<NodeId, Attempt>,
+    /// The ends of the pauses in the attempts that the last stall of this process has discarded.
+    interrupted: BTreeMap<NodeId, Time>,
+}
 
 impl Attempts {
-    /// Begins an attempt. Its first probe is due at once.
-    pub(super) fn begin(&mut self, now: Time, peer: Peer, state: MemberState, is_successor: bool, prober: &Prober) {
+    /// Begins an attempt. Its first probe is due at once. `pause` is how long the member's machine may stand still.
+    pub(super) fn begin(
+        &mut self,
+        now: Time,
+        member: &RosterEntry,
+        pause: Duration,
+        is_successor: bool,
+        prober: &Prober,
+    ) {
+        let (peer, state) = (*member.peer, member.state);
+        let pause_ends = self.interrupted.remove(&peer.id).unwrap_or(now + pause);
         let most = if state == MemberState::Unreachable { 1 } else { PROBE_ATTEMPTS_MAX };
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
         let heartbeats = Heartbeats::request(peer.id, prober).filter(|_| is_successor);
         let patience = prober.waves.patience(now, peer.id);
         let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
-        self.0.insert(peer.id, Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats, patient_until });
+        self.open.insert(
+            peer.id,
+            Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats, patient_until, pause_ends },
+        );
     }
 
     pub(super) fn get(&self, id: NodeId) -> Option<&Attempt> {
-        self.0.get(&id)
+        self.open.get(&id)
     }
 
     pub(super) fn remove(&mut self, id: NodeId) -> Option<Attempt> {
-        self.0.remove(&id)
+        self.open.remove(&id)
     }
 
     pub(super) fn clear(&mut self) {
-        self.0.clear();
+        self.open.clear();
+    }
+
+    /// Discards all attempts after a stall of this process. If the next round finds a member still silent, its pause is
+    /// not waited out a second time.
+    pub(super) fn interrupt(&mut self) {
+        self.interrupted = self.open.iter().map(|(id, attempt)| (*id, attempt.pause_ends)).collect();
+        self.clear();
+    }
+
+    /// Notes that a round has begun its attempts. Later ones are about a new silence.
+    pub(super) fn end_interruption(&mut self) {
+        self.interrupted.clear();
     }
 
     /// When the next probe is due, or the last probe of an attempt has waited long enough; `None` if no attempt is
     /// under way.
     pub(super) fn next_at(&self) -> Option<Time> {
-        self.0.values().map(|attempt| attempt.burst.next_at).min()
+        self.open.values().map(|attempt| attempt.burst.next_at).min()
     }
 
     /// The members whose next probe is due, or whose last probe has waited long enough for its answer.
     pub(super) fn due(&self, now: Time) -> Vec<NodeId> {
-        self.0.iter().filter(|(_, attempt)| attempt.burst.next_at <= now).map(|(id, _)| *id).collect()
+        self.open.iter().filter(|(_, attempt)| attempt.burst.next_at <= now).map(|(id, _)| *id).collect()
     }
 
     /// Sends the next probe to a member, if it is due.
     pub(super) fn step(&mut self, now: Time, id: NodeId, prober: &mut Prober) {
-        let due = self.0.get_mut(&id).filter(|attempt| attempt.burst.next_at <= now && attempt.has_probes_left());
-        let Some(Attempt { burst, probes, heartbeats, patient_until }) = due else { return };
-        let timeout = if burst.probes.is_empty() { prober.timeout(id) } else { prober.timeout_after_loss(id) };
-        burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(*heartbeats)));
-        let is_last = burst.probes.len() == usize::from(*probes);
-        burst.next_at = patient_until.filter(|_| is_last).unwrap_or(now).max(now + timeout);
+        let due = self.open.get_mut(&id).filter(|attempt| attempt.burst.next_at <= now && attempt.has_probes_left());
+        if let Some(attempt) = due {
+            attempt.probe(now, prober);
+        }
     }
 
     /// Sends all probes that are due, such as the first ones of new attempts.

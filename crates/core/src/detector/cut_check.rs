@@ -33,6 +33,9 @@ struct CutCheck {
     /// Whether all probes are sent, and the last one waits for its answer.
     is_complete: bool,
     next_at: Time,
+    silent_since: Time,
+    /// How long the silence must last, because only the process may stand still.
+    allowed_pause: Duration,
 }
 
 /// The suspects that are not avoided yet. Any answer of a suspect ends its check.
@@ -43,7 +46,19 @@ impl CutChecks {
     /// Begins to check the link to a member that has not answered the probes of `burst`, unless that is under way.
     pub(super) fn begin(&mut self, now: Time, burst: &ProbeBurst, prober: &Prober) {
         let (peer, unanswered, timeout) = (burst.peer, burst.probes.len(), prober.timeout_after_loss(burst.peer.id));
-        self.0.entry(peer.id).or_insert(CutCheck { peer, unanswered, timeout, is_complete: false, next_at: now });
+        self.0.entry(peer.id).or_insert(CutCheck {
+            peer,
+            unanswered,
+            timeout,
+            is_complete: false,
+            next_at: now,
+            silent_since: burst.began(now),
+            allowed_pause: Duration::ZERO,
+        });
+    }
+
+    pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) {
+        self.0.entry(id).and_modify(|check| check.allowed_pause = pause);
     }
 
     pub(super) fn remove(&mut self, id: NodeId) {
@@ -86,6 +101,9 @@ impl CutCheck {
         self.unanswered += 1;
         let needed = prober.answer_ratio.lost_in_a_row(CUT_BY_CHANCE, CUT_PROBES_MIN, CUT_PROBES_MAX);
         self.is_complete = self.unanswered >= usize::from(needed);
-        self.next_at = now + if self.is_complete { self.timeout } else { self.timeout / PROBES_PER_TIMEOUT };
+        self.next_at = match self.is_complete {
+            true => (now + self.timeout).max(self.silent_since + self.allowed_pause),
+            false => now + self.timeout / PROBES_PER_TIMEOUT,
+        };
     }
 }

@@ -36,7 +36,7 @@ pub(crate) fn expected_confirmation_time(watch: &DetectorSettings, usual: Option
     // assumes the usual one. One deviation is enough, because links differ more from each other than one link varies.
     let known = usual.map_or(FIRST_TIMEOUT.max(least), |rtt| least.max(rtt.smoothed + rtt.deviation));
     let answers = AnswerRatio::with_ratio(answered);
-    let attempt = known * u32::from(attempt_probes(watch, answers));
+    let attempt = (known * u32::from(attempt_probes(watch, answers))).max(watch.machine_pause + known);
     // The helpers may not know the round-trip time to the suspect. They send a probe every third of a timeout, and
     // report when the last probe has waited for a whole timeout. The failed attempt has lowered the observer's share of
     // answered probes.
@@ -59,7 +59,8 @@ pub(crate) fn quick_check_time(
     let rtt = usual.filter(|rtt| settings.is_near(rtt.smoothed) && answered >= CLEAN_LINKS_RATIO)?;
     let probes = probes_per_helper(members.saturating_sub(2).min(settings.indirect_probes))?;
     let timeout = settings.quick_timeout();
-    Some(settings.heartbeat_grace(usual) + timeout * 2 + timeout / 3 * u32::from(probes - 1) + rtt.smoothed)
+    let check = timeout * 2 + timeout / 3 * u32::from(probes - 1) + rtt.smoothed;
+    Some(settings.heartbeat_grace(usual) + settings.machine_pause + check)
 }
 
 /// How long to wait for the refutation of a status update before the program learns of it: as long as an answer over a

@@ -13,6 +13,8 @@
 //!   (`successor_run`). So neighbours that fail together are found together.
 //! - A link with earlier **waves** of latency (`waves`) gets more time: its attempts do not fail before an answer as
 //!   slow as those could have come.
+//! - An attempt also outlasts the **pause** that is allowed to the member's machine, by its measured `stalls` or by a
+//!   setting. If a **host probe** (`host_probes`) shows that only the process stands still, the verdict waits longer.
 //! - A **quick check** (`quick_check`) runs beside an attempt to reach the successor. It decides only clear cases.
 //! - A **suspicion** (`suspicion`) begins when an attempt has failed. Other members then probe the suspect, and for
 //!   comparison also the member that suspects it (`indirect_probe`). `evidence` decides when the reports are enough.
@@ -34,6 +36,7 @@ mod evidence;
 mod health;
 mod heartbeats;
 mod helper_search;
+mod host_probes;
 mod indirect_probe;
 mod link;
 mod probe_burst;
@@ -44,6 +47,7 @@ mod reach_check;
 mod recovery;
 mod rounds;
 mod settings;
+mod stalls;
 mod successor_run;
 mod suspicion;
 mod suspicion_backoff;
@@ -69,6 +73,7 @@ use health::LocalHealth;
 pub use heartbeats::HEARTBEATS_MAX;
 use heartbeats::Heartbeats;
 pub(crate) use heartbeats::heartbeats_per_probe;
+use host_probes::HostProbes;
 pub use indirect_probe::INDIRECT_PROBES_MAX;
 use indirect_probe::{IndirectProbeRequest, IndirectProbes};
 pub use link::Rtt;
@@ -82,6 +87,9 @@ use recovery::Recoveries;
 use rounds::{Rounds, Successors, random_unreachable};
 pub use settings::DetectorSettings;
 pub(crate) use settings::PROBE_INTERVAL_MIN;
+pub(crate) use stalls::OwnStalls;
+use stalls::PublishedStalls;
+pub use stalls::STALL_FIGURE_MAX;
 use suspicion::Suspicions;
 pub use suspicion::{SUSPICIONS_MAX, SUSPICIONS_WHILE_CUT_OFF_MAX};
 
@@ -111,11 +119,14 @@ pub(crate) struct Detector {
     heartbeats: Heartbeats,
     attempts: Attempts,
     quick_checks: QuickChecks,
+    host_probes: HostProbes,
     suspicions: Suspicions,
     cut_checks: CutChecks,
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
+    /// The stall figures of all members.
+    pub(crate) stalls: PublishedStalls,
     /// Counters of the detector.
     pub(crate) counters: Counters,
     /// Round-trip times of the answered probes, except probes that were under way while this process stalled.
@@ -138,6 +149,8 @@ impl Detector {
             recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
+            host_probes: HostProbes::default(),
+            stalls: PublishedStalls::default(),
             counters: Counters::default(),
             answered_rtts: Histogram::default(),
         }
@@ -211,8 +224,8 @@ impl Detector {
         let own =
             [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
-        let reach_check = self.reach_check.as_ref().map(|check| check.next_at);
-        own.into_iter().chain(with_others).chain([reach_check]).flatten().fold(self.rounds.next_at, Time::min)
+        let rare = [self.reach_check.as_ref().map(|check| check.next_at), self.host_probes.next_at()];
+        own.into_iter().chain(with_others).chain(rare).flatten().fold(self.rounds.next_at, Time::min)
     }
 
     /// Sends the probes that are due, and ends the attempts and suspicions that have timed out.
@@ -230,6 +243,7 @@ impl Detector {
         }
         self.step_attempts(now, roster, rng);
         self.step_quick_check(now, roster, rng);
+        self.host_probes.step(now, &mut self.prober);
         self.suspicions.step(now, roster, rng, &mut self.prober);
         self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
         self.indirect_probes.step(now, &mut self.prober);
@@ -260,7 +274,7 @@ impl Detector {
         // The next round starts again what is still needed. Repeating everything would add work to an overloaded
         // machine: 600 members on one processor stalled every few seconds, probed each other for suspicions that never
         // ended, and kept the processor busy for good.
-        self.attempts.clear();
+        self.attempts.interrupt();
         self.indirect_probes.clear();
         self.suspicions.handle_stall(now, stall, &mut self.prober);
         self.cut_checks.handle_stall(now);
@@ -279,6 +293,7 @@ impl Detector {
         for id in absent.into_iter().chain(suspects).chain(random_unreachable(roster, rng)) {
             self.begin_attempt(now, id, roster);
         }
+        self.attempts.end_interruption();
     }
 
     /// Probes the next reachable successor on the ring, and more while these are silent. Returns the unreachable
@@ -364,6 +379,21 @@ impl Detector {
         }
     }
 
+    /// How long the machine of a member may stand still, if the member is known for this long.
+    pub(crate) fn allowed_pause(&self, id: NodeId, known_for: Duration, roster: &Roster) -> Duration {
+        self.stalls.expected_of(id, known_for, roster.present_len() + 1).max(self.prober.settings.machine_pause)
+    }
+
+    /// Handles the news that the host of a silent member runs. The evidence is still gathered, but the verdict waits.
+    pub(crate) fn on_host_answered(&mut self, id: NodeId) {
+        self.counters.host_probes_answered += 1;
+        self.host_probes.remove(id);
+        self.quick_checks.forget(id);
+        self.suspicions.allow_pause(id, self.prober.settings.process_pause);
+        self.cut_checks.allow_pause(id, self.prober.settings.process_pause);
+        self.prober.add_to_history(id, Observation::HostAnswered);
+    }
+
     /// Begins to probe an unreachable member frequently for a while, to see when it answers again.
     pub(crate) fn begin_recovery(&mut self, now: Time, id: NodeId, roster: &Roster) {
         if let Some(entry) = roster.get(id) {
@@ -382,12 +412,15 @@ impl Detector {
             self.attempts.get(id).is_some() || self.suspicions.is_open(id) || self.recoveries.contains(id);
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
-            self.attempts.begin(now, *entry.peer, entry.state, is_successor, &self.prober);
+            let has_had_its_pause = entry.state != MemberState::Reachable || self.suspicions.suspects.contains(id);
+            let pause =
+                if has_had_its_pause { Duration::ZERO } else { self.allowed_pause(id, now.since(entry.since), roster) };
+            self.attempts.begin(now, entry, pause, is_successor, &self.prober);
             // If the successor was never reported, the waves were probably this member's own. They make a quick check
             // fail, so it can report nothing wrong.
             let has_waves = entry.status.incarnation > 0 && !self.prober.waves.patience(now, id).is_zero();
             if is_successor && entry.state == MemberState::Reachable && !has_waves {
-                self.quick_checks.begin(now, *entry.peer, &mut self.prober);
+                self.quick_checks.begin(now, *entry.peer, now + pause, &mut self.prober);
             }
         }
     }
@@ -411,7 +444,8 @@ impl Detector {
 
     fn step_quick_check(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         match self.quick_checks.step(now, roster, &mut self.prober) {
-            Some(QuickCheckStep::FindHelpers(id)) => {
+            Some(QuickCheckStep::FindHelpers(peer @ Peer { id, .. })) => {
+                self.host_probes.begin(now, peer, &self.prober);
                 self.heartbeats.add_missing_to_history(id, &mut self.prober);
                 let helpers = self.suspicions.find_helpers(id, self.prober.settings.indirect_probes, roster, rng);
                 self.counters.suspicions += u64::from(self.quick_checks.ask(now, &helpers, roster, &mut self.prober));
@@ -449,6 +483,7 @@ impl Detector {
         self.heartbeats.add_missing_to_history(id, &mut self.prober);
         self.prober.add_to_history(id, Observation::Unanswered { probes: attempt.probes, timeout });
         if entry.state == MemberState::Reachable {
+            self.host_probes.begin(now, attempt.burst.peer, &self.prober);
             self.cut_checks.begin(now, &attempt.burst, &self.prober);
         }
         self.suspect(now, attempt.burst, roster, rng);
@@ -543,11 +578,6 @@ impl Detector {
     /// Worsens the local health score, because others suspect this member: they get its answers late, if at all.
     pub(crate) fn note_suspected(&mut self) {
         self.prober.health.worsen(1);
-    }
-
-    /// Notes that an unreachable member is reachable again, so its silence was no crash.
-    pub(crate) fn note_recovery(&mut self, now: Time) {
-        self.quick_checks.suspend(now);
     }
 
     /// Handles a probe message from another member.

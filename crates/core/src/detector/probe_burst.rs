@@ -42,6 +42,11 @@ impl ProbeBurst {
         Self { peer, probes: Vec::new(), next_at: now }
     }
 
+    /// When the first probe was sent, or `now` if there is none.
+    pub(super) fn began(&self, now: Time) -> Time {
+        self.probes.first().map_or(now, |probe| probe.sent_at)
+    }
+
     /// Counts the probes that were answered or have waited for `timeout`, and the answers.
     pub(super) fn count(&self, now: Time, timeout: Duration) -> ProbeCount {
         let judged = self.probes.iter().filter(|ping| ping.was_answered || now.since(ping.sent_at) >= timeout);

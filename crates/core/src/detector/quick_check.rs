@@ -28,13 +28,8 @@ const CONTROL_GROUP: usize = 24;
 /// How long the helpers have for their reports, in quick timeouts. Six probes of one helper take 2.7 of them.
 const REPORT_TIMEOUTS: u32 = 4;
 
-/// How long there is no quick check after a stall of this process, after a check without a result, and after any
-/// unreachable member came back. The last rule keeps the short pauses of many members from flooding a large cluster.
+/// How long there is no quick check after a stall of this process, and after a check without a result.
 const SUSPENDED_FOR: Duration = Duration::from_secs(10);
-
-/// How long a process gets no further quick check after one found it silent. If the process still runs, it has paused,
-/// for example for garbage collection, and will probably do so again.
-const SAME_PROCESS_AFTER: Duration = Duration::from_secs(600);
 
 /// How many probes each helper sends; `None` if the helpers are too few for a quick check.
 pub(super) fn probes_per_helper(helpers: usize) -> Option<u8> {
@@ -46,8 +41,6 @@ pub(super) fn probes_per_helper(helpers: usize) -> Option<u8> {
 pub(super) struct QuickChecks {
     open: Option<QuickCheck>,
     not_before: Time,
-    /// The nonce of the process that was last found silent, and when that was.
-    last_found: Option<(u64, Time)>,
     /// The successor, if its link is fast enough for the quick timeout.
     near: Option<NodeId>,
 }
@@ -67,27 +60,26 @@ struct QuickCheck {
 #[derive(Clone, Copy, Debug)]
 pub(super) enum QuickCheckStep {
     /// Choose helpers for this member, and call [`QuickChecks::ask`].
-    FindHelpers(NodeId),
+    FindHelpers(Peer),
     /// Publish that the member is silent.
     Report { peer: Peer, witnesses: u8 },
 }
 
 impl QuickChecks {
     pub(super) const fn new(now: Time) -> Self {
-        Self { open: None, not_before: now, last_found: None, near: None }
+        Self { open: None, not_before: now, near: None }
     }
 
-    /// Begins a check of the successor, which is being probed now, if the conditions allow one.
-    pub(super) fn begin(&mut self, now: Time, peer: Peer, prober: &mut Prober) {
-        let has_paused =
-            self.last_found.is_some_and(|(nonce, at)| nonce == peer.nonce && now.since(at) < SAME_PROCESS_AFTER);
+    /// Begins a check of the successor, which is being probed now, if the conditions allow one. Only the silence after
+    /// `pause_ends` counts.
+    pub(super) fn begin(&mut self, now: Time, peer: Peer, pause_ends: Time, prober: &mut Prober) {
         let is_well = prober.health.score() == 0 && prober.has_clean_links() && !prober.is_failure_limit_reached(now);
-        if is_well && !has_paused && now >= self.not_before && self.near == Some(peer.id) {
-            let (number, next_at) = (prober.next_number(), now + prober.settings.quick_timeout());
+        if is_well && now >= self.not_before && self.near == Some(peer.id) {
+            let (number, next_at) = (prober.next_number(), pause_ends + prober.settings.quick_timeout());
             self.open = Some(QuickCheck {
                 peer,
                 number,
-                began: now,
+                began: pause_ends,
                 next_at,
                 helpers: BTreeMap::new(),
                 control_group: Vec::new(),
@@ -108,7 +100,7 @@ impl QuickChecks {
         (self.open, self.not_before) = (None, now + SUSPENDED_FOR);
     }
 
-    /// Ends the check of a member, because its state is known by now.
+    /// Ends the check of a member, because its state is known by now, or the case is not clear.
     pub(super) fn forget(&mut self, id: NodeId) {
         self.open.take_if(|check| check.peer.id == id);
     }
@@ -123,7 +115,7 @@ impl QuickChecks {
         let is_silent_alone = is_silent && check.control_group.iter().all(is_heard);
         if check.helpers.is_empty() {
             self.open = is_silent.then_some(check);
-            return is_silent.then_some(QuickCheckStep::FindHelpers(peer.id));
+            return is_silent.then_some(QuickCheckStep::FindHelpers(peer));
         }
         let Some(witnesses) = check.confirmations(prober).filter(|_| is_silent_alone) else {
             let reports = check.helpers.values().flatten().count();
@@ -132,7 +124,6 @@ impl QuickChecks {
             self.suspend(now);
             return None;
         };
-        self.last_found = Some((peer.nonce, now));
         Some(QuickCheckStep::Report { peer, witnesses })
     }
 

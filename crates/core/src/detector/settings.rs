@@ -24,6 +24,12 @@ pub struct DetectorSettings {
     pub evict_after: Duration,
     /// How long members that fell silent together are not declared down, because a partition is the likely cause.
     pub partition_hold: Duration,
+    /// How long a member may be silent while its host accepts TCP connections, which shows that only the process stands
+    /// still. With zero, no host is asked.
+    pub process_pause: Duration,
+    /// How long a whole machine may stand still. Every silent host is found this much later. Members also allow for
+    /// the stalls that they measure, so only rare or long pauses need this setting.
+    pub machine_pause: Duration,
 }
 
 impl DetectorSettings {
@@ -58,6 +64,9 @@ impl Default for DetectorSettings {
             indirect_probes: 6,
             evict_after: Duration::from_secs(30),
             partition_hold: crate::node::PARTITION_HOLD,
+            // With one heartbeat interval before it, a hung process is reported within 1.5 s.
+            process_pause: Duration::from_millis(900),
+            machine_pause: Duration::ZERO,
         }
     }
 }

@@ -83,7 +83,8 @@ struct Suspicion {
     helpers: BTreeMap<NodeId, HelpRequest>,
     opened: Time,
     until: Time,
-    /// Silence confirms nothing before this time, because the suspect answered as late in earlier waves of latency.
+    /// Silence confirms nothing before this time: the suspect answered as late in earlier waves of latency, or only
+    /// its process stands still.
     patient_until: Time,
     /// Whether new evidence came in. The next wake-up evaluates it, when all datagrams that have arrived are read.
     has_new_evidence: bool,
@@ -217,7 +218,7 @@ impl Suspicions {
         let helpers = possible_helpers(id, roster).min(prober.settings.indirect_probes);
         let helpers = u32::try_from(helpers).unwrap_or(u32::MAX);
         let timeouts = timeouts + probes.saturating_sub(helpers.saturating_mul(each));
-        let silent_since = burst.probes.first().map_or(now, |probe| probe.sent_at);
+        let silent_since = burst.began(now);
         let patient_until = now.max(silent_since + prober.waves.patience(now, id));
         // The timeout is already stretched by the local health score.
         let until = patient_until + prober.health.stretch(open).max(prober.timeout_after_loss(id) * timeouts);
@@ -269,6 +270,14 @@ impl Suspicions {
         suspicion.slowest_answer = suspicion.slowest_answer.max(rtt.min(ANSWER_TIME_MAX));
         suspicion.has_new_evidence = true;
         self.last_evidence_at = now;
+    }
+
+    /// Lets the silence of a suspect confirm nothing until it has lasted for `pause`.
+    pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) {
+        let Some(suspicion) = self.open.get_mut(&id) else { return };
+        let longer = (suspicion.burst.began(suspicion.opened) + pause).since(suspicion.patient_until);
+        suspicion.patient_until = suspicion.patient_until + longer;
+        suspicion.until = suspicion.until + longer;
     }
 
     /// Whether the host of a member has said that no process has the port, since the last news about that member.

@@ -96,4 +96,7 @@ pub enum Input<'a> {
     SetRestart(RestartPhase),
     /// The program publishes the state of a source that it imports, or the name of its data centre.
     State(Statement),
+    /// The host of this member has accepted a TCP connection; see
+    /// [`Node::hosts_to_probe`](crate::node::Node::hosts_to_probe).
+    HostAnswered(NodeId),
 }

@@ -25,6 +25,8 @@ pub enum Observation {
     },
     /// The host of the member said that no process has the port.
     PortClosed,
+    /// The host of the silent member accepted a TCP connection, so only the process stands still.
+    HostAnswered,
     /// The member answered this one again.
     Answered {
         /// The round-trip time.
@@ -149,6 +151,7 @@ impl Observation {
                 )
             }
             Self::PortClosed => format!("its host told {me} that no process has the port"),
+            Self::HostAnswered => format!("its host accepted a connection, so {me} waited for a pause to end"),
             Self::Answered { rtt } => format!("it answered {me} again, within {rtt:.1?}"),
             Self::HelpersAsked { helpers, is_final: false } => format!("{me} asked {} to probe it", members(helpers)),
             Self::HelpersAsked { helpers, is_final: true } => {

@@ -9,6 +9,7 @@
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
 //! - `successors`: members that take the name of a lost one; `restart`: members that have left to restart
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
+//! - `pauses`: how long members may stand still
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive; `backlog`: fetching many changes of one owner
@@ -46,6 +47,7 @@ mod own_records;
 mod own_status;
 mod pages;
 mod partition;
+mod pauses;
 mod queue_lengths;
 mod records;
 #[cfg(test)]
@@ -72,7 +74,7 @@ use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::counters::Counters;
-use crate::detector::Detector;
+use crate::detector::{Detector, OwnStalls};
 use crate::effect::{Event, Fatal, Input, InputError, Outbox, Report, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
@@ -114,6 +116,7 @@ pub use own_records::{OWN_CHANGES_AT_ONCE, OWN_CHANGES_PER_SECOND, RESERVED_FOR_
 use own_status::OwnStatus;
 use partition::SuspectedPartition;
 pub use partition::{PAIR_HOLD, PARTITION_HOLD};
+pub use pauses::PauseAllowance;
 pub use queue_lengths::QueueLengths;
 use records::OrphanRecords;
 pub use records::{ORPHAN_BYTES_MAX, ORPHANS_MAX};
@@ -171,12 +174,14 @@ pub struct Node {
     joining: Joining,
     own_status: OwnStatus,
     own_records: OwnRecords,
+    own_stalls: OwnStalls,
     notices: Notices,
 
     // What this member knows about the other members.
     contacts: Contacts,
     roster: Roster,
     detector: Detector,
+    hosts_to_probe: Vec<Peer>,
     swim: Swim,
     partition: SuspectedPartition,
     forgetting: Forgetting,
@@ -229,10 +234,12 @@ impl Node {
             joining: Joining::new(now),
             own_status: OwnStatus::new(&me, now),
             own_records: OwnRecords::new(now),
+            own_stalls: OwnStalls::new(now),
             notices: Notices::default(),
             contacts,
             roster: Roster::new(me.id),
             detector,
+            hosts_to_probe: Vec::new(),
             swim,
             partition: SuspectedPartition::default(),
             forgetting: Forgetting::default(),
@@ -278,6 +285,8 @@ impl Node {
         reports: &mut Vec<Report>,
     ) -> Result<(), InputError> {
         let first_report = reports.len();
+        self.hosts_to_probe.clear();
+        self.measure_stall(now);
         let now = self.clock.advance(now);
         let first_event = out.events.len();
         if self.clock.begin() {
@@ -300,6 +309,10 @@ impl Node {
             }
             Input::Doubt(id) => {
                 self.detector.doubt(now, id, &self.roster);
+                Ok(())
+            }
+            Input::HostAnswered(id) => {
+                self.detector.on_host_answered(id);
                 Ok(())
             }
             Input::Request { from, token, bytes } => self.on_request(now, from, token, &bytes, out),
@@ -575,6 +588,7 @@ impl Node {
         self.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
+        self.publish_stall_figure(now, out);
         self.remove_predecessors(now, out);
         self.end_isolation_if_last(now);
         self.check_long_unreachable(now);

@@ -12,6 +12,7 @@ impl Node {
         match key.page_number() {
             Some(number) if owner != self.config.id => drop(self.changed_pages.insert((number, owner))),
             Some(_) => {}
+            None if key.is_of_stalls() => self.note_stall_figure(owner),
             None => self.imports.note_record(owner, key),
         }
     }

@@ -101,11 +101,13 @@ impl Node {
         &self.detector.answered_rtts
     }
 
-    /// An estimate of detection times and idle traffic, for the settings, members, links and packet loss as they are
-    /// now.
+    /// An estimate of detection times and idle traffic, for the settings, members, links, packet loss and usual
+    /// stall figure as they are now.
     pub fn estimate(&self) -> Estimate {
         let (members, rtt) = (self.roster.present_len() + 1, self.detector.links().overall);
-        Estimate::of(&self.config.tuning, &Conditions { members, rtt, answered: self.answer_ratio() })
+        let mut tuning = self.config.tuning.clone();
+        tuning.detector.machine_pause = tuning.detector.machine_pause.max(self.detector.stalls.usual(members));
+        Estimate::of(&tuning, &Conditions { members, rtt, answered: self.answer_ratio() })
     }
 
     /// Why a member is in its present state: what happened to it, in order. At most the last
@@ -126,6 +128,7 @@ impl Node {
     fn run_detector_action(&mut self, now: Time, act: DetectorAction, out: &mut Outbox) {
         match act {
             DetectorAction::SendProbe { to, probe } => self.send_probe(&to, probe, out),
+            DetectorAction::ProbeHost(peer) => self.hosts_to_probe.push(peer),
             DetectorAction::Suspect(id) => {
                 if self.roster.set_suspect(id, true) {
                     self.reports.schedule_state(now, id, now);
@@ -420,7 +423,6 @@ impl Node {
             }
             Finding::Clear => {
                 self.counters.members_recovered += 1;
-                self.detector.note_recovery(now);
                 if self.partition.since().is_some() {
                     // The partition may be over, so other unreachable members are likely to be back as well. Probe them
                     // soon.

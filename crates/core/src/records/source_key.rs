@@ -14,7 +14,18 @@ const STATEMENT_END: char = '\u{2}';
 /// Begins the key of a page of the ledger. Members of earlier releases take it for neither an import nor a source.
 const PAGE_START: &str = "\u{1}\u{3}";
 
+/// The key of a member's stall figure. Members of earlier releases only pass that record on.
+const STALLS: &str = "\u{1}\u{4}";
+
 impl Key {
+    pub(crate) fn of_stalls() -> Self {
+        STALLS.into()
+    }
+
+    pub(crate) fn is_of_stalls(&self) -> bool {
+        self.as_str() == STALLS
+    }
+
     /// The number of the page, if this is the key of one.
     pub(crate) fn page_number(&self) -> Option<u16> {
         self.as_str().strip_prefix(PAGE_START)?.parse().ok().filter(|number| *number < PAGES_MAX)
@@ -34,6 +45,7 @@ impl Key {
             Statement::Source(state) => Self::of_source(&state.source),
             Statement::Datacenter(_) => Self::of_source(""),
             Statement::Page(page) => Self::of_page(page.number),
+            Statement::Stalls(_) => Self::of_stalls(),
         }
     }
 

@@ -88,6 +88,8 @@ pub const SETTINGS: &[Setting] = &[
     count("indirect_probes", 3, 7, |t| FieldMut::Count(&mut t.detector.indirect_probes)),
     span("evict_after", 1_000, 86_400_000, |t| FieldMut::Span(&mut t.detector.evict_after)),
     span("partition_hold", 1_000, 30 * 86_400_000, |t| FieldMut::Span(&mut t.detector.partition_hold)),
+    span("process_pause", 0, 10_000, |t| FieldMut::Span(&mut t.detector.process_pause)),
+    span("machine_pause", 0, 60_000, |t| FieldMut::Span(&mut t.detector.machine_pause)),
 ];
 
 /// Describes a setting that is a time span. The range is in milliseconds.

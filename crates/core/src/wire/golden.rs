@@ -340,8 +340,12 @@ fn the_records_of_version_1_are_these_bytes() {
     assert_eq!(decode_content(&Key::of_source("us"), &bytes), Ok(RecordContent::Instance(Arc::new(import))));
     let link = SourceLink::Lost { since: 1_700_000_000_000 };
     let source = SourceState { source: text("us"), kind: SourceKind::Region, link, problem: text("p") };
-    for (what, statement) in [("source", Statement::Source(source)), ("datacenter", Statement::Datacenter(text("eu")))]
-    {
+    let statements = [
+        ("source", Statement::Source(source)),
+        ("datacenter", Statement::Datacenter(text("eu"))),
+        ("stalls", Statement::Stalls(std::time::Duration::from_millis(400))),
+    ];
+    for (what, statement) in statements {
         let bytes = encode_statement(&statement).unwrap();
         vectors.note(what, &bytes);
         assert_eq!(decode_statement(&bytes), Ok(statement));

@@ -112,6 +112,7 @@ pub(crate) enum RecordedInput {
     SetRestart(RestartPhase),
     /// The content of the record.
     State(Bytes),
+    HostAnswered(NodeId),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -129,6 +130,7 @@ impl RecordedInput {
             Input::Datagram { from, bytes } => Self::Datagram { from: *from, bytes: Bytes::copy_from_slice(bytes) },
             Input::PortClosed(addr) => Self::PortClosed(*addr),
             Input::Doubt(id) => Self::Doubt(*id),
+            Input::HostAnswered(id) => Self::HostAnswered(*id),
             Input::Request { from, token, bytes } => Self::Request { from: *from, token: *token, bytes: bytes.clone() },
             Input::Response { token, result: Ok(bytes) } => Self::Response { token: *token, bytes: bytes.clone() },
             Input::Response { token, result: Err(why) } => {
@@ -164,6 +166,7 @@ impl RecordedInput {
             Self::Datagram { from, bytes } => Input::Datagram { from: *from, bytes },
             Self::PortClosed(addr) => Input::PortClosed(*addr),
             Self::Doubt(id) => Input::Doubt(*id),
+            Self::HostAnswered(id) => Input::HostAnswered(*id),
             Self::Request { from, token, bytes } => Input::Request { from: *from, token: *token, bytes: bytes.clone() },
             Self::Response { token, bytes } => Input::Response { token: *token, result: Ok(bytes.clone()) },
             Self::Failure { token, why } => {

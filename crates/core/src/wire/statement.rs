@@ -1,11 +1,12 @@
-//! Encodes statements: the records in which a member names a source that it imports, or its data centre.
+//! Encodes statements: the records in which a member names a source that it imports, its data centre or its stalls.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 
 use super::page::{decode_page, encode_page};
-use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_PAGE, KIND_SOURCE, next_field};
+use super::record_content::{FieldsWriter, KIND_DATACENTER, KIND_PAGE, KIND_SOURCE, KIND_STALLS, next_field};
 use super::{WireError, split, take_all};
 use crate::records::limits::REASON_BYTES_MAX;
 use crate::records::{SourceState, Statement, check_name};
@@ -15,6 +16,7 @@ pub(crate) fn encode_statement(statement: &Statement) -> Result<Bytes, WireError
         Statement::Source(state) => (KIND_SOURCE, &state.source),
         Statement::Datacenter(name) => (KIND_DATACENTER, name),
         Statement::Page(page) => return encode_page(page),
+        Statement::Stalls(figure) => return encode_stalls(*figure),
     };
     let mut fields = FieldsWriter::new(kind);
     fields.add(1, name)?;
@@ -29,8 +31,10 @@ pub(crate) fn encode_statement(statement: &Statement) -> Result<Bytes, WireError
 /// Its texts are checked, because they are shown to people.
 pub(crate) fn decode_statement(mut rest: &[u8]) -> Result<Statement, WireError> {
     let record_kind = split(&mut rest, 1, "record kind")?[0];
-    if record_kind == KIND_PAGE {
-        return decode_page(rest).map(Statement::Page);
+    match record_kind {
+        KIND_PAGE => return decode_page(rest).map(Statement::Page),
+        KIND_STALLS => return decode_stalls(rest).map(Statement::Stalls),
+        _ => {}
     }
     let (mut name, mut problem) = (Arc::<str>::default(), Arc::<str>::default());
     let (mut kind, mut link) = (None, None);
@@ -55,6 +59,22 @@ pub(crate) fn decode_statement(mut rest: &[u8]) -> Result<Statement, WireError> 
     }
 }
 
+fn encode_stalls(figure: Duration) -> Result<Bytes, WireError> {
+    let mut fields = FieldsWriter::new(KIND_STALLS);
+    fields.add(1, &u16::try_from(figure.as_millis()).unwrap_or(u16::MAX))?;
+    fields.finish()
+}
+
+fn decode_stalls(mut rest: &[u8]) -> Result<Duration, WireError> {
+    let mut millis: u16 = 0;
+    while !rest.is_empty() {
+        if let (1, value) = next_field(&mut rest)? {
+            millis = take_all(value, "stall figure")?;
+        }
+    }
+    Ok(Duration::from_millis(millis.into()))
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -63,7 +83,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_statement_is_read_or_refused(kind in 3..7_u8, rest in proptest::collection::vec(0..8_u8, 0..24)) {
+        fn any_statement_is_read_or_refused(kind in 3..8_u8, rest in proptest::collection::vec(0..8_u8, 0..24)) {
             if let Ok(statement) = decode_statement(&[&[kind], &rest[..]].concat()) {
                 prop_assert_eq!(decode_statement(&encode_statement(&statement).unwrap()), Ok(statement));
             }
