@@ -11,6 +11,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use super::event_publisher::EventPublisher;
+use super::host_connects::HostConnects;
 use super::key_exchange::KeyExchange;
 use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
@@ -75,6 +76,8 @@ pub(super) struct EffectRunnerParts {
     pub(super) answers: mpsc::UnboundedSender<StreamResponse>,
     pub(super) seal: Seal,
     pub(super) rotation: Rotation,
+    /// `None` if this member uses no TCP.
+    pub(super) hosts: Option<HostConnects>,
 }
 
 /// A node, with everything that is needed to run the effects in its outbox.
@@ -89,6 +92,7 @@ pub(super) struct EffectRunner {
     keys: KeyExchange,
     seal: Seal,
     sent: SentDatagrams,
+    hosts: Option<HostConnects>,
     answers: mpsc::UnboundedSender<StreamResponse>,
     requests_open: usize,
     /// Incoming requests that the node has not answered yet, by token.
@@ -105,7 +109,7 @@ pub(super) struct EffectRunner {
 
 impl EffectRunner {
     pub(super) fn new(parts: EffectRunnerParts) -> Self {
-        let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation } = parts;
+        let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation, hosts } = parts;
         let streams = Arc::new(streams);
         Self {
             old_members: OldMembers::new(Arc::clone(node.cluster())),
@@ -119,6 +123,7 @@ impl EffectRunner {
             shared,
             seal,
             sent: SentDatagrams::default(),
+            hosts,
             answers,
             requests_open: 0,
             inbound_requests: BTreeMap::new(),
@@ -286,6 +291,7 @@ impl EffectRunner {
         if me.id != self.shared.peer().id {
             self.seal.set_identity(&me, self.keys.ring());
         }
+        self.probe_hosts();
         for datagram in &mut outbox.datagrams {
             if let Err(error) = self.seal.seal(datagram.nonce, salt(), &mut datagram.bytes) {
                 tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
@@ -313,6 +319,25 @@ impl EffectRunner {
         let heard = self.node.survey_changes();
         if std::mem::replace(&mut self.survey_answers_seen, heard) < heard {
             self.shared.survey_answered.notify_waiters();
+        }
+    }
+
+    fn probe_hosts(&mut self) {
+        let Some(hosts) = &mut self.hosts else { return };
+        for peer in self.node.hosts_to_probe() {
+            #[cfg(feature = "test-cluster")]
+            if self.shared.faults.is_cut(peer.addr) {
+                continue;
+            }
+            hosts.begin(self.shared.clock.now(), peer);
+        }
+    }
+
+    /// Tells the node which hosts have accepted a probe since the last call.
+    pub(super) fn receive_host_answers(&mut self) {
+        let Some(hosts) = &mut self.hosts else { return };
+        for id in hosts.take_answered(self.shared.clock.now()) {
+            let _ = self.handle_input(Input::HostAnswered(id));
         }
     }
 

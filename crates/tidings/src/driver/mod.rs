@@ -11,6 +11,7 @@ mod event_publisher;
 pub(crate) mod explanation;
 pub mod gate;
 mod handle;
+mod host_connects;
 pub(crate) mod hub;
 mod instance_owners;
 mod join_diagnosis;
@@ -44,6 +45,7 @@ pub(crate) use self::command::{DriverCommand, Registrant, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
+use self::host_connects::HostConnects;
 use self::instance_owners::{InstanceOwners, Withdrawal};
 pub(crate) use self::measurer::MeasureRequest;
 use self::measurer::Measurer;
@@ -127,7 +129,7 @@ pub(crate) struct DriverConfig {
     pub(crate) trust: Trust,
     pub(crate) tuning: Tuning,
     pub(crate) record: Option<RecordPlan>,
-    /// Whether to hold idle TCP connections to a few members.
+    /// Whether to hold idle TCP connections to a few members, and to probe hosts.
     pub(crate) neighbour_connections: bool,
     /// Whether other members may ask for changes of this member's instances.
     pub(crate) remote_changes: bool,
@@ -355,6 +357,7 @@ impl Driver {
             answers: tell_answers,
             seal,
             rotation,
+            hosts: plan.neighbour_connections.then(HostConnects::default),
         });
         if !plan.tags.is_empty() {
             // A node accepts them as its first input.
@@ -456,6 +459,8 @@ impl Driver {
     }
 
     fn drain(&mut self) -> Option<StopReason> {
+        // The report of a helper can complete a verdict, so the answers of hosts come first.
+        self.effects.receive_host_answers();
         let stop = self.drain_socket();
         self.socket.take_errors().iter().for_each(|error| self.effects.receive_error(error));
         self.effects.publish_events();
@@ -504,6 +509,7 @@ impl Driver {
 
     fn handle_timers(&mut self, waited_for: Option<Time>) -> Option<StopReason> {
         let now = self.shared.clock.now();
+        self.effects.receive_host_answers();
         if let Some(due) = self.effects.next_wake().filter(|due| *due <= now) {
             // An input can start a timer whose time is long past, such as the pull of a member that was alone.
             self.effects.stats.note_wake(now.since(waited_for.map_or(due, |at| at.max(due))));

@@ -6,10 +6,12 @@
 //! port number of their gossip. Each side sends one [`Introduction`]; afterwards the connection is silent. A side
 //! that no longer needs it sends one byte before it closes it.
 //!
-//! Any process can connect. So a connection gets one of the places for members only after its introduction.
+//! Any process can connect. So a connection gets one of the places for members only after its introduction. One that
+//! ends without a byte is a [host probe](super::host_connects).
 
 use std::collections::BTreeMap;
 use std::future::Future;
+use std::mem::MaybeUninit;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -58,7 +60,7 @@ pub(crate) struct NeighbourCounts {
     open: AtomicU64,
     /// Members to which this one should be connected.
     wanted: AtomicU64,
-    /// Accepted connections on which no member of this cluster introduced itself.
+    /// Accepted connections on which no member of this cluster introduced itself, except host probes.
     pub(super) refused: AtomicCounter,
 }
 
@@ -104,7 +106,11 @@ impl NeighbourConnections {
                 // The driver holds the receiver until the member ends.
                 () = self.doubts.closed() => return,
                 Some((stream, from)) = accept(&listener) => {
-                    introductions.spawn(introduce(stream, Arc::clone(&self.shared), self.cluster, awaited.take(from)));
+                    // After a pause of this process, many host probes may wait here. They take no places.
+                    if !has_ended(&stream) {
+                        let is_displaced = awaited.take(from);
+                        introductions.spawn(introduce(stream, Arc::clone(&self.shared), self.cluster, is_displaced));
+                    }
                     // Let the introductions that have arrived be read, before further connections take their places.
                     tokio::task::yield_now().await;
                 }
@@ -155,6 +161,12 @@ async fn accept(listener: &std::io::Result<TcpListener>) -> Option<(TcpStream, S
     }
 }
 
+/// Whether the other side has closed the connection, and left nothing to read. This asks the kernel, because the
+/// runtime knows nothing yet about a new connection.
+fn has_ended(stream: &TcpStream) -> bool {
+    matches!(SockRef::from(stream).peek(&mut [MaybeUninit::uninit()]), Ok(0))
+}
+
 /// Exchanges introductions on an accepted connection, and returns the member that opened it. Closes the connection if
 /// no member introduces itself in time, or before `is_displaced` completes.
 async fn introduce(
@@ -163,7 +175,9 @@ async fn introduce(
     cluster: u32,
     is_displaced: oneshot::Receiver<()>,
 ) -> Option<(NodeId, TcpStream)> {
+    let mut is_host_probe = false;
     let introduced = timeout(INTRODUCED_WITHIN, async {
+        is_host_probe = !matches!(stream.peek(&mut [0]).await, Ok(1));
         let (ring, me) = (shared.keyring.borrow().clone(), shared.peer());
         let theirs = Introduction::read(&mut stream).await?;
         let sender = theirs.verified_sender(cluster, ring.as_ref(), &me)?;
@@ -176,7 +190,7 @@ async fn introduce(
         sender = introduced => sender.ok().flatten(),
         _ = is_displaced => None,
     };
-    if sender.is_none() {
+    if sender.is_none() && !is_host_probe {
         shared.neighbours.refused.add(1);
     }
     Some((sender?, stream))
@@ -363,6 +377,25 @@ mod tests {
         let refused = listening.member.stats().await.expect("it runs").driver.neighbours_refused;
         assert_eq!(refused, strangers.len() as u64);
         assert!(neighbours.iter().all(is_held));
+    }
+
+    #[tokio::test]
+    async fn host_probes_are_not_counted_and_displace_no_neighbour() {
+        let port = reserve();
+        let listening = Listening::at(port.addr).await;
+        let (mut slow_neighbour, mut slow_probe) = (listening.connect().await, listening.connect().await);
+        // Connections are accepted in order, so the first two have their places after this.
+        let neighbour = listening.connect_as(1).await;
+        slow_probe.shutdown().await.expect("the connection is open");
+        assert_eq!(soon(slow_probe.read(&mut [0])).await.ok(), Some(0));
+        for _ in 0..2 * INTRODUCTIONS_AWAITED_MAX {
+            drop(listening.connect().await);
+        }
+        let _after_the_probes = listening.connect_as(2).await;
+        let introduction = Introduction::new(listening.cluster, None, &peer(3), listening.me.nonce);
+        slow_neighbour.write_all(&introduction.0).await.expect("the connection is open");
+        assert!(soon(Introduction::read(&mut slow_neighbour)).await.is_some() && is_held(&neighbour));
+        assert_eq!(listening.member.stats().await.expect("it runs").driver.neighbours_refused, 0);
     }
 
     #[tokio::test]

@@ -31,8 +31,8 @@ impl Builder {
         self.set("probe_interval", SettingValue::Span(interval))
     }
 
-    /// The minimum time that a probe waits for its answer, 1 ms to 10 s. A longer one tolerates longer pauses of a
-    /// member, and finds a crash later.
+    /// The minimum time that a probe waits for its answer, 1 ms to 10 s. A longer one tolerates slower answers, and
+    /// finds a crash later. For pauses, [`machine_pause`](Self::machine_pause) costs much less time.
     pub fn probe_timeout(self, timeout: Duration) -> Self {
         self.set("probe_timeout", SettingValue::Span(timeout))
     }
@@ -55,6 +55,18 @@ impl Builder {
     /// How long members that fell silent together are not declared down, 1 s to 30 days.
     pub fn partition_hold(self, time: Duration) -> Self {
         self.set("partition_hold", SettingValue::Span(time))
+    }
+
+    /// How long a member may be silent while its host accepts TCP connections, up to 10 s; default 900 ms. A process
+    /// that hangs is reported this much later, but a crash is not. With zero, no host is probed.
+    pub fn process_pause(self, time: Duration) -> Self {
+        self.set("process_pause", SettingValue::Span(time))
+    }
+
+    /// How long a whole machine may stand still, up to 60 s; default zero. Every silent host is found this much later.
+    /// Members also allow for the stalls of up to 1 s that they measure, so only rare or long pauses need this setting.
+    pub fn machine_pause(self, time: Duration) -> Self {
+        self.set("machine_pause", SettingValue::Span(time))
     }
 
     /// Gives every single setting at once, so the profile and `detect_within` change none of them. It also replaces the
@@ -140,9 +152,10 @@ mod tests {
     fn each_method_sets_the_setting_of_its_name() {
         assert_eq!(resolved(builder()), Tuning::default());
         let set = builder().probe_interval(ms(700)).probe_timeout(ms(90)).probe_attempts(5).indirect_probes(4);
-        let set = set.partition_hold(ms(7_200_000));
+        let set = set.partition_hold(ms(7_200_000)).process_pause(ms(500)).machine_pause(ms(2_000));
         let probes = ["probe_interval=700ms", "probe_timeout=90ms", "probe_attempts=5", "indirect_probes=4"];
-        let all = [&probes[..], &["evict_after=9s", "partition_hold=2h"]].concat();
+        let pauses = ["process_pause=500ms", "machine_pause=2s"];
+        let all = [&probes[..], &pauses, &["evict_after=9s", "partition_hold=2h"]].concat();
         assert_eq!(all.len(), SETTINGS.len(), "a new setting needs a method");
         assert_eq!(resolved(set.evict_after(ms(9_000))), of_agent(Profile::Lan, None, &all));
     }
