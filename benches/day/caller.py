@@ -1,7 +1,7 @@
 """Calls the services at a fixed rate, through DNS and through Consul's API, with one try for each call.
 
-Prints `TIME WAY SERVICE OUTCOME [DETAIL]` for each call, with the time of its start, and for each failed lookup. After
-a failed lookup, a caller keeps its last answer.
+Prints `TIME WAY SERVICE OUTCOME [DETAIL]` for each call, with the time of its start, for each changed answer, and for
+each failed lookup. After a failed lookup, a caller keeps its last answer.
 """
 
 import asyncio
@@ -43,6 +43,11 @@ class Caller:
         except OSError as error:
             self.record(start, f"failed {ip} {error!r}")
 
+    def accept(self, instances: list[str], has_new_index: bool = False) -> None:
+        if has_new_index or instances != self.instances:
+            self.record(time.time(), f"changed {instances}")
+        self.instances = instances
+
     def record(self, when: float, outcome: str) -> None:
         print(f"{when:.3f} {self.way} {self.service} {outcome}", flush=True)
 
@@ -54,7 +59,7 @@ class DnsCaller(Caller):
 
     async def call(self, number: int, start: float) -> None:
         try:
-            self.instances = await ask_dns(self.service)
+            self.accept(await ask_dns(self.service))
         except OSError as error:
             self.record(time.time(), f"lookup-failed {error!r}")
         await super().call(number, start)
@@ -75,7 +80,8 @@ class ApiCaller(Caller):
         index = 0
         while True:
             try:
-                self.instances, newest = await ask_api(self.service, index)
+                instances, newest = await ask_api(self.service, index)
+                self.accept(instances, has_new_index=newest != index)
                 # Consul's documentation asks for a reset if the index goes back.
                 index = newest if newest >= index else 0
             except (OSError, ValueError) as error:

@@ -6,7 +6,7 @@ use std::error::Error;
 use std::io;
 use std::time::{Duration, UNIX_EPOCH};
 
-use tidings::registry::LookupScope;
+use tidings::registry::{LookupScope, ServiceWatch};
 use tidings::select::failover::Failover;
 use tidings::select::{Call, CallError, Failure, ServiceClient};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -29,9 +29,17 @@ async fn main() -> Result<(), Box<dyn Error>> {
         let interval = Duration::from_secs(1).checked_div(per_second.parse()?).ok_or(USAGE)?;
         let client = registry.service(service).with_failover(failover)?;
         tokio::spawn(call_steadily(client, service.to_owned(), interval));
+        tokio::spawn(print_changes(registry.watch(service), service.to_owned()));
     }
     tokio::time::sleep(Duration::try_from_secs_f64(lifetime.parse()?)?).await;
     Ok(registry.leave().await?)
+}
+
+async fn print_changes(mut watch: ServiceWatch, service: String) {
+    while watch.changed().await.is_ok() {
+        let now = UNIX_EPOCH.elapsed().unwrap_or_default().as_secs_f64();
+        println!("{now:.3} library {service} changed");
+    }
 }
 
 /// Starts calls at a fixed rate, whether or not earlier ones have ended.

@@ -18,6 +18,10 @@ PARTITION_S = 15
 CRASHES = 5
 DATABASE_OUTAGES = 4
 PAUSE_BETWEEN_AGENTS_S = 1
+STOPS = 20
+STOP_S = 0.3
+# The stops meet each phase of a heartbeat of 450 ms.
+BETWEEN_STOPS_S = 0.76
 
 
 class Goal(Enum):
@@ -25,6 +29,8 @@ class Goal(Enum):
 
     NONE = auto()
     NO_LOSS = auto()
+    # No call is lost, and no answer changes.
+    NO_CHANGE = auto()
     TENTH_OF_CONSUL = auto()
 
 
@@ -68,6 +74,15 @@ def hangs(fleet: Fleet) -> None:
         time.sleep(HANG_S)
         machine.signal_server(signal.SIGCONT)
         fleet.wait_until_whole()
+
+
+def stopped_members(fleet: Fleet) -> None:
+    """The members of one `web` and of `db` stand still in turn, as under a processor quota. Their servers run."""
+    for member in [fleet.web[0].member(), fleet.db.member()] * (STOPS // 2):
+        member.send_signal(signal.SIGSTOP)
+        time.sleep(STOP_S)
+        member.send_signal(signal.SIGCONT)
+        time.sleep(BETWEEN_STOPS_S)
 
 
 def silent_hosts(fleet: Fleet) -> None:
@@ -134,6 +149,7 @@ def quiet(_: Fleet) -> None:
 
 EVENTS = [
     Event("nothing happens", quiet),
+    Event("member stopped for 300 ms, 20 times", stopped_members, Goal.NO_CHANGE),
     Event("rolling deployment", deployment, Goal.NO_LOSS),
     Event("kill, 5 times", kills, Goal.TENTH_OF_CONSUL),
     Event("crash loop, 5 crashes", crash_loop, Goal.TENTH_OF_CONSUL),

@@ -65,6 +65,10 @@ class Machine(Host):
         self.spawn("server", [*wrapper, *script("server.py"), str(self.pid_file)], env)
         until(f"the server of {self.name} answers", lambda: self.request("GET", "/", SERVER_PORT) is not None)
 
+    def member(self) -> subprocess.Popen[bytes]:
+        """The process that is a member of the cluster: the agent, or else the wrapper of the server."""
+        return self.processes.get("agent") or self.processes["server"]
+
     def signal_server(self, how: signal.Signals) -> None:
         """Sends a signal to the server itself, and not to its wrapper."""
         os.kill(int(self.pid_file.read_text()), how)

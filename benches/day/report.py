@@ -19,6 +19,8 @@ def table(tidings: Tally, consul: Tally) -> str:
     rows = [head, ["---", *["---:"] * (len(head) - 1)]]
     for event in EVENTS:
         rows.append(row(event.name, partial(tidings.losses, event.name), partial(consul.losses, event.name)))
+        if event.goal is Goal.NO_CHANGE:
+            rows.append(row("changed answers meanwhile", changes(tidings, event.name), changes(consul, event.name)))
     for kind in (OWN_RESTART, OTHER_LOOKUPS):
         rows.append(row(kind, failed_lookups(tidings, kind), failed_lookups(consul, kind)))
     return "".join(f"| {' | '.join(cells)} |\n" for cells in rows)
@@ -29,11 +31,17 @@ def missed_goals(tidings: Tally, consul: Tally) -> Iterator[str]:
         for way, rival in RIVALS.items():
             failed, empty = tidings.losses(event.name, way)
             failed_at_consul, _ = consul.losses(event.name, rival)
-            if event.goal is Goal.NO_LOSS and failed + empty > 0:
+            if event.goal is Goal.NO_CHANGE and (changed := tidings.changes(event.name, way)):
+                yield f"{event.name}, {way}: {changed} changed answers, but none are allowed"
+            if event.goal in (Goal.NO_LOSS, Goal.NO_CHANGE) and failed + empty > 0:
                 yield f"{event.name}, {way}: {failed} failed calls and {empty} empty answers, but none are allowed"
             # An empty answer must not be a way to fail fewer calls.
             if event.goal is Goal.TENTH_OF_CONSUL and 10 * (failed + empty) > failed_at_consul:
                 yield f"{event.name}, {way}: {failed + empty} lost calls, over a tenth of Consul's {failed_at_consul}"
+
+
+def changes(tally: Tally, event: str) -> Counts:
+    return lambda way: [tally.changes(event, way)]
 
 
 def failed_lookups(tally: Tally, kind: str) -> Counts:

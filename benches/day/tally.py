@@ -37,7 +37,7 @@ class Timeline:
 
 
 class Tally:
-    """The counts of one day. Raises ValueError if it had other events, or a caller has sent too few calls."""
+    """The counts of one day. Raises ValueError if it had other events, or a caller has not done its work."""
 
     def __init__(self, logs: Path, ways: list[str]) -> None:
         self.timeline = Timeline.load(logs)
@@ -52,6 +52,8 @@ class Tally:
                 self.add(float(time), way, outcome)
         for way in ways:
             self.check_rate(way)
+            if not any(self.changes(event, way) for event in self.timeline.events):
+                raise ValueError(f"the caller through {way} has seen no changed answer all day")
 
     def add(self, time: float, way: str, outcome: str) -> None:
         event = self.timeline.event_at(time)
@@ -72,3 +74,7 @@ class Tally:
     def losses(self, event: str, way: str) -> tuple[int, int]:
         """The failed calls and the empty answers."""
         return self.calls[event, way, "failed"], self.calls[event, way, "empty"]
+
+    def changes(self, event: str, way: str) -> int:
+        """How often an answer differed from the one before, or a watcher was woken."""
+        return self.calls[event, way, "changed"]

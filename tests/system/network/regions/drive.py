@@ -100,7 +100,8 @@ class Region:
 
 
 def failed_calls(network: Network, since: float) -> list[str]:
-    lines = [line for line in (network.dir / "calls").read_text().splitlines() if "answered" not in line]
+    printed = (network.dir / "calls").read_text().splitlines()
+    lines = [line for line in printed if "answered" not in line and line.split()[3:] != ["changed"]]
     return [line for line in lines if float(line.split()[0]) >= since]
 
 
