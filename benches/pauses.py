@@ -1,13 +1,16 @@
 #!/usr/bin/env python3
 """Pauses and crashes real members, does the same in the simulator, and compares ejections and detection time.
 
-  benches/pauses.py measure target/release/tidings real.json --tuning probe_timeout=600ms
+  benches/pauses.py measure target/release/tidings real.json --pauses-of process
   benches/pauses.py compare target/release/tidings-sim real.json
 
-`measure` starts members in a network namespace of their own (Linux). For --lasts seconds it pauses one random member
-after the other with SIGSTOP. Then the pauses continue, and hosts crash as well: the member gets a lasting SIGSTOP,
-because the closed port of a killed process would be noticed at once. Later it is killed and started again. The members
-and this script run ahead of all other processes, as with `chrt -f 1`, if that is allowed.
+`measure` starts members in a network namespace of their own (Linux, with nft). For --lasts seconds it pauses one random
+member after the other. Then the pauses continue, and hosts crash as well. The members and this script run ahead of all
+other processes, as with `chrt -f 1`, if that is allowed.
+
+A paused process gets SIGSTOP, and its kernel still accepts connections. For a paused machine, the TCP packets of its
+port are dropped too, so nothing answers. Its datagrams wait, as in the queue of a virtual machine and in the simulator.
+A crashed host is a paused machine whose member never continues: it is killed later, and started again.
 
 `compare` writes the same faults as a scenario and simulates it. The exit code is 1 if real and simulated figures differ
 by more than a factor of 1.5, unless both counts of ejections are near zero. It is 2 if there is nothing to compare.
@@ -38,7 +41,7 @@ from typing import Literal
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
-from harness.hosts import only_loopback
+from harness.hosts import only_loopback, shell
 
 FACTOR_MAX = 1.5
 # Ejections are near zero if no more than this share of the pauses causes one.
@@ -48,9 +51,21 @@ JOIN_WITHIN_S = 30
 REST_S = 15
 # The shortest time from the end of a pause or a restart to the next fault of the same member.
 RECOVERY_S = 1.0
+# By this time, the members should have learned how long their machines pause.
+LEARNED_AFTER_S = 120
+# nft takes some milliseconds, so it runs this long before SIGSTOP, which marks the beginning of a fault.
+FIREWALL_LEAD_S = 0.1
+FIREWALL = """table ip pauses {
+    set silent { type inet_service; }
+    chain in { type filter hook input priority 0; tcp dport @silent drop; tcp sport @silent drop; }
+}"""
 FIRST_PORT = 7900
 GONE = ("member_unreachable", "member_down")
 BACK = ("member_up", "member_reachable")
+
+# The names of the simulator's steps.
+Kind = Literal["stop", "freeze", "crash"]
+PAUSE_OF: dict[str, Kind] = {"process": "stop", "machine": "freeze"}
 
 
 class NotMeasured(Exception):
@@ -61,7 +76,7 @@ class NotMeasured(Exception):
 class Fault:
     """A pause or a crash of a member. Times are in seconds from the beginning of the timeline."""
 
-    kind: Literal["freeze", "crash"]
+    kind: Kind
     member: int
     at: float
     lasts: float
@@ -86,6 +101,7 @@ class Measurement:
 
     members: int
     tuning: list[str]
+    pauses_of: str
     # The length of the first phase, which has only pauses.
     pauses_last: float
     faults: list[Fault]
@@ -98,15 +114,15 @@ class Measurement:
         return Measurement(**{**saved, "faults": faults, "reports": reports})
 
     def first_phase(self) -> list[Fault]:
-        return [fault for fault in self.faults if fault.kind == "freeze" and fault.at < self.pauses_last]
+        return [fault for fault in self.faults if fault.kind != "crash" and fault.at < self.pauses_last]
 
-    def ejections(self) -> int:
+    def ejections(self, since: float = 0) -> int:
         crashes_begin = min(fault.at for fault in self.faults if fault.kind == "crash")
         count = 0
         observers: defaultdict[int, set[int]] = defaultdict(set)
         for report in (report for report in self.reports if 0 <= report.at < crashes_begin):
             if report.is_gone:
-                count += not observers[report.subject]
+                count += report.at >= since and not observers[report.subject]
                 observers[report.subject].add(report.observer)
             else:
                 observers[report.subject].discard(report.observer)
@@ -145,6 +161,9 @@ class Cluster:
     def send(self, member: int, sent: signal.Signals) -> None:
         self.check_all_run()
         self.processes[member].send_signal(sent)
+
+    def set_silent(self, member: int, is_silent: bool) -> None:
+        shell(f"nft {'add' if is_silent else 'delete'} element ip pauses silent {{ {FIRST_PORT + member} }}")
 
     def restart(self, member: int) -> None:
         self.send(member, signal.SIGKILL)
@@ -187,7 +206,7 @@ def plan(options: argparse.Namespace) -> list[Fault]:
     rng = random.Random(options.seed)
     faults: list[Fault] = []
 
-    def add(kind: Literal["freeze", "crash"], at: float, lasts: float, members: range) -> None:
+    def add(kind: Kind, at: float, lasts: float, members: range) -> None:
         fault = Fault(kind, 0, round(at, 3), lasts)
         busy = {other.member for other in faults if other.is_near(fault)}
         free = [member for member in members if member not in busy]
@@ -204,24 +223,31 @@ def plan(options: argparse.Namespace) -> list[Fault]:
     for number in range(int((crashes_begin + options.crashes * options.crash_every) / options.pause_every)):
         at = (number + rng.uniform(0, 0.5)) * options.pause_every
         if not options.lasts <= at < crashes_begin:
-            add("freeze", at, options.pause_ms / 1000, range(options.members))
+            add(PAUSE_OF[options.pauses_of], at, options.pause_ms / 1000, range(options.members))
     return sorted(faults, key=lambda fault: fault.at)
 
 
 def inject(faults: list[Fault], cluster: Cluster, began: float) -> None:
-    """Injects the faults, and sets the time of each to when it really began."""
+    """Injects the faults, and sets the times of each to when it really began and ended."""
+
+    def silence(fault: Fault) -> None:
+        cluster.set_silent(fault.member, True)
 
     def stop(fault: Fault) -> None:
         cluster.send(fault.member, signal.SIGSTOP)
         fault.at = time.time() - began
 
     def end(fault: Fault) -> None:
+        if fault.kind != "crash":
+            cluster.send(fault.member, signal.SIGCONT)
+        fault.lasts = time.time() - began - fault.at
+        if fault.kind != "stop":
+            cluster.set_silent(fault.member, False)
         if fault.kind == "crash":
             cluster.restart(fault.member)
-        else:
-            cluster.send(fault.member, signal.SIGCONT)
 
     steps: list[tuple[float, Callable[[Fault], None], Fault]] = [(fault.at, stop, fault) for fault in faults]
+    steps += [(fault.at - FIREWALL_LEAD_S, silence, fault) for fault in faults if fault.kind != "stop"]
     steps += [(fault.at + fault.lasts, end, fault) for fault in faults]
     for at, act, fault in sorted(steps, key=lambda step: step[0]):
         time.sleep(max(0.0, began + at - time.time()))
@@ -239,6 +265,7 @@ def run_ahead() -> None:
 def measure(options: argparse.Namespace) -> bool:
     faults = plan(options)
     only_loopback()
+    shell(f"nft '{FIREWALL}'")
     run_ahead()
     # Opened first, so that a wrong path does not waste the run.
     with options.results.open("w") as results, tempfile.TemporaryDirectory() as folder:
@@ -253,7 +280,8 @@ def measure(options: argparse.Namespace) -> bool:
             reports = cluster.reports(began)
         finally:
             cluster.kill_all()
-        json.dump(asdict(Measurement(options.members, options.tuning, options.lasts, faults, reports)), results)
+        measurement = Measurement(options.members, options.tuning, options.pauses_of, options.lasts, faults, reports)
+        json.dump(asdict(measurement), results)
     return True
 
 
@@ -297,12 +325,21 @@ def compare(options: argparse.Namespace) -> bool:
     pauses = real.first_phase()
     detections = [real.detection_ms(fault) for fault in real.faults if fault.kind == "crash"]
     [ejections] = simulate(options, "pauses", scenario(real, pauses), "ejections")
+    early_pauses = [pause for pause in pauses if pause.at < LEARNED_AFTER_S]
+    [early_ejections] = simulate(options, "early", scenario(real, early_pauses), "ejections")
     all_faults = scenario(real, real.faults)
     median, slowest = simulate(options, "crashes", all_faults, "detect_last_p50_ms", "detect_last_max_ms")
-    print(f"{real.members} members, {', '.join(real.tuning) or 'default settings'}, {options.seeds} seeds\n")
+    settings = ", ".join(real.tuning) or "default settings"
+    print(f"{real.members} members, pauses of a {real.pauses_of}, {settings}, {options.seeds} seeds\n")
     print("| figure | real | simulated | ratio |\n|---|---:|---:|---:|")
     agreements = [
         print_row(f"ejections by {len(pauses)} pauses", real.ejections(), ejections, NEAR_ZERO_PER_PAUSE * len(pauses)),
+        print_row(
+            f"of these, after the first {LEARNED_AFTER_S} s",
+            real.ejections(since=LEARNED_AFTER_S),
+            ejections - early_ejections,
+            NEAR_ZERO_PER_PAUSE * (len(pauses) - len(early_pauses)),
+        ),
         print_row(f"median detection time of {len(detections)} crashes, ms", statistics.median(detections), median),
         print_row("longest detection time, ms", max(detections), slowest),
     ]
@@ -332,6 +369,7 @@ def parse_options() -> argparse.Namespace:
     real.add_argument("--tuning", action="append", default=[], metavar="NAME=VALUE", help="a setting; repeatable")
     real.add_argument("--members", type=between(3, 300), default=20, help="number of members")
     real.add_argument("--lasts", type=between(10, 3600), default=600, help="seconds with pauses alone")
+    real.add_argument("--pauses-of", choices=PAUSE_OF, default="machine", help="what stands still")
     real.add_argument("--pause-ms", type=between(1, 10_000), default=400, help="length of a pause")
     real.add_argument("--pause-every", type=between(1, 10), default=5, help="seconds between pauses in the cluster")
     real.add_argument("--crashes", type=between(1, 100), default=30, help="number of crashes")
@@ -350,7 +388,7 @@ def main() -> int:
     options = parse_options()
     try:
         return 0 if options.command(options) else 1
-    except (NotMeasured, OSError, json.JSONDecodeError) as error:
+    except (NotMeasured, OSError, subprocess.CalledProcessError, json.JSONDecodeError) as error:
         print(f"error: {error}", file=sys.stderr)
         return 2
 

@@ -148,9 +148,9 @@ def prometheus(output: str) -> Rows:
     return [["job", "soonest", "latest"], *rows]
 
 
-def trust(default: str, long: str) -> Rows:
-    head = ["figure", "real", "simulated", "ratio", "real, 600 ms", "simulated", "ratio"]
-    return side_by_side(head, printed(default)[1:], printed(long)[1:])
+def trust(process: str, machine: str) -> Rows:
+    head = ["figure", "real, processes", "simulated", "ratio", "real, machines", "simulated", "ratio"]
+    return side_by_side(head, printed(process)[1:], printed(machine)[1:])
 
 
 def measured(output: str) -> Rows:
@@ -183,9 +183,9 @@ TABLES = [
     Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
     Table("prometheus", prometheus, ["tests/system/servers/prometheus.sh"]),
     Table("trust", trust, [
-        f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2{tuning}"
+        f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2 --lasts 300 --crashes 24 --pauses-of {name}"
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
-        for name, tuning in (("default", ""), ("long", " --tuning probe_timeout=600ms"))
+        for name in ("process", "machine")
     ]),
     Table("measured", measured, ["tests/system/network/measure.sh $TIDINGS $TIDINGS_SIM"]),
     Table("sizes", sizes, ["contrib/release.sh"]),
