@@ -100,7 +100,7 @@ pub enum WorldFault {
     Loss(Share),
     /// Datagrams that these hosts send or receive are lost with this probability.
     LossAt(Vec<HostIndex>, Share),
-    /// Processes stand still: their timers and packets wait.
+    /// Machines stand still: timers and packets wait, and host probes get no answer.
     Freeze(Vec<HostIndex>),
     /// Processes run on, but the packets that they send or receive wait.
     Block(Vec<HostIndex>),
@@ -189,7 +189,7 @@ impl WorldFault {
             Self::Busy(share) => world.set_busy(share.0),
             _ => {}
         }
-        Ok(ActiveFault { fault: self.clone(), before })
+        Ok(ActiveFault { fault: self.clone(), name: what, before })
     }
 
     /// The hosts that the fault affects one by one. `None` for faults of links, partitions and the shared machine.
@@ -267,17 +267,34 @@ impl WorldFault {
     }
 }
 
+/// Injects the fault `stop`. It ends like a freeze, and the same counter shows its effect.
+pub(crate) fn inject_stop(hosts: &[HostIndex], world: &mut World) -> Result<ActiveFault, FaultError> {
+    let what = "stop";
+    if hosts.is_empty() {
+        return Err(FaultError::NoHosts { what });
+    }
+    let runs = |host| host < world.host_count() && world.ground_truth().runs_normally(host);
+    if let Some(host) = hosts.iter().copied().find(|host| !runs(*host)) {
+        return Err(FaultError::NotRunning { what, host });
+    }
+    let fault = WorldFault::Freeze(hosts.to_vec());
+    let before = fault.effect_counter(&world.fates()).map_or(0, |(_, count)| count);
+    hosts.iter().for_each(|&host| world.pause_process(host));
+    Ok(ActiveFault { fault, name: what, before })
+}
+
 /// A fault that was injected. Faults that last can be ended with [`end`](Self::end).
 #[derive(Clone, Debug)]
 pub struct ActiveFault {
     fault: WorldFault,
+    name: &'static str,
     before: u64,
 }
 
 impl ActiveFault {
     /// The name of the fault in scenarios and messages.
     pub(crate) const fn name(&self) -> &'static str {
-        self.fault.name()
+        self.name
     }
 
     /// Ends the fault. Its consequences stay: crashed hosts stay down.
@@ -310,9 +327,7 @@ impl ActiveFault {
     /// The error names the counter that would have shown an effect.
     pub fn had_effect(&self, world: &World) -> Result<(), FaultError> {
         match self.fault.effect_counter(&world.fates()) {
-            Some((shows, count)) if count <= self.before => {
-                Err(FaultError::NoEffect { what: self.fault.name(), shows })
-            }
+            Some((shows, count)) if count <= self.before => Err(FaultError::NoEffect { what: self.name, shows }),
             _ => Ok(()),
         }
     }

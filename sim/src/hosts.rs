@@ -40,6 +40,9 @@ const TERM_WORDS_MAX: usize = 16;
 pub struct HostSelector {
     text: String,
     terms: Vec<HostTerm>,
+    /// Makes the step `freeze` a `stop`. It is kept here because [`Step`](crate::timeline::Step) is a closed type of a
+    /// release.
+    pub(crate) processes_only: bool,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -151,7 +154,7 @@ impl HostSelector {
     pub fn of(hosts: &[HostIndex]) -> Self {
         let text = hosts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let terms = hosts.iter().map(|&host| HostTerm::Range(host, host)).collect();
-        Self { text, terms }
+        Self { text, terms, processes_only: false }
     }
 
     /// Chooses the hosts, and returns them in the order of their numbers. `planned` is the number of hosts that the
@@ -284,7 +287,7 @@ impl TryFrom<String> for HostSelector {
         if terms.is_empty() {
             return Err(HostSelectorError::Unreadable(text));
         }
-        Ok(Self { text, terms })
+        Ok(Self { text, terms, processes_only: false })
     }
 }
 

@@ -18,24 +18,62 @@ const CANARIES_APART: Duration = Duration::from_secs(12);
 macro_rules! steps {
     ($($(#[$doc:meta])+ $name:ident: $kind:ty,)+) => {
         /// One step of the timeline: exactly one action, with its time, duration and repetitions.
+        ///
+        /// The action `stop` has no field of its own, see [`Step::stop`].
         #[derive(Clone, Default, Debug, Serialize, Deserialize)]
-        #[serde(default, deny_unknown_fields)]
+        #[serde(try_from = "WrittenStep", into = "WrittenStep")]
         pub struct Step {
             /// When the step happens, counted from the beginning of the timeline.
             pub at: Span,
             /// How long a fault lasts. `None`: the fault lasts until the timeline ends.
-            #[serde(skip_serializing_if = "Option::is_none")]
             pub lasts: Option<Span>,
             /// Interval at which the step is repeated. `None`: it happens once.
-            #[serde(skip_serializing_if = "Option::is_none")]
             pub every: Option<Span>,
             /// How often a repeated step happens in all. `None`: the step is repeated until the timeline ends.
-            #[serde(skip_serializing_if = "Option::is_none")]
             pub times: Option<u32>,
             /// The saved state that hosts still have when they start again.
-            #[serde(skip_serializing_if = "Option::is_none")]
             pub with: Option<RestartWith>,
-            $($(#[$doc])+ #[serde(skip_serializing_if = "Option::is_none")] pub $name: Option<$kind>,)+
+            $($(#[$doc])+ pub $name: Option<$kind>,)+
+        }
+
+        /// A step as a file has it, where `stop` is a key like the other actions.
+        #[derive(Default, Serialize, Deserialize)]
+        #[serde(default, deny_unknown_fields, rename = "Step", expecting = "a table")]
+        struct WrittenStep {
+            at: Span,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            lasts: Option<Span>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            every: Option<Span>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            times: Option<u32>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            with: Option<RestartWith>,
+            $(#[serde(skip_serializing_if = "Option::is_none")] $name: Option<$kind>,)+
+            #[serde(skip_serializing_if = "Option::is_none")]
+            stop: Option<HostSelector>,
+        }
+
+        impl From<Step> for WrittenStep {
+            fn from(mut step: Step) -> Self {
+                let stop = step.freeze.take_if(|hosts| hosts.processes_only);
+                let Step { at, lasts, every, times, with, $($name),+ } = step;
+                Self { at, lasts, every, times, with, $($name,)+ stop }
+            }
+        }
+
+        impl TryFrom<WrittenStep> for Step {
+            type Error = &'static str;
+
+            fn try_from(written: WrittenStep) -> Result<Self, Self::Error> {
+                let WrittenStep { at, lasts, every, times, with, $($name,)+ stop } = written;
+                let step = Self { at, lasts, every, times, with, $($name),+ };
+                match stop {
+                    None => Ok(step),
+                    Some(_) if step.freeze.is_some() => Err("a step cannot have both freeze and stop: write two steps"),
+                    Some(hosts) => Ok(Self { freeze: Self::stop(hosts).freeze, ..step }),
+                }
+            }
         }
 
         impl Step {
@@ -43,18 +81,18 @@ macro_rules! steps {
             pub(crate) fn acts(&self) -> Vec<&'static str> {
                 let mut acts = Vec::new();
                 $(if self.$name.is_some() { acts.push(stringify!($name)); })+
-                acts
+                acts.into_iter().map(|act| if act == "freeze" && self.is_stop() { "stop" } else { act }).collect()
             }
 
             /// The names of all actions.
-            pub const ACTS: &'static [&'static str] = &[$(stringify!($name)),+];
+            pub const ACTS: &'static [&'static str] = &[$(stringify!($name),)+ "stop"];
         }
     };
 }
 
 /// The faults that go on until they are ended.
 const GOING_ON: &str =
-    "split cut reroute loss loss_at freeze block isolate refuse slow clock_rate disk_full busy churn lie";
+    "split cut reroute loss loss_at freeze stop block isolate refuse slow clock_rate disk_full busy churn lie";
 
 /// The largest share of the processors that other programs may take.
 const BUSY_MAX: f64 = 0.99;
@@ -84,7 +122,7 @@ steps! {
     loss: Share,
     /// Datagrams that some hosts send or receive are lost with a given probability.
     loss_at: LossAt,
-    /// Processes stand still: their timers and packets wait.
+    /// Machines stand still: timers and packets wait, and host probes get no answer.
     freeze: HostSelector,
     /// Processes run on, but the packets that they send or receive wait.
     block: HostSelector,
@@ -122,6 +160,18 @@ steps! {
 }
 
 impl Step {
+    /// The step `stop`: processes stand still, while their hosts answer host probes. The hosts are kept in
+    /// [`freeze`](Self::freeze).
+    pub fn stop(mut hosts: HostSelector) -> Self {
+        hosts.processes_only = true;
+        Self { freeze: Some(hosts), ..Self::default() }
+    }
+
+    /// Whether the step pauses processes, and not their machines.
+    pub fn is_stop(&self) -> bool {
+        self.freeze.as_ref().is_some_and(|hosts| hosts.processes_only)
+    }
+
     /// Checks that the step is valid in this scenario.
     ///
     /// # Errors

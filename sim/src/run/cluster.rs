@@ -10,7 +10,7 @@ use tidings_core::time::Time;
 
 use super::cuts::{OneWayCut, OneWayCuts};
 use super::programs::{ProgramAction, ScenarioPrograms};
-use crate::fault::{ActiveFault, RestartWith, WorldFault, pairs};
+use crate::fault::{ActiveFault, RestartWith, WorldFault, inject_stop, pairs};
 use crate::hosts::HostSelector;
 use crate::link::{Delay, LinkConfig};
 use crate::queue::Queue;
@@ -226,7 +226,11 @@ impl<'a> ScenarioCluster<'a> {
 
     /// Injects the fault of a step, and plans its end.
     pub(super) fn begin_fault(&mut self, fault: &WorldFault, step: &Step) -> Result<(), String> {
-        let lasting = fault.inject(&mut self.world).map_err(|error| error.to_string())?;
+        let injected = match fault {
+            WorldFault::Freeze(hosts) if step.is_stop() => inject_stop(hosts, &mut self.world),
+            _ => fault.inject(&mut self.world),
+        };
+        let lasting = injected.map_err(|error| error.to_string())?;
         if let WorldFault::Restart(hosts, _) = fault {
             for &host in hosts {
                 self.programs.start(host, &mut self.world)?;

@@ -22,6 +22,7 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
+use crate::fault::WorldFault;
 use crate::glossary;
 use crate::report::panic_message;
 use crate::scenario::Scenario;
@@ -300,7 +301,10 @@ impl<'a> Runner<'a> {
     fn run_step(&mut self, step: &Step, index: usize, time: u32) -> Result<(), String> {
         self.cluster.repeat(step, index, time);
         if let Some(fault) = self.cluster.fault_of(step)? {
-            self.mark(self.cluster.world.now(), || format!("{fault:?}"));
+            self.mark(self.cluster.world.now(), || match &fault {
+                WorldFault::Freeze(hosts) if step.is_stop() => format!("Stop({hosts:?})"),
+                _ => format!("{fault:?}"),
+            });
             return self.cluster.begin_fault(&fault, step);
         }
         if step.disturbs() {

@@ -7,6 +7,7 @@ use tidings_core::membership::NodeId;
 
 use super::HostIndex;
 use super::host::SimulatedHost;
+use super::host_probes::HostProbe;
 use super::regions::GatewayEvent;
 
 /// A planned event of the simulation.
@@ -33,6 +34,10 @@ pub(super) enum WorldEvent {
         to: HostIndex,
         from: NodeId,
     },
+    /// The first packet of a host probe reaches the kernel of the probed host.
+    HostProbe(HostProbe),
+    /// The answer to a host probe reaches the process that asked.
+    HostAnswer(HostProbe),
     Request {
         stream: u64,
     },
@@ -61,8 +66,16 @@ impl WorldEvent {
         match self {
             Self::Datagram { to, .. } => hosts[*to].node.is_some(),
             Self::Wake { host, number } => hosts[*host].wake.number == *number,
-            Self::Request { .. } | Self::Response { .. } | Self::PortClosed { .. } | Self::Disconnected { .. } => true,
-            Self::StreamDeadline { .. } | Self::Exit { .. } | Self::Gateway { .. } | Self::ProcessorReady(_) => false,
+            Self::Request { .. }
+            | Self::Response { .. }
+            | Self::PortClosed { .. }
+            | Self::Disconnected { .. }
+            | Self::HostAnswer(_) => true,
+            Self::StreamDeadline { .. }
+            | Self::Exit { .. }
+            | Self::Gateway { .. }
+            | Self::HostProbe(_)
+            | Self::ProcessorReady(_) => false,
         }
     }
 

@@ -122,15 +122,29 @@ impl World {
         self.start(host);
     }
 
-    /// Freezes a process: its timers and all incoming packets wait until [`resume`](Self::resume), as with SIGSTOP, a
-    /// garbage collection or a paused virtual machine.
+    /// Freezes a machine, as a hypervisor may: the timers of its process and all incoming packets wait until
+    /// [`resume`](Self::resume), and host probes get no answer.
     ///
     /// # Panics
     /// If the process is frozen or blocked already, or does not run.
     pub fn freeze(&mut self, host: HostIndex) {
         self.trace.fault(self.net.now, &format!("freeze {host}"));
+        self.begin_pause(host, ProcessPause::Frozen(Vec::new()));
+    }
+
+    /// Pauses only the process, as a processor quota, swapping or SIGSTOP do. It is like [`freeze`](Self::freeze), but
+    /// the host answers host probes.
+    ///
+    /// # Panics
+    /// If the process is paused or blocked already, or does not run.
+    pub fn pause_process(&mut self, host: HostIndex) {
+        self.trace.fault(self.net.now, &format!("stop {host}"));
+        self.begin_pause(host, ProcessPause::Stopped(Vec::new()));
+    }
+
+    fn begin_pause(&mut self, host: HostIndex, pause: ProcessPause) {
         self.assert_runs_normally(host);
-        self.hosts[host].hold = ProcessPause::Frozen(Vec::new());
+        self.hosts[host].hold = pause;
         self.hosts[host].held_since = Some(self.net.now);
         self.update_anomaly(host);
     }
@@ -161,19 +175,16 @@ impl World {
     /// If the process is frozen or blocked already, or does not run.
     pub fn block(&mut self, host: HostIndex) {
         self.trace.fault(self.net.now, &format!("block {host}"));
-        self.assert_runs_normally(host);
-        self.hosts[host].hold = ProcessPause::Blocked { received: Vec::new(), sent: Vec::new() };
-        self.hosts[host].held_since = Some(self.net.now);
-        self.update_anomaly(host);
+        self.begin_pause(host, ProcessPause::Blocked { received: Vec::new(), sent: Vec::new() });
     }
 
-    /// Ends a freeze or a block. What waited is sent and handled now, in order; then the process wakes for overdue
+    /// Ends a pause or a block. What waited is sent and handled now, in order; then the process wakes for overdue
     /// timers.
     pub fn resume(&mut self, host: HostIndex) {
         self.trace.fault(self.net.now, &format!("release {host}"));
         let (received, sent) = match self.end_pause(host) {
             ProcessPause::Running => return,
-            ProcessPause::Frozen(held) => (held, Vec::new()),
+            ProcessPause::Frozen(held) | ProcessPause::Stopped(held) => (held, Vec::new()),
             ProcessPause::Blocked { received, sent } => (received, sent),
         };
         for datagram in sent {
@@ -417,7 +428,9 @@ impl World {
         let held = match &mut self.hosts[host].hold {
             ProcessPause::Running => return Some(happening),
             ProcessPause::Blocked { .. } if happening.is_timer() => return Some(happening),
-            ProcessPause::Frozen(held) | ProcessPause::Blocked { received: held, .. } => held,
+            ProcessPause::Frozen(held) | ProcessPause::Stopped(held) | ProcessPause::Blocked { received: held, .. } => {
+                held
+            }
         };
         match &happening {
             // Wake-ups need not be stored: `resume` plans a new one.

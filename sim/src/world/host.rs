@@ -262,8 +262,10 @@ impl LocalClock {
 pub(super) enum ProcessPause {
     #[default]
     Running,
-    /// The process stands still: timers, packets and everything else wait.
+    /// The machine stands still: timers, packets and everything else wait.
     Frozen(Vec<WorldEvent>),
+    /// Like `Frozen`, but the kernel runs and answers host probes.
+    Stopped(Vec<WorldEvent>),
     /// Timers run, but everything that the process receives or sends waits.
     Blocked { received: Vec<WorldEvent>, sent: Vec<Datagram> },
 }

@@ -115,7 +115,7 @@ impl World {
     pub(super) fn arm(&mut self, index: HostIndex) {
         let host = &mut self.hosts[index];
         host.wake.wanted = host.node.as_ref().and_then(Process::next_wake);
-        if matches!(host.hold, ProcessPause::Frozen(_)) {
+        if matches!(host.hold, ProcessPause::Frozen(_) | ProcessPause::Stopped(_)) {
             return;
         }
         let Some(at) = host.wake.wanted else { return };

@@ -11,6 +11,7 @@
 //! | `machine` | processors and timers, if all processes share one machine |
 //! | `lifecycle` | start, wake-ups and end of the process on a host |
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
+//! | `host_probes` | the TCP connections that tell a paused process from a silent host |
 //! | `faults` | faults of hosts and links |
 //! | `regions` | several clusters, and the gateways between them |
 //! | `ground_truth` | what is really the case: which hosts run, are healthy, and can reach each other |
@@ -27,6 +28,7 @@ pub mod event_view;
 mod faults;
 mod ground_truth;
 mod host;
+mod host_probes;
 mod host_table;
 mod invariants;
 mod lifecycle;
@@ -478,6 +480,8 @@ impl World {
                 self.hosts[to].node.is_some().then_some((to, Input::PortClosed(addr)))
             }
             WorldEvent::Disconnected { to, from } => self.hosts[to].node.is_some().then_some((to, Input::Doubt(from))),
+            WorldEvent::HostProbe(probe) => return self.net.answer_host_probe(probe, &self.hosts),
+            WorldEvent::HostAnswer(probe) => probe.answer(&self.hosts).map(|input| (probe.asker, input)),
             WorldEvent::Request { stream } => self.net.deliver_request(stream, &self.hosts),
             WorldEvent::Response { stream, bytes } => self.net.deliver_response(stream, bytes, &self.hosts),
             WorldEvent::StreamDeadline { stream } => self.net.time_out(stream, &self.hosts),
@@ -566,6 +570,7 @@ impl World {
             }
             self.net.send(index, datagram, &mut self.hosts);
         }
+        self.net.send_host_probes(index, &self.hosts);
         for request in out.requests.drain(..) {
             self.net.send_request(index, request, &mut self.hosts);
         }

@@ -29,8 +29,8 @@ const CONNECTION_IDLE: Duration = Duration::from_secs(30);
 const HANDSHAKE_PACKETS: u64 = 4;
 const HANDSHAKE_BYTES: u64 = 3_000;
 
-/// Size of an ICMP error or of a TCP reset, in bytes.
-const NOTICE_BYTES: usize = 60;
+/// Size of an ICMP error or of a TCP packet without data, in bytes.
+pub(super) const NOTICE_BYTES: usize = 60;
 
 /// Estimated bytes of a QUIC packet that are not stream data.
 const STREAM_OVERHEAD_BYTES: u64 = 40;
@@ -127,8 +127,8 @@ impl Transport {
         None
     }
 
-    /// The host whose process handles an event. `None` for an event of a stream that has ended or has no receiver, and
-    /// for [`WorldEvent::ProcessorReady`].
+    /// The host whose process handles an event. `None` for an event of a stream that has ended or has no receiver,
+    /// for one that the kernel handles, and for [`WorldEvent::ProcessorReady`].
     pub(super) fn host_of(&self, event: &WorldEvent) -> Option<HostIndex> {
         match event {
             WorldEvent::Wake { host, .. } | WorldEvent::Exit { host, .. } | WorldEvent::Gateway { host, .. } => {
@@ -141,7 +141,8 @@ impl Transport {
             WorldEvent::Response { stream, .. } | WorldEvent::StreamDeadline { stream } => {
                 Some(self.streams.get(stream)?.requester)
             }
-            WorldEvent::ProcessorReady(_) => None,
+            WorldEvent::HostAnswer(probe) => Some(probe.asker),
+            WorldEvent::HostProbe(_) | WorldEvent::ProcessorReady(_) => None,
         }
     }
 
