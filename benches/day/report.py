@@ -19,8 +19,6 @@ def table(tidings: Tally, consul: Tally) -> str:
     rows = [head, ["---", *["---:"] * (len(head) - 1)]]
     for event in EVENTS:
         rows.append(row(event.name, partial(tidings.losses, event.name), partial(consul.losses, event.name)))
-        if event.goal is Goal.NO_CHANGE:
-            rows.append(row("changed answers meanwhile", changes(tidings, event.name), changes(consul, event.name)))
     for kind in (OWN_RESTART, OTHER_LOOKUPS):
         rows.append(row(kind, failed_lookups(tidings, kind), failed_lookups(consul, kind)))
     return "".join(f"| {' | '.join(cells)} |\n" for cells in rows)
@@ -38,10 +36,6 @@ def missed_goals(tidings: Tally, consul: Tally) -> Iterator[str]:
             # An empty answer must not be a way to fail fewer calls.
             if event.goal is Goal.TENTH_OF_CONSUL and 10 * (failed + empty) > failed_at_consul:
                 yield f"{event.name}, {way}: {failed + empty} lost calls, over a tenth of Consul's {failed_at_consul}"
-
-
-def changes(tally: Tally, event: str) -> Counts:
-    return lambda way: [tally.changes(event, way)]
 
 
 def failed_lookups(tally: Tally, kind: str) -> Counts:
