@@ -1,8 +1,9 @@
 """Runs the same trials on every system, and writes each sample to results.json. Arguments: DIRECTORY [TRIALS].
 
+With --only-tidings, it measures today's tidings and its release, and keeps the samples of the other systems.
 With the further arguments PHASES PROGRAM..., it compares builds of the tidings member instead, and prints the figures.
 
-Each system has one thread, and the thread has its own network namespace, which its processes inherit.
+Each cluster has one thread, and the thread has its own network namespace, which its processes inherit.
 """
 
 import contextlib
@@ -24,15 +25,23 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+IS_ONLY_TIDINGS = "--only-tidings" in sys.argv
+if IS_ONLY_TIDINGS:
+    sys.argv.remove("--only-tidings")
 BUILDS = sys.argv[4:]
-SYSTEMS = BUILDS or ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
+RELEASE, RELEASE_COMMIT = "tidings-0.1.2", "d5a7355"  # run.sh builds it.
+OTHERS = ["serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
+SYSTEMS = BUILDS or ["tidings", RELEASE, *([] if IS_ONLY_TIDINGS else OTHERS)]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
-ALL_PHASES = ["idle", "lookup", "change", "ends", "freezes", "loss10", "loss30"]
+ALL_PHASES = ["idle", "lookup", "change", "kill", "silence", "leave", "freezes", "loss10", "loss30"]
 PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else ALL_PHASES
+# All series of phases run at the same time. Two systems in four series are as many clusters as eight systems in one.
+SERIES = [ALL_PHASES[:-3], ["freezes"], ["loss10"], ["loss30"]] if IS_ONLY_TIDINGS else [PHASES]
 MEMBERS = 16
 TIMEOUT_S = 40  # Longer than the 30 s after which serf, memberlist and foca repair a view.
 WARM_S = 15 if BUILDS else 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
+CRASH_PERIOD_S = 5 if BUILDS else 13  # Lets the fast systems replace members at about the pace of the slow ones.
 FRESH_S = 5
 WINDOW_S = 10
 PORT = 7946
@@ -54,7 +63,7 @@ RULES = """table ip peers {
 }"""
 
 turn = threading.Lock()  # Only one system at a time does work that is measured in milliseconds.
-barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1))
+barriers = [threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1)) for _ in SERIES]
 aborted = threading.Event()
 
 
@@ -72,7 +81,7 @@ class Cluster:
         self.members = {}  # By name, oldest first.
         self.started = {}
         self.reports = defaultdict(lambda: ("-", 0))  # (observer, subject): (value, time)
-        self.dropped = set()  # (observer, subject)
+        self.dropped = {}  # (observer, subject): time of the first drop
         self.samples = samples
 
     def close(self):
@@ -112,7 +121,7 @@ class Cluster:
         for nanoseconds, observer, subject, value in map(str.split, lines):
             self.reports[observer, subject] = (value, int(nanoseconds) / 1e9)
             if value == "-":
-                self.dropped.add((observer, subject))
+                self.dropped.setdefault((observer, subject), int(nanoseconds) / 1e9)
 
     def pairs(self):
         return {(name, other) for name in self.members for other in self.others(name)}
@@ -209,54 +218,62 @@ def replace(cluster, row, end, period_s):
         pause(began + period_s - time.time())
 
 
-def ends(cluster):
-    def silence(name):
+def kill(cluster):
+    replace(cluster, "kill", lambda name: os.killpg(cluster.members[name].pid, signal.SIGKILL), CRASH_PERIOD_S)
+
+
+def silence(cluster):
+    def end(name):
         os.killpg(cluster.members[name].pid, signal.SIGSTOP)
         rules = [f"faults ip daddr 127.0.1.{name}", f"out meta skgid {GROUP_BASE + int(name)}"]
         run("nft", "; ".join(f"add rule peers {rule} drop" for rule in rules))
 
-    # The period lets the fast systems replace members at about the pace of the slow ones.
-    period_s = 5 if BUILDS else 13
-    replace(cluster, "kill", lambda name: os.killpg(cluster.members[name].pid, signal.SIGKILL), period_s)
-    replace(cluster, "silence", silence, period_s)
+    replace(cluster, "silence", end, CRASH_PERIOD_S)
+
+
+def leave(cluster):
     if cluster.system != "chitchat":
         replace(cluster, "leave", lambda name: cluster.tell(name, "leave"), 5)
 
 
 def freezes(cluster):
-    for trial, seconds in enumerate([0.3] * TRIALS + [3] * TRIALS):
+    for trial, seconds in enumerate([0.3] * 2 * TRIALS + [3] * TRIALS):
         name = cluster.pick(trial)
         pause(random.random())
         cluster.read()
         cluster.dropped.clear()
+        began = time.time()
         os.killpg(cluster.members[name].pid, signal.SIGSTOP)
         pause(seconds)
         os.killpg(cluster.members[name].pid, signal.SIGCONT)
-        # tidings ignores short freezes for ten seconds after a member came back. That must not help the next trial.
+        # 0.1.2 ignores short freezes for ten seconds after a member came back. That must not help the next trial.
         pause(11 if seconds < 1 else 6)
         cluster.read()
-        subjects = [subject for _, subject in cluster.dropped & cluster.pairs()]
+        subjects = [subject for _, subject in cluster.dropped.keys() & cluster.pairs()]
         cluster.samples[f"freeze {seconds}"].append(subjects.count(name))
         cluster.samples["freeze others"].append(len(subjects) - subjects.count(name))
+        if seconds == 3:
+            times = [cluster.dropped.get((other, name)) for other in cluster.others(name)]
+            cluster.samples["freeze reported"].append(None if None in times else max(times) - began)
 
 
-def loss(cluster, percent):
+def loss(cluster, percent, barrier):
     """One trial on a new cluster, which has not adapted to any loss or freeze."""
     start(cluster, FRESH_S)
     cluster.settle()
     barrier.wait()
-    cluster.dropped = cluster.missing()
-    seen = cluster.pairs() - cluster.dropped
+    seen = cluster.pairs() - cluster.missing()
+    cluster.dropped.clear()
     run("nft", f"add rule peers faults numgen random mod 100 < {percent} drop")
     pause(WINDOW_S)
     cluster.read()
-    cluster.samples[f"loss {percent}"].append(len(cluster.dropped & seen))
+    cluster.samples[f"loss {percent}"].append(len(cluster.dropped.keys() & seen))
     barrier.wait()
 
 
-def measure(system):
+def measure(system, names, barrier):
     samples = defaultdict(list)
-    if phases := [phase for phase in [idle, lookup, change, ends, freezes] if phase.__name__ in PHASES]:
+    if phases := [phase for phase in [idle, lookup, change, kill, silence, leave, freezes] if phase.__name__ in names]:
         with contextlib.closing(Cluster(system, samples)) as cluster:
             for phase in [start, *phases]:
                 phase(cluster)
@@ -264,10 +281,10 @@ def measure(system):
                 print(f"{time.strftime('%X')} {system}: {phase.__name__} done\n", end="", flush=True)
                 if phase in [start, idle, phases[-1]]:
                     barrier.wait()
-    for percent in [percent for percent in [10, 30] if f"loss{percent}" in PHASES]:
+    for percent in [percent for percent in [10, 30] if f"loss{percent}" in names]:
         for _ in range(TRIALS):
             with contextlib.closing(Cluster(system, samples)) as cluster:
-                loss(cluster, percent)
+                loss(cluster, percent, barrier)
         print(f"{time.strftime('%X')} {system}: loss{percent} done\n", end="", flush=True)
     return samples
 
@@ -306,16 +323,35 @@ def run(*command):
 def circumstances():
     versions = dict(re.findall(r'name = "(.*)"\nversion = "(.*)"', Path("Cargo.lock").read_text()))
     for system, package in [("serf", "serf"), ("etcd", "etcd-server"), ("ZooKeeper", "zookeeper")]:
-        versions[system] = re.match(r"[\d.]+", run("dpkg-query", "-Wf", "${Version}", package))[0]
+        if system in SYSTEMS:
+            versions[system] = re.match(r"[\d.]+", run("dpkg-query", "-Wf", "${Version}", package))[0]
+    versions[RELEASE] = f"({RELEASE_COMMIT})"
+    versions["tidings"] = re.search(r'(?m)^version = "(.*)"', Path("../../Cargo.toml").read_text())[1]
     with contextlib.suppress(OSError, subprocess.CalledProcessError):
         versions["tidings"] += f" ({run('git', 'log', '-1', '--format=%h', '../../crates')})"
     model = re.findall(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text()) or [os.uname().machine]
     return {
         "date": time.strftime("%Y-%m-%d"),
         "machine": f"{os.cpu_count()} cores of {model[0]}, Linux {os.uname().release}",
-        "versions": {**{system: versions[system] for system in SYSTEMS}, "rustc": run("rustc", "-V").split()[1]},
-        "members": MEMBERS, "trials": TRIALS, "timeout_s": TIMEOUT_S,
+        "versions": {system: versions[system] for system in SYSTEMS},
+        "rustc": run("rustc", "-V").split()[1],
+        "trials": TRIALS,
+        "note": os.environ.get("PEERS_NOTE", ""),
     }
+
+
+def save(this_run, samples):
+    """Writes results.json. A system that was not measured keeps its samples, and the run that they are from."""
+    path, runs = Path("results.json"), [this_run]
+    if IS_ONLY_TIDINGS:
+        earlier = json.loads(path.read_text())
+        full_run = earlier["runs"][-1]
+        runs.append(full_run | {"versions": {system: full_run["versions"][system] for system in OTHERS}})
+        samples = samples | {system: earlier["samples"][system] for system in OTHERS}
+    results = {"members": MEMBERS, "timeout_s": TIMEOUT_S, "runs": runs, "samples": samples}
+    rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
+    # One line for each list of samples.
+    path.write_text(re.sub(r"\n {4}(?!\")|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
 
 
 def compare(samples):
@@ -331,24 +367,28 @@ def main():
     assert set(PHASES) <= set(ALL_PHASES), f"phases must be some of {','.join(ALL_PHASES)}, not {','.join(PHASES)}"
     assert len(sys.argv) != 4, "name at least one program after the phases"
     assert len(set(BUILDS)) == len(BUILDS), "a program is named twice: make a copy of it"
+    assert not (BUILDS and IS_ONLY_TIDINGS), "--only-tidings takes no phases and programs"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    results, began = {} if BUILDS else circumstances(), time.time()
-    with ThreadPoolExecutor(len(SYSTEMS)) as pool:
-        futures = {system: pool.submit(measure, system) for system in SYSTEMS}
+    this_run, began = {} if BUILDS else circumstances(), time.time()
+    samples = {system: defaultdict(list) for system in SYSTEMS}
+    with ThreadPoolExecutor(len(SYSTEMS) * len(SERIES)) as pool:
+        futures = {
+            pool.submit(measure, system, names, barrier): system
+            for names, barrier in zip(SERIES, barriers)
+            for system in SYSTEMS
+        }
         try:
-            for future in as_completed(futures.values()):
-                future.result()
+            for future in as_completed(futures):
+                for row, values in future.result().items():
+                    samples[futures[future]][row] += values
         finally:
             aborted.set()
-            barrier.abort()
-    results["duration_s"] = round(time.time() - began)
-    results["samples"] = {system: future.result() for system, future in futures.items()}
+            for barrier in barriers:
+                barrier.abort()
     if BUILDS:
-        compare(results["samples"])
-        return
-    rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
-    # One line for each list of samples.
-    Path("results.json").write_text(re.sub(r"\n {4}|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
+        compare(samples)
+    else:
+        save(this_run | {"duration_s": round(time.time() - began)}, samples)
 
 
 main()

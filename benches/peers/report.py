@@ -10,6 +10,7 @@ from pathlib import Path
 
 RESULTS = json.loads(Path("results.json").read_text())
 SAMPLES = RESULTS["samples"]
+PANEL_HEIGHT = 41 + 17 * len(SAMPLES)
 
 
 def number(value):
@@ -29,6 +30,7 @@ ROWS = {
     "leave": ("Leave", duration),
     "kill": ("Crash by kill", duration),
     "silence": ("Crash by silence", duration),
+    "freeze reported": ("Freeze of 3 s reported", lambda after: "never" if after == math.inf else duration(after)),
     "lookup": ("Lookup", duration),
     "freeze 0.3": ("Wrong verdicts: frozen for 0.3 s", number),
     "freeze 3": ("Wrong verdicts: frozen for 3 s", number),
@@ -43,7 +45,7 @@ ROWS = {
 
 
 def figures(system, row):
-    """The median and the worst trial, or nothing if the row does not apply. A timeout counts as infinite."""
+    """The median and the worst trial, or nothing if the row has no samples. A timeout counts as infinite."""
     values = [math.inf if value is None else value for value in SAMPLES[system].get(row, [])]
     return [statistics.median(values), max(values)] if values else []
 
@@ -56,19 +58,30 @@ def cell(system, row, mark):
         for value, ours in zip(figures(system, row), figures("tidings", row))
     ]
     if not texts:
-        return "does not apply"
+        return "does not apply" if (system, row) == ("chitchat", "leave") else "not measured"
     trials = SAMPLES[system][row]
     timeouts = f", {trials.count(None)} of {len(trials)}" if None in trials else ""
     return f"{texts[0]} [{texts[1]}{timeouts}]"
 
 
-def caption():
+def origin(run):
+    """Says which columns are from this run."""
     text = (
-        "Median [worst] of at least {trials} trials with {members} members. Lower is better. ★ marks a figure that is "
-        "better than that of tidings. Measured on {date} in {minutes:.0f} minutes, on {machine}. Versions: {list}."
+        "One run measured {list}: on {date} in {minutes:.0f} minutes, with at least {trials} trials and rustc {rustc}, "
+        "on {machine}. {note}"
     )
-    versions = ", ".join(map(" ".join, RESULTS["versions"].items()))
-    return textwrap.wrap(text.format(**RESULTS, minutes=RESULTS["duration_s"] / 60, list=versions), 120)
+    versions = ", ".join(map(" ".join, run["versions"].items()))
+    return text.format(**run, minutes=run["duration_s"] / 60, list=versions).strip()
+
+
+def caption():
+    legend = (
+        f"Median [worst] with {RESULTS['members']} members. Lower is better. ★ marks a figure that is better than that "
+        "of tidings."
+    )
+    if len(RESULTS["runs"]) > 1:
+        legend += " The columns are from two runs. Between these, CPU and times below 50 ms cannot be compared."
+    return textwrap.wrap(" ".join([legend, *map(origin, RESULTS["runs"])]), 120, break_on_hyphens=False)
 
 
 def table():
@@ -87,8 +100,8 @@ def panel(row):
         text = cell(system, row, '<tspan class="better">{} ★</tspan>')
         yield (
             f'<g class="{system}"><text y="{y}">{system}</text>'
-            f'<rect x="72" y="{y - 10}" width="{width:.1f}" height="11"/>'
-            f'<text x="{77 + width:.1f}" y="{y}">{text}</text></g>'
+            f'<rect x="78" y="{y - 10}" width="{width:.1f}" height="11"/>'
+            f'<text x="{83 + width:.1f}" y="{y}">{text}</text></g>'
         )
 
 
@@ -102,11 +115,11 @@ text { fill: var(--ink) } rect { fill: #8c959f } .page { fill: var(--page) }
 
 
 def picture():
-    bottom = 30 + 160 * math.ceil(len(ROWS) / 3)
+    bottom = 30 + PANEL_HEIGHT * math.ceil(len(ROWS) / 3)
     yield f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 930 {bottom + 17 * len(caption())}" role="img">'
     yield f'<title>tidings beside other systems</title>{STYLE}<rect class="page" width="100%" height="100%"/>'
     for index, row in enumerate(ROWS):
-        yield f'<g transform="translate({16 + 305 * (index % 3)} {30 + 160 * (index // 3)})">'
+        yield f'<g transform="translate({16 + 305 * (index % 3)} {30 + PANEL_HEIGHT * (index // 3)})">'
         yield from panel(row)
         yield "</g>"
     for index, line in enumerate(caption()):
