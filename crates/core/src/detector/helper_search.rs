@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
+use super::help_request::HelpRequest;
 use super::probe_rotation::ProbeRotation;
-use super::suspicion::HelpRequest;
 use crate::membership::NodeId;
 use crate::membership::roster::Roster;
 

@@ -35,6 +35,7 @@ mod doubt_limit;
 mod evidence;
 mod health;
 mod heartbeats;
+mod help_request;
 mod helper_search;
 mod host_probes;
 mod indirect_probe;

@@ -10,6 +10,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 use super::DetectorAction;
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
+use super::help_request::{HelpRequest, REPLACEMENTS};
 use super::helper_search::HelperSearch;
 use super::indirect_probe::HELPER_PROBES_MAX;
 use super::link::AnswerRatio;
@@ -33,9 +34,6 @@ pub const SUSPICIONS_WHILE_CUT_OFF_MAX: usize = 2;
 
 /// How long to wait for the report of a helper before asking it again.
 const ASK_HELPER_AGAIN_AFTER: Duration = Duration::from_millis(150);
-
-/// How often a helper that does not report is asked before another one is asked as well.
-const HELPER_REQUESTS_MAX: u8 = 2;
 
 /// How long a suspicion stays open. On slow links it stays open longer: see [`SUSPICION_TIMEOUTS_MIN`].
 const SUSPICION_OPEN_FOR: Duration = Duration::from_millis(1_500);
@@ -66,14 +64,6 @@ const KNOWN_HELPER_TIMEOUTS: u32 = 2;
 /// The time that a suspect takes to answer lengthens its timeout, but counts as this at most. A member that takes
 /// longer has stalled, and its next answers will be faster.
 const ANSWER_TIME_MAX: Duration = Duration::from_secs(1);
-
-/// A helper that was asked about a suspect.
-#[derive(Default, Debug)]
-pub(super) struct HelpRequest {
-    sent_count: u8,
-    last_sent: Time,
-    report: Option<ProbeReport>,
-}
 
 /// An open suspicion that this member has begun.
 #[derive(Debug)]
@@ -110,6 +100,11 @@ impl Suspicion {
     /// because its link may just have become slower.
     fn answer_timeout(&self, prober: &Prober) -> Duration {
         prober.timeout_after_loss(self.burst.peer.id).max(self.slowest_answer * 3 / 2)
+    }
+
+    /// Whether a helper has begun to probe, and is about to report. It may be the only one that reaches the suspect.
+    fn has_helper_at_work(&self, roster: &Roster) -> bool {
+        self.helpers.iter().any(|(id, asked)| asked.is_first_report_due() && is_heard_since(*id, self.opened, roster))
     }
 
     /// Evaluates the probes of this member and the reports of the helpers.
@@ -412,8 +407,7 @@ impl Suspicions {
         let Some(suspicion) = self.open.get_mut(&id) else { return };
         let asked = suspicion.helpers.entry(other).or_default();
         let Some(to) = roster.get(other).map(|entry| *entry.peer) else { return };
-        asked.sent_count = asked.sent_count.saturating_add(1);
-        asked.last_sent = now;
+        asked.note_sent(now);
         let own = suspicion.burst.probes.len() as u32;
         let probe = Probe::Ask {
             suspicion_number: suspicion.number,
@@ -430,14 +424,17 @@ impl Suspicions {
     fn probe(&mut self, now: Time, id: NodeId, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) {
         let timeout = prober.timeout_after_loss(id);
         let again = prober.health.stretch(ASK_HELPER_AGAIN_AFTER).max(timeout * 3 / 2);
-        let helpers = &self.open[&id].helpers;
-        let is_late = |asked: &HelpRequest| now.since(asked.last_sent) >= again;
-        let late: Vec<_> = helpers.iter().filter(|(_, asked)| is_late(asked)).map(|(other, _)| *other).collect();
-        let is_lost = |other: &&NodeId| {
-            let asked = &helpers[*other];
-            asked.report.is_none() && asked.sent_count == HELPER_REQUESTS_MAX
-        };
-        let mut lost = late.iter().filter(is_lost).count();
+        let suspicion = self.open.get_mut(&id).expect("the caller has just looked at it");
+        let (mut late, mut lost) = (Vec::new(), 0);
+        for (other, asked) in &mut suspicion.helpers {
+            let is_late = asked.waited(now) >= again;
+            // A helper probes this member as soon as it is asked, so its silence shows long before a report is due.
+            let is_silent = asked.waited(now) >= timeout && !is_heard_since(*other, suspicion.opened, roster);
+            if (is_silent || (is_late && asked.has_ignored_reminder())) && asked.note_lost() {
+                lost += REPLACEMENTS;
+            }
+            late.extend(is_late.then_some(*other));
+        }
         for other in late {
             self.ask_helper(now, id, other, roster, prober);
         }
@@ -459,7 +456,9 @@ impl Suspicions {
         // Without helpers, only the cut check tells silence from packet loss.
         let is_unchecked = quorum == 0 && roster.get(id).is_some_and(|entry| entry.state == MemberState::Reachable);
         let is_early = match result {
-            SuspicionState::Confirmed { is_lossy, .. } => now < suspicion.patient_until || (is_unchecked && !is_lossy),
+            SuspicionState::Confirmed { is_lossy, .. } => {
+                now < suspicion.patient_until || suspicion.has_helper_at_work(roster) || (is_unchecked && !is_lossy)
+            }
             _ => false,
         };
         if !is_early {
@@ -579,4 +578,8 @@ impl Suspicions {
 /// The number of reachable members beside the suspect, which could help.
 fn possible_helpers(suspect: NodeId, roster: &Roster) -> usize {
     roster.reachable_len() - usize::from(roster.is_reachable(suspect))
+}
+
+fn is_heard_since(id: NodeId, time: Time, roster: &Roster) -> bool {
+    roster.get(id).is_some_and(|entry| entry.last_heard() >= Some(time))
 }

@@ -347,6 +347,7 @@ mod tests {
             (RecordedInput::ForceForget(NodeId(7)), &[b"\x07"]),
             (RecordedInput::SetRestart(RestartPhase::Restored), &[b"\x02"]),
             (RecordedInput::State(bytes()), &[b"\x01b"]),
+            (RecordedInput::HostAnswered(NodeId(7)), &[b"\x07"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();
