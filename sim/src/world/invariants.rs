@@ -1,5 +1,6 @@
 //! Checks the invariants of a node whenever its view has changed.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidings_core::effect::Event;
@@ -17,6 +18,8 @@ const CHECKED_PER_CHANGE: usize = 8;
 #[derive(Default, Debug)]
 pub(super) struct InvariantChecker {
     published: PublishedVersions,
+    /// The stall figure of each member. A member publishes it without an event.
+    stall_figures: BTreeMap<NodeId, Duration>,
     view_changes: u64,
     /// When a member last sent forged gossip.
     forged_gossip_at: Option<Time>,
@@ -59,7 +62,9 @@ impl InvariantChecker {
             return Ok(());
         }
         let me = host.owner();
-        if host.pending.is_some() || events.iter().any(|event| is_about(event, me.id)) {
+        let figure = node.as_tidings().and_then(|node| node.pause_allowance(me.id)).unwrap_or_default().measured;
+        let has_new_figure = self.stall_figures.insert(me.id, figure).unwrap_or_default() != figure;
+        if host.pending.is_some() || has_new_figure || events.iter().any(|event| is_about(event, me.id)) {
             let own = node.own_records();
             check::versions_are_used_once(&own)?;
             for (key, version) in own.into_iter().filter(|(key, _)| host.may_list(key)) {
