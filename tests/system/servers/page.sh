@@ -17,12 +17,15 @@ kept=$(cd "$kept" && pwd)
 
 . "$here/../harness/need.sh"
 
-need node nodejs npm npm chromium chromium
+need node nodejs npm npm chromium chromium ip iproute2 nft nftables
 [ -d "$kept/node_modules/playwright-core" ] && [ -d "$kept/node_modules/axe-core" ] ||
     npm install --prefix "$kept" --silent --no-audit --no-fund --ignore-scripts \
         playwright-core@1.56.1 axe-core@4.11.0 >"$work/npm.log" 2>&1 ||
     lack "playwright-core and axe-core cannot be installed: $(tail -1 "$work/npm.log")"
 
 cp "$here/page/"*.mjs "$kept/"
+# The test drops packets, so it gets a network namespace of its own.
+[ "$(id -u)" = 0 ] && namespaces=-n || namespaces=-rn
 PAGE="$here/../../../src/api/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
-    CHROMIUM="$(command -v chromium)" timeout 600 node "$kept/drive.mjs"
+    CHROMIUM="$(command -v chromium)" \
+    unshare "$namespaces" sh -ec 'ip link set lo up; exec timeout 600 node "$0"' "$kept/drive.mjs"

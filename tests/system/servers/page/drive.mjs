@@ -4,7 +4,7 @@ import { chromium } from 'playwright-core';
 import fs from 'node:fs';
 import path from 'node:path';
 import { actions, rights } from './actions.mjs';
-import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, headline, json, kill, live, open, running, until } from './harness.mjs';
+import { DESKTOP, FIRST, HOSTILE, PHONE, accessible, agent, check, headline, json, kill, live, open, running, silence, until } from './harness.mjs';
 import { StandIn, madeUp } from './stand-in.mjs';
 
 const { WORK, SHOTS, CHROMIUM, PAGE } = process.env;
@@ -99,13 +99,13 @@ async function aSplit(browser) {
   await live(page);
   // All members of the other zone stop at the same moment, as if a cable were cut.
   const other = nodes.filter((_, n) => n % 2 === 1);
-  other.forEach((node) => node.child.kill('SIGSTOP'));
+  const mend = silence(other);
   await page.waitForFunction(() => [...document.querySelectorAll('.halves tbody tr')].map((row) => row.textContent).join() === 'z030,z103,All33', null, { timeout: 20000 });
   check(true, 'a partition between two zones is shown with its sides');
   await page.waitForFunction(() => /last known good/.test(document.getElementById('notices').textContent));
   check(true, 'instances that are kept as the last known good are shown as such');
   await page.screenshot({ path: path.join(SHOTS, 'real-split.png') });
-  other.forEach((node) => node.child.kill('SIGCONT'));
+  mend();
   await page.waitForFunction(() => document.getElementById('notices').children.length === 0 && /All 6 members/.test(document.getElementById('headline').textContent), null, { timeout: 60000 });
   check(true, 'and that it is over');
   check(page.wrong.length === 0, `no error and no breach of the policy: ${page.wrong.join('; ')}`);

@@ -1,6 +1,6 @@
 // What the tests of the page share: agents, browser pages, and checks.
 
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -29,9 +29,11 @@ export async function until(what, within, sentence) {
   }
 }
 
+const gossipPort = (n) => FIRST + 100 + n;
+
 /** Starts a member with `tidings COMMAND`. Its number decides its zone and its port. */
 export function member(command, n, more) {
-  const place = ['--cluster', 'page', '--zone', `z${n % 2}`, '--bind', `127.0.0.1:${FIRST + 100 + n}`];
+  const place = ['--cluster', 'page', '--zone', `z${n % 2}`, '--bind', `127.0.0.1:${gossipPort(n)}`];
   const log = fs.openSync(path.join(WORK, `node-${n}.log`), 'a');
   const child = spawn(TIDINGS, [command, ...place, ...more], { stdio: ['ignore', log, log] });
   running.push(child);
@@ -40,7 +42,19 @@ export function member(command, n, more) {
 
 export function agent(n, more = [], name = `node-${n}`) {
   const child = member('node', n, ['--name', name, '--http', `127.0.0.1:${FIRST + n}`, '--output', 'jsonl', ...more]);
-  return { child, url: `http://127.0.0.1:${FIRST + n}` };
+  return { child, port: gossipPort(n), url: `http://127.0.0.1:${FIRST + n}` };
+}
+
+/** Stops these agents and drops their packets, as if their hosts were silent. Returns the function that ends this. */
+export function silence(nodes) {
+  const ports = nodes.map((node) => node.port).join();
+  const rules = ['sport', 'dport'].map((end) => `meta l4proto { tcp, udp } th ${end} { ${ports} } drop;`).join(' ');
+  execFileSync('nft', [`table ip silent { chain in { type filter hook input priority 0; ${rules} }; }`]);
+  nodes.forEach((node) => node.child.kill('SIGSTOP'));
+  return () => {
+    execFileSync('nft', ['delete table ip silent']);
+    nodes.forEach((node) => node.child.kill('SIGCONT'));
+  };
 }
 
 export const kill = (node) =>
