@@ -92,9 +92,10 @@ class Cluster:
         sh(f"nft add rule ip faults in ip daddr {self.net}.1 '{packets}' drop")
 
     def pause(self) -> None:
-        for step in [signal.SIGSTOP, signal.SIGCONT]:
+        """Stops the process of the first member for longer than a heartbeat and `process_pause` together."""
+        for step, seconds in [(signal.SIGSTOP, 1.8), (signal.SIGCONT, 1.1)]:
             self.members[1].send_signal(step)
-            time.sleep(1.3)
+            time.sleep(seconds)
 
     def is_quiet(self, *alerts: str, labels: str = "") -> bool:
         return not holds(f'ALERTS{{job="{self.job}", alertname=~"{"|".join(alerts)}", alertstate="firing", {labels}}}')
