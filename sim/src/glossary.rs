@@ -26,13 +26,14 @@ const STATISTICS: [(&str, &str); 7] = [
 ];
 
 /// The endings of the metrics of each measurement. Any other measurement has one metric, of its own name.
-const ENDINGS: [(&[&str], &str); 10] = [
+const ENDINGS: [(&[&str], &str); 11] = [
     (
         &["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms"],
-        "arrival arrival_everywhere canary_off canary_told canary_took detect_first detect_last drain \
+        "arrival arrival_everywhere canary_off canary_told canary_took detect_first drain \
          held_cleared_after held_marked_after returned_after",
     ),
-    (&["_ms"], "avoided_last heal joined settled"),
+    (&["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms", "_mean_ms"], "detect_last"),
+    (&["_ms"], "avoided_last ejected_last heal joined settled"),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
     (&["_min"], "faulty_marked_share"),

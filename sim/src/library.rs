@@ -64,13 +64,17 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("mass-drop", include_str!("../scenarios/mass-drop.toml")),
     ("mass-registration", include_str!("../scenarios/mass-registration.toml")),
     ("mass-registration-split", include_str!("../scenarios/mass-registration-split.toml")),
+    ("moving-cut", include_str!("../scenarios/moving-cut.toml")),
+    ("moving-cut-both-ways", include_str!("../scenarios/moving-cut-both-ways.toml")),
     ("one-link-cut", include_str!("../scenarios/one-link-cut.toml")),
     ("one-link-cut-one-way", include_str!("../scenarios/one-link-cut-one-way.toml")),
     ("one-way-cut", include_str!("../scenarios/one-way-cut.toml")),
     ("one-way-cut-again", include_str!("../scenarios/one-way-cut-again.toml")),
     ("one-way-cut-lossy", include_str!("../scenarios/one-way-cut-lossy.toml")),
+    ("pause-allowed", include_str!("../scenarios/pause-allowed.toml")),
     ("pause-and-split", include_str!("../scenarios/pause-and-split.toml")),
     ("pause-while-two-are-out", include_str!("../scenarios/pause-while-two-are-out.toml")),
+    ("pauses-learned", include_str!("../scenarios/pauses-learned.toml")),
     ("pauses-together", include_str!("../scenarios/pauses-together.toml")),
     ("quiet", include_str!("../scenarios/quiet.toml")),
     ("rack-of-two-twice", include_str!("../scenarios/rack-of-two-twice.toml")),
@@ -115,6 +119,8 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("start-up-split", include_str!("../scenarios/start-up-split.toml")),
     ("steady-changes", include_str!("../scenarios/steady-changes.toml")),
     ("steady-loss", include_str!("../scenarios/steady-loss.toml")),
+    ("stopped-briefly", include_str!("../scenarios/stopped-briefly.toml")),
+    ("stopped-for-long", include_str!("../scenarios/stopped-for-long.toml")),
     ("sudden-loss", include_str!("../scenarios/sudden-loss.toml")),
     ("ten-crashes-of-1000", include_str!("../scenarios/ten-crashes-of-1000.toml")),
     ("third-lossy", include_str!("../scenarios/third-lossy.toml")),
@@ -231,7 +237,7 @@ pub fn details(name: &str) -> Result<String, String> {
 }
 
 /// Breaks a text between words. Returns at least one line.
-fn wrap(text: &str, columns: usize) -> Vec<String> {
+pub(crate) fn wrap(text: &str, columns: usize) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for word in text.split(' ') {
         match lines.last_mut() {

@@ -388,7 +388,7 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
         }
         let shows = io::stderr().is_terminal();
         let summary = RunSummary::of_seeds(name, &scenario, args.seed, args.seeds, shows);
-        write!(io::stdout(), "{}{summary}", summary.metrics())?;
+        write!(io::stdout(), "{}{}{summary}", summary.metrics(), summary.answer())?;
         return Ok(summary.is_acceptable());
     }
     let trace = args.trace.as_ref().map(fs::File::create).transpose()?;
@@ -406,7 +406,7 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
         let result = RunResult::new(text, point, &scenario, summary.outcomes[0].clone());
         fs::write(path, serde_json::to_vec(&result).map_err(io::Error::from)?)?;
     }
-    write!(io::stdout(), "{summary}")?;
+    write!(io::stdout(), "{}{summary}", summary.answer())?;
     Ok(summary.is_acceptable())
 }
 

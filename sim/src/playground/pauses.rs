@@ -1,4 +1,4 @@
-//! Lets every process of a world stand still now and then, as for a garbage collection.
+//! Lets every machine of a world stand still now and then, as virtual machines do.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

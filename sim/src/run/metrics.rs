@@ -56,6 +56,9 @@ impl RunMetrics {
         let downs = log.downs();
         self.record_quantiles("detect_first", log.losses().iter().filter_map(ProcessCrash::first_after));
         let last = self.record_quantiles("detect_last", log.losses().iter().filter_map(ProcessCrash::last_after));
+        if !last.is_empty() {
+            self.record("detect_last_mean_ms", last.iter().sum::<f64>() / last.len() as f64);
+        }
         let arrivals = self.record_quantiles("arrival", log.arrivals().iter().copied());
         for (name, count) in [
             ("downs_right", downs.right),
@@ -156,6 +159,12 @@ impl RunMetrics {
         let times = || world.report_log().reachability_log().last_avoided().filter(|at| *at >= begin);
         self.record("avoided_pairs", times().count() as f64);
         self.record_time("avoided_last_ms", times().max().map_or(Duration::ZERO, |at| at.since(begin)));
+    }
+
+    /// Records when the last ejection began. `begin` is the beginning of the timeline.
+    pub(super) fn record_last_ejection(&mut self, world: &World, begin: Time) {
+        let last = world.report_log().last_ejection().filter(|at| *at >= begin);
+        self.record_time("ejected_last_ms", last.map_or(Duration::ZERO, |at| at.since(begin)));
     }
 
     /// Records how the answers in all regions have changed since the timeline began. Records nothing without regions.

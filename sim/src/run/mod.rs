@@ -1,12 +1,14 @@
 //! Runs one scenario: starts the hosts, applies the timeline and the workload, ends all faults, checks that the cluster
 //! converges again, and records metrics.
 
+mod answer;
 mod cluster;
 mod cuts;
 mod frames;
 mod healing;
 mod metrics;
 mod programs;
+mod story;
 mod summary;
 mod timer;
 mod traffic;
@@ -390,6 +392,7 @@ impl<'a> Runner<'a> {
         metrics.record_members(world);
         metrics.record_answers(world);
         metrics.record_avoided(world, self.cluster.begin);
+        metrics.record_last_ejection(world, self.cluster.begin);
         metrics.record_reachability(world, &self.cluster.cuts.deaf(world), self.cluster.end);
         metrics.record_views(world, self.scenario.workload.readers, "_after");
         self.views.record(world, metrics);

@@ -6,6 +6,7 @@ use std::fmt;
 use indicatif::ParallelProgressIterator;
 use rayon::prelude::*;
 
+use super::answer::Answer;
 use super::{RunOptions, RunOutcome, run};
 use crate::scenario::Scenario;
 use crate::sweep;
@@ -55,6 +56,11 @@ impl<'a> RunSummary<'a> {
             )
         };
         names.into_iter().map(line).collect()
+    }
+
+    /// The outcomes in words: what happened, how soon it was known, what went wrong, and which checks held.
+    pub fn answer(&self) -> String {
+        Answer::new(self.scenario, &self.outcomes).to_string()
     }
 
     fn failed(&self) -> usize {

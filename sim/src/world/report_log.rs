@@ -115,6 +115,7 @@ pub struct ReportLog {
     /// and then down counts once.
     counted_unreachable: BTreeMap<StartKey, BTreeSet<HostIndex>>,
     ejections: u64,
+    last_ejection: Option<Time>,
     reachability_log: ReachabilityLog,
     changes: BTreeMap<(NodeId, Key), Vec<FollowedChange>>,
     arrivals: Vec<Duration>,
@@ -166,6 +167,11 @@ impl ReportLog {
     /// reachable again.
     pub const fn ejections(&self) -> u64 {
         self.ejections
+    }
+
+    /// When the last of the [`ejections`](Self::ejections) began.
+    pub(crate) const fn last_ejection(&self) -> Option<Time> {
+        self.last_ejection
     }
 
     /// How often a node reported to its program that a member appeared.
@@ -308,7 +314,10 @@ impl ReportLog {
         } else {
             ReportAccuracy::False
         };
-        self.ejections += u64::from(is_first && matches!(accuracy, ReportAccuracy::Anomalous | ReportAccuracy::False));
+        if is_first && matches!(accuracy, ReportAccuracy::Anomalous | ReportAccuracy::False) {
+            self.ejections += 1;
+            self.last_ejection = Some(now);
+        }
         match accuracy {
             ReportAccuracy::True => self.downs.right += 1,
             ReportAccuracy::Partitioned => self.downs.across += 1,

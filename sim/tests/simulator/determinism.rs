@@ -25,7 +25,7 @@ fn a_seed_gives_the_same_run_twice() {
         "crash", "kill", "refuse", "leave", "join", "split", "cut", "loss ", "loss_at", "freeze", "block", "isolate",
         "slow",
     ];
-    let rest = ["clock_rate", "clock_step", "disk_full", "churn", "register", "reroute", "lie"];
+    let rest = ["clock_rate", "clock_step", "disk_full", "churn", "register", "reroute", "lie", "stop"];
     let missing: Vec<_> = lasting.iter().chain(&rest).filter(|name| !all.contains(**name)).collect();
     assert!(
         missing.is_empty(),

@@ -44,6 +44,44 @@ fn sim(scenario: &str, line: &str) -> Ended {
 }
 
 #[test]
+fn a_run_ends_with_an_answer_in_words() {
+    let ended = sim(&format!("{HEAD}[[timeline]]\nat = \"1s\"\ncrash = \"3\"\n"), "run s.toml --set lasts=20s");
+    for words in ["At 1s, hosts (3) fall silent.", "All members knew of a crash after", "- Nothing", "- Held"] {
+        ended.must_be(0, words);
+    }
+    assert!(ended.text.ends_with("pass s.toml: 1 of 1 seeds held\n"), "{ended:?}");
+}
+
+#[test]
+fn the_answer_names_the_check_that_failed() {
+    let text = format!("{HEAD}[[timeline]]\nstop = \"3\"\n[[expect]]\nfigure = \"ejections\"\nat_most = 0\n");
+    let ended = sim(&text, "run s.toml --seeds 2");
+    for words in ["- Held: the run", "Did NOT hold in 2 of 2 seeds: Needless ejections", "--seed 1"] {
+        ended.must_be(1, words);
+    }
+    let impossible = sim(&format!("{text}[[timeline]]\nat = \"1s\"\nstop = \"3\"\n"), "run s.toml");
+    for words in ["Did NOT hold: the run", "Not measured: Needless ejections", "stop needs a running process"] {
+        impossible.must_be(1, words);
+    }
+}
+
+#[test]
+fn only_the_host_of_a_paused_process_answers() {
+    for (act, answers) in [("stop", true), ("freeze", false), ("block", false), ("isolate", false)] {
+        let text = format!("{HEAD}[[timeline]]\nat = \"2s\"\nlasts = \"3s\"\n{act} = \"3\"\n");
+        let written = Scenario::parse(&text, act).expect("it is valid").to_toml();
+        let ended = sim(&written, "run s.toml --set lasts=6s --set process_pause=5s");
+        assert_eq!(ended.figure("avoided_pairs") == 0.0, answers, "{act}: {ended:?}");
+    }
+}
+
+#[test]
+fn a_step_cannot_pause_in_both_ways() {
+    sim(&format!("{HEAD}[[timeline]]\nstop = \"1\"\nfreeze = \"2\"\n"), "run s.toml")
+        .must_be(2, "both freeze and stop");
+}
+
+#[test]
 fn a_harmless_pause_is_a_result() {
     let text = format!("{HEAD}{HARMLESS}");
     sim(&text, "run s.toml").must_be(0, "note: 1 of the faults had no effect");

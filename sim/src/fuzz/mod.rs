@@ -1,6 +1,8 @@
 //! Random scenarios: generated from a seed, run, and reduced if they fail. They find failures that no written scenario
 //! covers.
 
+mod recurring;
+
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -30,7 +32,7 @@ pub use crate::compat::paths::fuzz::*;
 const NODES_MIN: usize = 5;
 const NODES_MAX: usize = 60;
 
-/// Maximum number of faults in a random scenario, beside a restart of seed hosts.
+/// Maximum number of faults in a random scenario, beside a restart of seed hosts and the recurring faults.
 const STEPS_MAX: usize = 8;
 
 /// Share of the random scenarios with [`FaultKind::Crash`] in which seed hosts restart.
@@ -64,18 +66,19 @@ pub enum FaultKind {
     Join,
     /// The network is partitioned.
     Split,
-    /// Traffic between some hosts stops in one direction.
+    /// Traffic between some hosts stops in one direction. The cut may move, or come and go.
     Cut,
     /// Every link loses datagrams.
     Loss,
     /// Some hosts lose datagrams.
     LossAt,
-    /// Processes freeze.
+    /// Machines freeze.
     Freeze,
-    /// One process freezes for a short time, several times. Or many processes are throttled for long, and another one
-    /// dies meanwhile.
+    /// One machine freezes for a short time, several times. Or many machines are throttled for long, and another one
+    /// dies meanwhile. Also, processes stand still while their hosts answer.
     Pauses,
-    /// Two groups cannot reach each other, once or repeatedly, while all other members reach both.
+    /// Two groups cannot reach each other, once or repeatedly, while all other members reach both. The cut may
+    /// move.
     Apart,
     /// The delay between two groups suddenly grows.
     Reroute,
@@ -267,8 +270,11 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
     };
     if kinds.contains(&FaultKind::Crash) && rng.random_bool(SEED_RESTART_SHARE) {
         scenario.timeline.push(Spanned::new(0..0, seed_restart(secs, scenario.topology.seeds, rng)));
-        scenario.timeline.sort_by_key(|step| step.get_ref().at);
     }
+    // Draw new faults last: a seed that once found a bug must keep the faults that it had.
+    let recurring = recurring::steps(&kinds, secs, nodes, rng);
+    scenario.timeline.extend(recurring.into_iter().map(|step| Spanned::new(0..0, step)));
+    scenario.timeline.sort_by_key(|step| step.get_ref().at);
     scenario
 }
 
@@ -502,5 +508,15 @@ mod tests {
         assert!(!outcome.is_pass());
         assert!(small.timeline.is_empty() && small.topology.nodes < NODES_MAX, "{}", small.to_toml());
         assert!(file(&small, &outcome, "x.toml").contains("tidings-sim run x.toml --seed 3"));
+    }
+
+    #[test]
+    fn processes_pause_and_one_way_cuts_recur_unless_their_kinds_are_left_out() {
+        let is_drawn = |without: &[FaultKind], is_meant: fn(&Step) -> bool| {
+            (0..200).any(|seed| draw(seed, without).timeline.iter().map(Spanned::get_ref).any(is_meant))
+        };
+        assert!(is_drawn(&[], Step::is_stop) && !is_drawn(&[FaultKind::Pauses], Step::is_stop));
+        let recurs = |step: &Step| step.cut.is_some() && step.every.is_some();
+        assert!(is_drawn(&[FaultKind::Apart], recurs) && !is_drawn(&[FaultKind::Apart, FaultKind::Cut], recurs));
     }
 }

@@ -1,0 +1,168 @@
+//! The answer of a run for people: what happened, how soon it was known, what went wrong, and which checks held.
+
+use std::fmt;
+
+use super::{RunOutcome, story};
+use crate::glossary::{meaning, with_unit};
+use crate::library::wrap;
+use crate::scenario::{Expect, Scenario};
+
+/// Width of a sentence, so that it fits a terminal with its dash.
+const COLUMNS: usize = 78;
+
+/// The times that the answer gives, each with the beginning of its sentence.
+const TIMES: [(&str, &str); 6] = [
+    ("cut_avoided_after_max_ms", "Members stopped calling over a cut link"),
+    ("held_cleared_after_max_ms", "After its pause, a reported member was back"),
+    ("arrival_max_ms", "A change of an instance reached all members"),
+    ("arrival_everywhere_max_ms", "A change of an instance reached all regions"),
+    ("drain_max_ms", "A drain was complete"),
+    ("heal_ms", "After the last fault, all views were right"),
+];
+
+/// The counts that mean harm, each with what it counts.
+const HARMS: [(&str, &str); 6] = [
+    ("ejections", "Times that a member was taken out, although it ran and was not cut off"),
+    ("members_called_down_wrongly", "Healthy members that were reported as unreachable"),
+    ("gone_told_up", "Reports that a dead member had appeared"),
+    ("drains_unconfirmed", "Confirmations of a drain that did not come in time"),
+    ("imports_dropped", "Times that a running instance of another region lost its calls"),
+    ("failover_gaps", "Times that a member found no healthy instance in any region"),
+];
+
+/// The runs of one scenario. `Display` writes the answer. Over several seeds, counts are sums and times are the worst.
+pub(super) struct Answer<'a> {
+    scenario: &'a Scenario,
+    runs: &'a [RunOutcome],
+}
+
+impl<'a> Answer<'a> {
+    pub(super) const fn new(scenario: &'a Scenario, runs: &'a [RunOutcome]) -> Self {
+        Self { scenario, runs }
+    }
+
+    fn what_happened(&self) -> Vec<String> {
+        let (nodes, lasts) = (self.scenario.topology.nodes, self.scenario.lasts);
+        let mut lines = vec![format!("A cluster of {nodes} has a timeline of {lasts}.")];
+        lines.extend(story::steps(self.scenario));
+        if self.runs.len() > 1 {
+            lines.push(format!("It ran with {} seeds. The figures below cover all of them.", self.runs.len()));
+        }
+        lines
+    }
+
+    fn how_soon(&self) -> Vec<String> {
+        let times = TIMES.iter().filter_map(|(figure, what)| Some(format!("{what} within {}.", self.worst(figure)?)));
+        let lines = self.crashes().into_iter().chain(self.pauses()).chain(times).collect();
+        or_else(lines, "No time was measured.")
+    }
+
+    fn crashes(&self) -> Option<String> {
+        let slowest = self.worst("detect_last_max_ms")?;
+        let known: Vec<f64> = self.detections_ms().filter(|ms| ms.is_finite()).collect();
+        let mean = with_unit("_ms", known.iter().sum::<f64>() / known.len() as f64);
+        Some(match known.len() {
+            1 => format!("All members knew of a crash after {slowest}."),
+            count => format!("All members knew of {count} crashes after {mean} in the mean, and {slowest} at worst."),
+        })
+    }
+
+    fn pauses(&self) -> Option<String> {
+        let slowest = self.worst("held_marked_after_max_ms")?;
+        Some(if self.sum("downs_anomalous") + self.sum("downs_across") > 0.0 {
+            format!("Each pause was over or known to all healthy members within {slowest}.")
+        } else {
+            "No member was reported for a pause.".to_owned()
+        })
+    }
+
+    fn what_went_wrong(&self) -> Vec<String> {
+        let harms = HARMS.iter().filter(|(figure, _)| self.sum(figure) > 0.0);
+        let mut lines: Vec<String> = harms.map(|(figure, what)| format!("{what}: {}.", self.sum(figure))).collect();
+        lines.extend(self.worst("ejected_last_ms").map(|at| format!("A running member was last taken out at {at}.")));
+        lines.extend(self.worst("well_out_max_s").map(|span| format!("A view lacked a healthy member for {span}.")));
+        lines.extend(self.worst("calls_lost_share").map(|share| format!("Up to {share} of the calls were lost.")));
+        let unknown = self.detections_ms().filter(|ms| ms.is_infinite()).count();
+        if unknown > 0 {
+            lines.push(format!("Crashes that some member never reported: {unknown}."));
+        }
+        if let Some(run) = self.runs.iter().find(|run| !run.is_pass()) {
+            lines.push(format!("A check failed. To see each event, run with --seed {} --trace FILE.", run.seed));
+        }
+        or_else(lines, "Nothing: no member was taken out needlessly, and no crash was missed.")
+    }
+
+    fn checks(&self) -> Vec<String> {
+        let is_of_limit = |failure: &String| self.scenario.expect.iter().any(|limit| is_about(failure, limit));
+        let broken = self.runs.iter().filter(|run| !run.failures.iter().all(is_of_limit)).count();
+        let general = format!(
+            "{}: the run reaches its end, no record is lost or comes back, and all views become equal and true.",
+            self.verdict(broken)
+        );
+        [general].into_iter().chain(self.scenario.expect.iter().map(|limit| self.limit(limit))).collect()
+    }
+
+    fn limit(&self, limit: &Expect) -> String {
+        let figure = &limit.figure;
+        let title = meaning(figure).map_or_else(|| figure.clone(), |meaning| meaning.title);
+        let Some((least, most)) = self.values(figure).reduce(f64::min).zip(self.values(figure).reduce(f64::max)) else {
+            return format!("Not measured: {title}.");
+        };
+        let bound = |words: &str, bound: Option<f64>, found: f64| {
+            Some(format!("{}, expected {words} {}", with_unit(figure, found), with_unit(figure, bound?)))
+        };
+        let bounds = [bound("at least", limit.at_least, least), bound("at most", limit.at_most, most)];
+        let bounds: Vec<String> = bounds.into_iter().flatten().collect();
+        let broken = self.runs.iter().filter(|run| run.failures.iter().any(|failure| is_about(failure, limit)));
+        format!("{}: {title}: {}.", self.verdict(broken.count()), bounds.join("; "))
+    }
+
+    fn verdict(&self, broken: usize) -> String {
+        match (broken, self.runs.len()) {
+            (0, _) => "Held".to_owned(),
+            (_, 1) => "Did NOT hold".to_owned(),
+            (_, all) => format!("Did NOT hold in {broken} of {all} seeds"),
+        }
+    }
+
+    fn detections_ms(&self) -> impl Iterator<Item = f64> {
+        self.runs.iter().flat_map(|run| run.detections_ms.iter().copied())
+    }
+
+    fn values(&self, figure: &str) -> impl Iterator<Item = f64> {
+        self.runs.iter().filter_map(move |run| run.figures.get(figure).copied())
+    }
+
+    fn sum(&self, figure: &str) -> f64 {
+        self.values(figure).sum()
+    }
+
+    /// The largest value of all runs with its unit. `None` if it is zero or was not measured.
+    fn worst(&self, figure: &str) -> Option<String> {
+        self.values(figure).reduce(f64::max).filter(|value| *value > 0.0).map(|value| with_unit(figure, value))
+    }
+}
+
+impl fmt::Display for Answer<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (heading, lines) in [
+            ("What happened", self.what_happened()),
+            ("How soon it was known", self.how_soon()),
+            ("What went wrong", self.what_went_wrong()),
+            ("Which checks held", self.checks()),
+        ] {
+            writeln!(f, "\n{heading}")?;
+            lines.iter().try_for_each(|line| writeln!(f, "- {}", wrap(line, COLUMNS).join("\n  ")))?;
+        }
+        writeln!(f)
+    }
+}
+
+/// The failure of a limit begins with the name of its figure.
+fn is_about(failure: &str, limit: &Expect) -> bool {
+    failure.split(' ').next() == Some(&limit.figure)
+}
+
+fn or_else(lines: Vec<String>, instead: &str) -> Vec<String> {
+    if lines.is_empty() { vec![instead.to_owned()] } else { lines }
+}
