@@ -9,7 +9,7 @@ use clap::Args;
 use tidings_core::settings::profile::Profile;
 use tidings_sim::scenario::Scenario;
 use tidings_sim::sweep::{self, Axis};
-use tidings_sim::tune::{self, EjectionRate, Pauses, TuneQuestion, TuneRequirements, TuneWorld};
+use tidings_sim::tune::{self, EjectionRate, Pauses, TuneQuestion, TuneRequirements, TuneWorld, WishRanking};
 use tidings_sim::units::{Rate, Share, Span};
 use tidings_sim::{compat, html, library, text_file};
 
@@ -38,9 +38,16 @@ pub(crate) struct TuneArgs {
     /// Share of packets that every link loses, in each direction: 0.01 or 1%
     #[arg(long, default_value = "0", help_heading = WORLD)]
     loss: Share,
-    /// How long and how often each member stands still, such as 400ms/100s. May be given several times.
+    /// How long and how often each member's whole machine stands still, such as 400ms/100s: a virtual machine that is
+    /// moved, or waits for its host. May be given several times.
     #[arg(long, value_name = "LENGTH/EVERY", help_heading = WORLD)]
     pauses: Vec<Pauses>,
+    /// The same for each member's process alone, as under a processor quota or by swapping
+    #[arg(long, value_name = "LENGTH/EVERY", help_heading = WORLD)]
+    process_pauses: Vec<Pauses>,
+    /// How often a host falls silent, in the whole cluster. The failed calls are computed with it.
+    #[arg(long, default_value = "1/day", value_name = "RATE", help_heading = WORLD)]
+    crashes: EjectionRate,
     /// Time within which 99 of 100 silent crashes must be known to every member
     #[arg(long, default_value = "10s", value_name = "TIME", help_heading = WISHES)]
     detect_p99: Span,
@@ -53,6 +60,9 @@ pub(crate) struct TuneArgs {
     /// Maximum mean traffic that each member may send
     #[arg(long, default_value = "20kbit/s", value_name = "RATE", help_heading = WISHES)]
     budget: Rate,
+    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic
+    #[arg(long, value_name = "WISHES", help_heading = WISHES)]
+    rank: Option<WishRanking>,
     /// The profile that the members use today: lan, wan or local [default: lan]
     #[arg(long, value_name = "NETWORK", help_heading = IN_USE)]
     profile: Option<Profile>,
@@ -102,6 +112,7 @@ impl TuneArgs {
         let mut world = TuneWorld::default();
         (world.nodes, world.zones, world.rtt) = (self.nodes, self.zones, self.rtt.clone());
         (world.loss, world.pauses) = (self.loss, self.pauses.clone());
+        world.process_pauses.clone_from(&self.process_pauses);
         world.apply(scenario, |path| text_file::read(path).map_err(io::Error::other))
     }
 
@@ -113,6 +124,7 @@ impl TuneArgs {
 pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let mut question = TuneQuestion::new(args.scenario().map_err(CommandFailure::Wrong)?, args.wishes());
     (question.candidates, question.seeds, question.from) = (args.candidates.into(), args.seeds.into(), args.from);
+    (question.ranking, question.crashes_per_month) = (args.rank, args.crashes.per_month());
     args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();

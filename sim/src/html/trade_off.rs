@@ -60,39 +60,51 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
     for reason in advice.reasons() {
         let _ = writeln!(html, "<p>{}</p>", escape(&reason));
     }
+    if let Some((heads, lines)) = advice.choices().split_first() {
+        html += &table(heads, lines);
+    }
     for setting in [PlottedSetting::Timeout, PlottedSetting::Interval] {
         html += &plots(advice, setting);
     }
     html += "<p class=\"key\"><small>The large point is the answer. The shaded area meets the wish. A bar reaches from \
-             the mean detection time to the slowest crash; the answer was measured with more crashes than the others.</small></p>\n";
+             the mean detection time to the slowest crash.</small></p>\n";
     for (name, text) in advice.forms() {
         let _ = writeln!(html, "<h3>{name}</h3><pre tabindex=\"0\">{}</pre>", escape(&text));
     }
     let scenario = escape(advice.scenario());
-    let _ = writeln!(html, "{}<details><summary>The scenario</summary><pre>{scenario}</pre></details>", table(advice));
+    let _ = writeln!(html, "{}<details><summary>The scenario</summary><pre>{scenario}</pre></details>", tried(advice));
     html
 }
 
-fn table(advice: &TuneAdvice) -> String {
-    let heads = TuneAdvice::COLUMNS.map(|head| format!("<th>{head}</th>")).concat();
-    let row = |row: &AdviceRow| row.cells(&advice.wishes).map(|cell| format!("<td>{cell}</td>")).concat();
-    let rows: String = advice.candidates.iter().map(|one| format!("<tr>{}</tr>\n", row(one))).collect();
-    let (members, legend) = (advice.members, TuneAdvice::LEGEND.join(" "));
-    format!(
-        "<h3>All settings that were tried, with {members} members</h3>\n<section tabindex=\"0\"><table><tr>{heads}</tr>\n\
-         {rows}</table></section><small>{legend}</small>\n"
-    )
+fn tried(advice: &TuneAdvice) -> String {
+    let lines: Vec<_> = advice.candidates.iter().map(|row| advice.cells(row).to_vec()).collect();
+    let table = table(&TuneAdvice::COLUMNS.map(str::to_owned), &lines);
+    let (members, legend) = (advice.members, advice.legend());
+    format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<small>{legend}</small>\n")
+}
+
+fn table(heads: &[String], lines: &[Vec<String>]) -> String {
+    let rows: String = lines.iter().map(|cells| format!("<tr><td>{}</td></tr>\n", cells.join("</td><td>"))).collect();
+    format!("<section tabindex=\"0\"><table><tr><th>{}</th></tr>\n{rows}</table></section>", heads.join("</th><th>"))
 }
 
 /// The three plots against one setting.
 fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
     let (other, answer) = (setting.other(), advice.answer_row().timing);
-    let is_in_line = |row: &&AdviceRow| other.of(row.timing) == other.of(answer) && row.figures.broken.is_none();
+    let pauses = advice.answer_row().pauses;
+    let is_in_line = |row: &&AdviceRow| {
+        other.of(row.timing) == other.of(answer) && row.pauses == pauses && row.figures.broken.is_none()
+    };
     let mut rows: Vec<&AdviceRow> = advice.candidates.iter().filter(is_in_line).collect();
     rows.sort_by_key(|row| setting.of(row.timing));
-    let plots = Wish::ALL.map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg()).concat();
+    let plots = Wish::ALL
+        .map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg(advice.fits()))
+        .concat();
     let (name, other_name, fixed) = (setting.name(), other.name(), other.of(answer));
-    format!("<h3>By {name}, with {other_name} {fixed}</h3>\n<div class=\"plots\">{plots}</div>\n")
+    format!(
+        "<h3>By {name}, with {other_name} {fixed} and machine_pause {}</h3>\n<div class=\"plots\">{plots}</div>\n",
+        pauses.machine_pause
+    )
 }
 
 /// One figure against one setting. The horizontal axis is logarithmic, and the vertical one begins at zero.
@@ -130,7 +142,8 @@ impl<'a> TradeOffPlot<'a> {
         BOTTOM - (value / self.top).min(1.0) * (BOTTOM - TOP)
     }
 
-    fn svg(&self) -> String {
+    /// The answer is green only if it `fits` all wishes.
+    fn svg(&self, fits: bool) -> String {
         let (name, setting, (scale, unit)) = (self.wish.name(), self.setting.name(), unit(self.wish));
         let wished = self.y(self.limit);
         let mut svg = format!(
@@ -152,7 +165,8 @@ impl<'a> TradeOffPlot<'a> {
                 let slowest = self.y(row.figures.seen(self.wish) * scale);
                 let _ = writeln!(svg, "<path class=\"bar\" d=\"M{x:.1} {y:.1}V{slowest:.1}m-3 0h6\"/>");
             }
-            let (class, radius) = if row.is_answer { ("chosen", 6) } else { ("dot", 3) };
+            let class = if row.is_answer && fits { "chosen" } else { "dot" };
+            let radius = if row.is_answer { 6 } else { 3 };
             let title = format!("{}: {}", row.timing, self.wish.written(row.figures.seen(self.wish)));
             let _ = writeln!(
                 svg,

@@ -1,4 +1,4 @@
-//! Short runs for `tune`: they follow the timeline of a scenario and measure one thing. They do not compare views, and
+//! Short runs for `tune`: they follow the timeline of a scenario and add crashes. They do not compare views, and
 //! do not wait until the cluster has converged.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,7 +25,10 @@ const CRASHES_APART_MIN: Duration = Duration::from_millis(400);
 /// A crash that some member does not know of after this time counts as never known to all.
 const DETECTION_MAX: Duration = Duration::from_secs(300);
 
-/// How often a trial looks whether all members know of a crash.
+/// The longest time that members get to learn their stalls.
+pub(crate) const LEARNING_MAX: Duration = Duration::from_secs(120);
+
+/// How often a trial looks whether all members know of a crash or a stall.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// What happened during a timeline without added crashes.
@@ -37,62 +40,39 @@ pub(crate) struct LifeTrial {
     pub(crate) bytes_per_s: f64,
 }
 
+/// The parts of a trial, in their order.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TrialParts {
+    /// Nothing is measured until the members allow for a stall of this length, or [`LEARNING_MAX`] is over.
+    pub(crate) stall_to_learn: Duration,
+    /// How long ejections and traffic are measured.
+    pub(crate) life: Option<Duration>,
+    /// Up to this many random hosts fall silent, one after the other.
+    pub(crate) crashes: usize,
+    /// One crash comes in each time of this length, unless the one before is not yet known to all.
+    pub(crate) crashes_apart: Duration,
+}
+
+/// What a trial measured.
+pub(crate) struct TrialResult {
+    pub(crate) life: Option<LifeTrial>,
+    /// For each crash, the time until all members knew of it, or `None` if they never did.
+    pub(crate) detections: Vec<Option<Duration>>,
+}
+
 /// Follows the timeline of `scenario`.
 ///
 /// # Errors
-/// If the members do not join, a step is impossible, or an invariant is violated.
-pub(crate) fn life(scenario: &Scenario, seed: u64) -> Result<LifeTrial, String> {
+/// If the members do not join, a step is impossible, an invariant is violated, or no crash could be measured.
+pub(crate) fn run(scenario: &Scenario, seed: u64, parts: TrialParts) -> Result<TrialResult, String> {
     with_joined_cluster(scenario, seed, |runner| {
-        let before = runner.cluster.world.traffic();
-        runner.advance(runner.cluster.end)?;
-        let world = &runner.cluster.world;
-        let member_s = world.host_count() as f64 * scenario.lasts.0.as_secs_f64();
-        let bytes_per_s = (world.traffic() - before).bytes() as f64 / member_s;
-        Ok(LifeTrial { ejections: world.report_log().ejections(), bytes_per_s })
-    })
-}
-
-/// When the crashes of a trial come.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct CrashSpread {
-    /// The first one comes at a random moment within this time.
-    pub(crate) first_within: Duration,
-    /// One comes in each time of this length, unless the one before is not yet known to all.
-    pub(crate) apart: Duration,
-}
-
-/// Lets up to `count` random hosts fall silent during the timeline, one after the other.
-/// Returns for each the time until all members knew of it, or `None` if they never did.
-///
-/// # Errors
-/// If the members do not join, or an invariant is violated.
-pub(crate) fn crashes(
-    scenario: &Scenario,
-    seed: u64,
-    count: usize,
-    spread: CrashSpread,
-) -> Result<Vec<Option<Duration>>, String> {
-    with_joined_cluster(scenario, seed, |runner| {
-        let mut detections = Vec::new();
-        let CrashSpread { first_within, apart } = spread;
-        let wait = runner.cluster.world.rng().random_range(Duration::ZERO..=first_within);
-        let mut earliest = runner.cluster.world.now() + FIRST_CRASH_AFTER.min(scenario.lasts.0 / 2) + wait;
-        while detections.len() < count && earliest < runner.cluster.end {
-            // The moment is random within a heartbeat interval, so that crashes do not keep step with the heartbeats.
-            let within = apart.max(scenario.tuning.tuning().detector.probe_interval);
-            let at = earliest + runner.cluster.world.rng().random_range(Duration::ZERO..=within);
-            runner.advance_past_errors(at.min(runner.cluster.end));
-            if runner.cluster.world.running().count() < 2 {
-                break;
-            }
-            // The timeline may have started the host again before all knew of the crash. That measures nothing.
-            let crash = runner.crash_one()?;
-            let is_measured =
-                |crash: &ProcessCrash| crash.last.is_some() || runner.cluster.world.node(crash.host).is_none();
-            detections.extend(crash.filter(is_measured).map(|crash| crash.last_after()));
-            earliest = (earliest + apart).max(runner.cluster.world.now() + CRASHES_APART_MIN);
+        runner.learn_stall(parts.stall_to_learn)?;
+        let life = parts.life.map(|lasts| runner.measure_life(lasts)).transpose()?;
+        let detections = runner.measure_crashes(parts.crashes, parts.crashes_apart)?;
+        if parts.crashes > 0 && detections.is_empty() {
+            return Err("no crash could be measured: two members must run during the timeline".to_owned());
         }
-        Ok(detections)
+        Ok(TrialResult { life, detections })
     })
 }
 
@@ -111,6 +91,51 @@ fn with_joined_cluster<T>(
 }
 
 impl Runner<'_> {
+    fn learn_stall(&mut self, stall: Duration) -> Result<(), String> {
+        let deadline = self.cluster.world.now() + LEARNING_MAX;
+        while self.cluster.world.now() < deadline && !self.all_allow_for(stall) {
+            self.advance(self.cluster.world.now() + LOOK_EVERY)?;
+        }
+        Ok(())
+    }
+
+    fn all_allow_for(&self, stall: Duration) -> bool {
+        let world = &self.cluster.world;
+        let allowance = |host| world.node(host)?.as_tidings()?.pause_allowance(world.report_log().start_on(host)?.0);
+        world.ground_truth().running().filter_map(|(host, _)| allowance(host)).all(|pause| pause.allowed >= stall)
+    }
+
+    fn measure_life(&mut self, lasts: Duration) -> Result<LifeTrial, String> {
+        let world = &self.cluster.world;
+        let (traffic, ejections) = (world.traffic(), world.report_log().ejections());
+        self.advance(self.cluster.end.min(world.now() + lasts))?;
+        let world = &self.cluster.world;
+        let member_s = world.host_count() as f64 * lasts.as_secs_f64();
+        let bytes_per_s = (world.traffic() - traffic).bytes() as f64 / member_s;
+        Ok(LifeTrial { ejections: world.report_log().ejections() - ejections, bytes_per_s })
+    }
+
+    fn measure_crashes(&mut self, count: usize, apart: Duration) -> Result<Vec<Option<Duration>>, String> {
+        let mut detections = Vec::new();
+        let mut earliest = self.cluster.world.now() + FIRST_CRASH_AFTER.min(self.scenario.lasts.0 / 2);
+        while detections.len() < count && earliest < self.cluster.end {
+            // The moment is random within a heartbeat interval, so that crashes do not keep step with the heartbeats.
+            let within = apart.max(self.scenario.tuning.tuning().detector.probe_interval);
+            let at = earliest + self.cluster.world.rng().random_range(Duration::ZERO..=within);
+            self.advance_past_errors(at.min(self.cluster.end));
+            if self.cluster.world.running().count() < 2 {
+                break;
+            }
+            // The timeline may have started the host again before all knew of the crash. That measures nothing.
+            let crash = self.crash_one()?;
+            let is_measured =
+                |crash: &ProcessCrash| crash.last.is_some() || self.cluster.world.node(crash.host).is_none();
+            detections.extend(crash.filter(is_measured).map(|crash| crash.last_after()));
+            earliest = (earliest + apart).max(self.cluster.world.now() + CRASHES_APART_MIN);
+        }
+        Ok(detections)
+    }
+
     /// Follows the timeline until `until`. All faults end with the timeline.
     fn advance(&mut self, until: Time) -> Result<(), String> {
         let end = self.cluster.end;

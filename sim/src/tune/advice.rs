@@ -4,9 +4,11 @@ use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
 use tidings_core::settings::SETTINGS;
 
+use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::rare_pauses;
+use super::measure::{rare_pauses, stall_to_learn};
 use super::search::TuneQuestion;
+use super::settings::{PauseSettings, TunedSettings};
 use super::timing::ProbeTiming;
 use super::wishes::{TuneRequirements, Wish};
 use crate::link::Network;
@@ -24,6 +26,8 @@ pub struct TuneAdvice {
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
     pub(crate) wishes: TuneRequirements,
+    #[serde(default)]
+    pub(crate) call_model: CallModel,
     /// What the user should know about the measurements and the answer.
     pub(crate) notes: Vec<String>,
     pub(crate) members: usize,
@@ -40,7 +44,9 @@ pub struct TuneAdvice {
 pub(crate) enum SearchResult {
     /// The answer meets all wishes.
     Fits,
-    /// No settings meet all wishes. The answer meets two of them.
+    /// Settings meet all wishes, but callers would lose more with them. The answer is the settings in use.
+    CostsCalls,
+    /// No settings meet all wishes. The answer meets the two that the ranking keeps, or is the settings in use.
     Conflict,
     /// No safe settings meet even two wishes. The answer is the settings in use.
     NothingFits,
@@ -53,7 +59,7 @@ pub(crate) enum SearchResult {
 pub(crate) struct NearestSettings {
     pub(crate) given_up: Wish,
     #[serde(flatten)]
-    pub(crate) timing: ProbeTiming,
+    pub(crate) settings: TunedSettings,
 }
 
 /// Settings that were tried.
@@ -62,13 +68,26 @@ pub(crate) struct AdviceRow {
     #[serde(flatten)]
     pub(crate) timing: ProbeTiming,
     #[serde(flatten)]
+    pub(crate) pauses: PauseSettings,
+    #[serde(flatten)]
     pub(crate) figures: TimingFigures,
+    /// See [`CallModel::failed_per_day`].
+    pub(crate) failed_calls_per_day: Option<f64>,
     /// The first seed of the figures, if they come from a confirmation.
     pub(crate) confirmed_from_seed: Option<u64>,
     /// The scenario of the library that fails with these settings.
     pub(crate) unsafe_because: Option<String>,
     pub(crate) is_in_use: bool,
     pub(crate) is_answer: bool,
+    /// Whether these settings would be the answer, if callers did not lose more with them.
+    #[serde(default)]
+    pub(crate) is_withheld: bool,
+}
+
+impl AdviceRow {
+    pub(crate) const fn settings(&self) -> TunedSettings {
+        TunedSettings { timing: self.timing, pauses: self.pauses }
+    }
 }
 
 impl TuneAdvice {
@@ -77,7 +96,7 @@ impl TuneAdvice {
 
     pub(super) fn new(
         question: &TuneQuestion,
-        answer: ProbeTiming,
+        answer: TunedSettings,
         verdict: SearchResult,
         candidates: Vec<AdviceRow>,
         nearest: Vec<NearestSettings>,
@@ -85,20 +104,29 @@ impl TuneAdvice {
         let scenario = answer.scenario(&question.scenario);
         let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
         notes.extend(rare_pauses(&question.scenario));
+        if let Some(stall) = stall_to_learn(&scenario).map(Span).filter(|stall| *stall > answer.pauses.machine_pause) {
+            notes.push(format!(
+                "Members get up to two minutes to learn pauses of {stall}. The figures begin after that."
+            ));
+        }
         if question.scenario.tuning.has_detect_within() {
             notes.push(
-                "The settings below replace detect_within. Remove it, or a member may refuse to start.".to_owned(),
+                "These settings replace detect_within. Remove it if you use them, or a member may refuse to start."
+                    .to_owned(),
             );
         }
         let (tuning, shipped) = (scenario.tuning.tuning(), Tuning::default());
+        let in_use = question.scenario.tuning.tuning();
         let named = SETTINGS.iter().filter(|setting| {
-            ProbeTiming::NAMES.contains(&setting.name) || setting.value(&tuning) != setting.value(&shipped)
+            let differs_from = |other| setting.value(&tuning) != setting.value(other);
+            ProbeTiming::NAMES.contains(&setting.name) || differs_from(&shipped) || differs_from(&in_use)
         });
         Self {
             format: Self::FORMAT,
             verdict,
             answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
             wishes: question.wishes,
+            call_model: question.call_model(),
             notes,
             members: scenario.topology.nodes,
             scenario: scenario.to_toml(),
@@ -114,7 +142,10 @@ impl TuneAdvice {
             return Err(format!("the file has format {format}, and this build reads {}; upgrade it", Self::FORMAT));
         }
         let mut advice = Self::deserialize(json).map_err(|error| error.to_string())?;
-        advice.candidates.sort_by_key(|row| row.timing);
+        advice.candidates.sort_by_key(AdviceRow::settings);
+        for row in &mut advice.candidates {
+            row.failed_calls_per_day = advice.call_model.failed_per_day(&row.figures);
+        }
         if !advice.candidates.iter().any(|row| row.is_answer) {
             return Err("no candidate is marked with is_answer; write the file again with tune --out".to_owned());
         }
@@ -129,6 +160,20 @@ impl TuneAdvice {
     /// The user's world with the settings of the answer, as the text of a scenario file.
     pub fn scenario(&self) -> &str {
         &self.scenario
+    }
+
+    /// Whether callers lose more with `row` than with the settings in use.
+    pub(super) fn costs_calls(&self, row: &AdviceRow) -> bool {
+        self.candidates.iter().any(|other| other.is_in_use && self.call_model.is_worse(&row.figures, &other.figures))
+    }
+
+    /// Whether the answer is shown for pasting. It is not while the user has to choose, nor if it costs calls, as one
+    /// of 0.1.2 may.
+    pub(crate) fn is_offered(&self) -> bool {
+        let answer = self.answer_row();
+        let is_undecided =
+            answer.is_in_use && matches!(self.verdict, SearchResult::Conflict | SearchResult::CostsCalls);
+        !is_undecided && !self.costs_calls(answer)
     }
 
     /// The measurements of the answer.

@@ -23,6 +23,8 @@ pub(crate) struct TimingFigures {
     /// `None` if a crash was never known to all, and the same for the next field.
     pub(crate) detect_mean_ms: Option<f64>,
     pub(crate) detect_slowest_ms: Option<f64>,
+    /// The time that the 99th percentile is below, with 95 % confidence, if there were enough crashes.
+    pub(crate) detect_p99_below_ms: Option<f64>,
     pub(crate) ejections: u64,
     /// The simulated time in which ejections were counted.
     pub(crate) hours: f64,
@@ -47,9 +49,19 @@ impl TimingFigures {
     /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these
     /// settings, but says little about others.
     pub(super) fn detection_without_outliers(&self) -> f64 {
+        self.slowest_without(1 + self.crashes / CRASHES_PER_OUTLIER)
+    }
+
+    fn slowest_without(&self, outliers: usize) -> f64 {
         let mut slowest_first = self.detections_ms.clone();
         slowest_first.sort_unstable_by(|one, other| other.total_cmp(one));
-        slowest_first.get(1 + self.crashes / CRASHES_PER_OUTLIER).copied().unwrap_or(0.0)
+        slowest_first.get(outliers).copied().unwrap_or(0.0)
+    }
+
+    /// Whether `wishes` are met, or only so few crashes were late that further ones may prove the percentile.
+    pub(super) fn is_promising(&self, wishes: &TuneRequirements) -> bool {
+        self.meets(&wishes.with_limit(Wish::Detection, f64::MAX))
+            && self.slowest_without(self.crashes.max(CRASHES_FOR_P99) / 100) <= wishes.detect_p99_ms
     }
 
     /// Whether there were enough crashes to state the 99th percentile.
@@ -57,19 +69,19 @@ impl TimingFigures {
         self.crashes >= CRASHES_FOR_P99
     }
 
-    /// The rate of ejections per month that the true one is below, with 95 % confidence. This is the upper limit for
-    /// the mean of a Poisson distribution, as approximated by Wilson and Hilferty (1931).
+    /// The rate of ejections per month that the true one is below, with 95 % confidence.
     pub(crate) fn ejections_below(&self) -> f64 {
-        let count = self.ejections as f64 + 1.0;
-        let mean = count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3);
-        mean / self.hours * HOURS_PER_MONTH
+        mean_below(self.ejections as f64) / self.hours * HOURS_PER_MONTH
     }
 
     /// The value that counts against a wish. Ejections count with their upper limit once they are confirmed. Runs
     /// without any meet every wish, because no simulation is long enough to prove a rate such as one in a month.
     pub(crate) fn proven(&self, wish: Wish) -> f64 {
-        let is_upper_limit = wish == Wish::Ejections && self.ejections > 0 && self.has_percentile();
-        if is_upper_limit { self.ejections_below() } else { self.seen(wish) }
+        match wish {
+            Wish::Detection => self.detect_p99_below_ms.unwrap_or_else(|| self.seen(wish)),
+            Wish::Ejections if self.ejections > 0 && self.has_percentile() => self.ejections_below(),
+            _ => self.seen(wish),
+        }
     }
 
     pub(crate) fn meets(&self, wishes: &TuneRequirements) -> bool {
@@ -95,7 +107,17 @@ impl TimingFigures {
         let finite = |ms: f64| ms.is_finite().then_some(ms);
         self.detect_mean_ms = finite(self.detections_ms.iter().sum::<f64>() / self.crashes as f64);
         self.detect_slowest_ms = finite(self.detections_ms.iter().copied().fold(0.0, f64::max));
+        let is_below_one_percent = |late: &usize| mean_below(*late as f64) * 100.0 <= self.crashes as f64;
+        let outliers = (0..self.crashes).take_while(is_below_one_percent).last();
+        self.detect_p99_below_ms = self.detect_slowest_ms.and(outliers).map(|count| self.slowest_without(count));
     }
+}
+
+/// The upper limit for the mean of a Poisson distribution that gave `count`, with 95 % confidence, as approximated by
+/// Wilson and Hilferty (1931).
+fn mean_below(count: f64) -> f64 {
+    let count = count + 1.0;
+    count * (1.0 - 1.0 / (9.0 * count) + 1.645 / (3.0 * count.sqrt())).powi(3)
 }
 
 #[cfg(test)]
@@ -132,5 +154,17 @@ mod tests {
         let mut figures = TimingFigures::default();
         figures.add_detections(vec![None, Some(Duration::from_millis(500)), Some(Duration::from_millis(400))]);
         assert_eq!((figures.detect_mean_ms, figures.seen(Wish::Detection)), (None, f64::INFINITY));
+    }
+
+    #[test]
+    fn one_late_crash_needs_further_crashes_to_prove_the_percentile() {
+        let wishes = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 0.0, bytes_per_s: 1e3 };
+        let mut figures = TimingFigures::default();
+        figures.add_detections_ms([500.0; 460].into_iter().chain([2e3]));
+        assert!(figures.is_promising(&wishes) && !figures.meets(&wishes));
+        figures.add_detections_ms([500.0; 20].into_iter());
+        assert!(figures.meets(&wishes));
+        figures.add_detections_ms([2e3; 4].into_iter());
+        assert!(!figures.is_promising(&wishes));
     }
 }

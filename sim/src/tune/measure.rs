@@ -1,16 +1,18 @@
 //! Plans and makes the runs that measure one interval and timeout in the user's world.
 
 use std::collections::BTreeMap;
-use std::iter::repeat_n;
 use std::time::Duration;
 
+use rand::rngs::Xoshiro256PlusPlus;
+use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
+use tidings_core::detector::STALL_FIGURE_MAX;
 use toml::Spanned;
 
 use super::figures::{CRASHES_FOR_P99, TimingFigures};
 use super::wishes::TuneRequirements;
 use super::world::is_steady;
-use crate::run::trial::{self, CrashSpread, FIRST_CRASH_AFTER};
+use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, TrialParts, TrialResult};
 use crate::scenario::Scenario;
 use crate::timeline::Step;
 use crate::units::Span;
@@ -34,11 +36,10 @@ const LIFE_REPEATS: f64 = 30.0;
 /// Maximum number of runs that replace one, if the timeline is short and cannot be lengthened.
 const LIFE_RUNS_MAX: f64 = 10.0;
 
-/// In a steady timeline, the first crash comes at a random moment within the time between two pauses, but within at
-/// most this many lengths of a pause. So crashes meet pauses at least as often as they would in life.
-const FIRST_CRASH_WITHIN_PAUSES: u32 = 20;
+/// While a few late crashes leave the percentile open, a confirmation doubles its crashes, up to this number.
+const CRASHES_MAX: usize = 8 * CRASHES_FOR_P99;
 
-/// A steady timeline lasts this long in a run with crashes. The run ends with its last crash.
+/// A steady timeline lasts this much longer than its measurement of ejections. A run ends with its last crash.
 const CRASH_RUN_LASTS: Span = Span::from_secs(86_400);
 
 /// A confirmation is made in this many batches of runs. It ends after the first one in which a wish is not met.
@@ -85,19 +86,23 @@ pub(super) struct TrialPlan {
     crashes: Scenario,
     crashes_per_run: usize,
     is_steady: bool,
+    /// Whether crashes follow in the run that has measured ejections, so that the members join and learn only once.
+    shares_runs: bool,
 }
 
 impl TrialPlan {
     pub(super) fn new(scenario: &Scenario, effort: TrialEffort) -> Self {
         let (members, is_steady) = (scenario.topology.nodes, is_steady(scenario));
-        let (mut life, mut crashes) = (scenario.clone(), scenario.clone());
+        let (mut life, crashes) = (scenario.clone(), scenario.clone());
         if is_steady {
             life = with_frequent_pauses(scenario);
-            (life.lasts, crashes.lasts) = (steady_life(&life, effort.member_s), CRASH_RUN_LASTS);
+            life.lasts = steady_life(&life, effort.member_s);
         }
         let member_s = members as f64 * life.lasts.0.as_secs_f64();
         let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
-        Self { effort, life, life_runs, crashes, crashes_per_run: (members / MEMBERS_PER_CRASH).max(1), is_steady }
+        let crashes_per_run = (members / MEMBERS_PER_CRASH).max(1);
+        let shares_runs = is_steady && rare_pauses(scenario).is_empty();
+        Self { effort, life, life_runs, crashes, crashes_per_run, is_steady, shares_runs }
     }
 
     /// Makes the runs, on all cores. Stops early once `wishes` are not met. `None` if the time was up before the end.
@@ -109,64 +114,91 @@ impl TrialPlan {
         let mut figures = TimingFigures::default();
         let mut seeds = (0..).map(|index| self.effort.first_seed.wrapping_add(index));
         let mut lives_left = self.life_runs;
+        let mut crashes_wanted = self.effort.crashes;
         // A timeline may be too short for all crashes of a run, so further runs follow until there are enough.
-        while lives_left > 0 || figures.crashes < self.effort.crashes {
+        while lives_left > 0 || figures.crashes < crashes_wanted {
             let lives = lives_left.min(self.life_runs.div_ceil(BATCHES));
             lives_left -= lives;
-            let crashes = self.crash_trials(self.effort.crashes - figures.crashes);
-            let batch: Vec<_> = repeat_n(PlannedTrial::Life, lives).chain(crashes).zip(&mut seeds).collect();
+            let batch: Vec<_> = self.batch(lives, crashes_wanted - figures.crashes).zip(&mut seeds).collect();
             let run = |(trial, seed)| (!observer.is_over()).then(|| (seed, self.run(trial, seed, observer)));
-            // Runs with crashes take longer. They begin first, so that no core is idle for long at the end.
-            let results: BTreeMap<_, _> = batch.into_iter().rev().par_bridge().map(run).collect::<Option<_>>()?;
+            let results: BTreeMap<_, _> = batch.into_iter().par_bridge().map(run).collect::<Option<_>>()?;
             results.into_values().for_each(|result| self.add(result, &mut figures));
-            if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.meets(wishes)) {
+            if figures.broken.is_some() || wishes.is_some_and(|wishes| !figures.is_promising(wishes)) {
                 break;
+            }
+            if figures.crashes == crashes_wanted && wishes.is_some_and(|wishes| !figures.meets(wishes)) {
+                crashes_wanted = (crashes_wanted * 2).min(CRASHES_MAX);
             }
         }
         Some(figures)
     }
 
-    /// The runs with crashes of the next batch, if `wanted` more crashes are needed.
-    fn crash_trials(&self, wanted: usize) -> impl Iterator<Item = PlannedTrial> {
+    /// The next runs: `lives` that measure ejections, and some of the crashes that are still `wanted`.
+    fn batch(&self, lives: usize, wanted: usize) -> impl Iterator<Item = TrialParts> {
         let (in_batch, each) = (wanted.min(CRASHES_FOR_P99 / BATCHES), self.crashes_per_run);
-        (0..in_batch).step_by(each).map(move |planned| PlannedTrial::Crashes((wanted - planned).min(each)))
+        let mut crashes = vec![0; if self.shares_runs { 0 } else { lives }];
+        crashes.extend((0..in_batch).step_by(each).map(|planned| (wanted - planned).min(each)));
+        crashes.resize(crashes.len().max(lives), 0);
+        // The crashes are spread over a timeline that is not the same at all times.
+        let spread_over =
+            if self.is_steady { Duration::ZERO } else { self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER) };
+        crashes.into_iter().enumerate().map(move |(index, crashes)| TrialParts {
+            stall_to_learn: stall_to_learn(&self.crashes).unwrap_or_default(),
+            life: (index < lives).then_some(self.life.lasts.0),
+            crashes,
+            crashes_apart: spread_over.div_f64(crashes.max(1) as f64),
+        })
     }
 
-    fn run(&self, trial: PlannedTrial, seed: u64, observer: &dyn TrialObserver) -> Result<TrialResult, String> {
-        let (result, share) = match trial {
-            PlannedTrial::Life => (trial::life(&self.life, seed).map(TrialResult::Life), 1.0 / self.life_runs as f64),
-            PlannedTrial::Crashes(count) => (
-                trial::crashes(&self.crashes, seed, count, self.spread(count)).and_then(TrialResult::of_crashes),
-                count as f64 / self.effort.crashes as f64,
-            ),
-        };
-        // Each of the two kinds of runs counts as half of the work.
-        observer.note_run(share / 2.0);
-        result
-    }
-
-    /// When `count` crashes come. They are spread over a timeline that is not the same at all times.
-    fn spread(&self, count: usize) -> CrashSpread {
-        if !self.is_steady {
-            let left = self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER);
-            return CrashSpread { first_within: Duration::ZERO, apart: left.div_f64(count as f64) };
+    fn run(&self, parts: TrialParts, seed: u64, observer: &dyn TrialObserver) -> Result<TrialResult, String> {
+        let mut scenario = if parts.life.is_some() { &self.life } else { &self.crashes }.clone();
+        if self.is_steady {
+            scenario.lasts = Span(self.life.lasts.0 + CRASH_RUN_LASTS.0);
+            shift_pauses(&mut scenario, seed);
         }
-        let within = |step: &Step| Some(step.every?.0.min(step.lasts?.0 * FIRST_CRASH_WITHIN_PAUSES));
-        let first_within = self.crashes.timeline.iter().filter_map(|step| within(step.get_ref())).max();
-        CrashSpread { first_within: first_within.unwrap_or_default(), apart: Duration::ZERO }
+        let result = trial::run(&scenario, seed, parts);
+        // Ejections and crashes each count as half of the work.
+        let of_lives = f64::from(parts.life.is_some()) / self.life_runs as f64;
+        observer.note_run(of_lives.midpoint(parts.crashes as f64 / self.effort.crashes as f64));
+        result
     }
 
     fn add(&self, result: Result<TrialResult, String>, figures: &mut TimingFigures) {
         match result {
-            Ok(TrialResult::Life(life)) => {
-                figures.ejections += life.ejections;
-                figures.hours += self.life.lasts.0.as_secs_f64() / 3_600.0;
-                figures.bytes_per_s = figures.bytes_per_s.max(life.bytes_per_s);
+            Ok(TrialResult { life, detections }) => {
+                figures.add_detections(detections);
+                if let Some(life) = life {
+                    figures.ejections += life.ejections;
+                    figures.hours += self.life.lasts.0.as_secs_f64() / 3_600.0;
+                    figures.bytes_per_s = figures.bytes_per_s.max(life.bytes_per_s);
+                }
             }
-            Ok(TrialResult::Crashes(times)) => figures.add_detections(times),
             Err(what) => _ = figures.broken.get_or_insert(what),
         }
     }
+}
+
+/// Lets each repeated pause begin at a random moment, so that crashes meet pauses as often as they would in life.
+fn shift_pauses(scenario: &mut Scenario, seed: u64) {
+    let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
+    for step in scenario.timeline.iter_mut().map(Spanned::get_mut) {
+        step.at = step.every.map_or(step.at, |every| Span(rng.random_range(Duration::ZERO..=every.0)));
+    }
+}
+
+/// The longest pause of a steady timeline that is short and frequent enough for the members to learn it.
+pub(super) fn stall_to_learn(scenario: &Scenario) -> Option<Duration> {
+    let pauses = scenario.timeline.iter().filter_map(|step| step.get_ref().lasts.zip(step.get_ref().every));
+    let learnable = pauses.filter(|(lasts, every)| lasts.0 <= STALL_FIGURE_MAX && every.0 < LEARNING_MAX);
+    learnable.map(|(lasts, _)| lasts.0).max().filter(|_| is_steady(scenario))
+}
+
+/// How often the rarest pause comes, as a share of how often it is simulated.
+pub(super) fn true_share_of_pauses(scenario: &Scenario) -> f64 {
+    let simulated = with_frequent_pauses(scenario);
+    let steps = scenario.timeline.iter().zip(&simulated.timeline).filter(|_| is_steady(scenario));
+    let periods = steps.filter_map(|(given, simulated)| given.get_ref().every.zip(simulated.get_ref().every));
+    periods.map(|(given, simulated)| simulated.0.div_duration_f64(given.0)).fold(1.0, f64::min)
 }
 
 /// The longest time between two pauses in a steady timeline with which a run has enough of them.
@@ -194,7 +226,8 @@ pub(super) fn rare_pauses(scenario: &Scenario) -> Vec<String> {
         (given != simulated).then(|| {
             format!(
                 "A pause of {lasts} comes every {given} in the cluster. That is too rare to measure, so it was \
-                 simulated every {simulated}, and its ejections count more than they would."
+                 simulated every {simulated}, and its ejections count more than they would. For the failed calls, all \
+                 ejections are scaled back."
             )
         })
     };
@@ -210,26 +243,6 @@ fn steady_life(scenario: &Scenario, member_s: f64) -> Span {
     Span::from_secs(repeated.max(member_s / members).max(LIFE_S_MIN).ceil() as u64)
 }
 
-#[derive(Clone, Copy)]
-enum PlannedTrial {
-    Life,
-    Crashes(usize),
-}
-
-enum TrialResult {
-    Life(trial::LifeTrial),
-    Crashes(Vec<Option<Duration>>),
-}
-
-impl TrialResult {
-    fn of_crashes(times: Vec<Option<Duration>>) -> Result<Self, String> {
-        if times.is_empty() {
-            return Err("no crash could be measured: two members must run during the timeline".to_owned());
-        }
-        Ok(Self::Crashes(times))
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -243,5 +256,6 @@ mod tests {
         let step = life.timeline[0].get_ref();
         assert!(step.at.0 + step.every.expect("it is repeated").0 * 20 < life.lasts.0, "{}", life.to_toml());
         assert!(rare_pauses(&scenario)[0].contains("every 24h in the cluster"));
+        assert!((true_share_of_pauses(&scenario) * 86_400.0 - 84.0).abs() < 0.1);
     }
 }

@@ -5,19 +5,25 @@
 //! | `world` | the user's cluster as a scenario |
 //! | `wishes` | the limits for detection time, needless ejections and traffic |
 //! | `timing` | the intervals and timeouts that are tried |
+//! | `settings` | these together with the pauses that are waited out |
 //! | `measure` | the runs with one interval and timeout |
 //! | `figures` | what these runs gave, and what that proves |
+//! | `calls` | the calls that fail with such figures |
 //! | `safety` | the checks of correctness from the library of scenarios |
 //! | `search` | the order in which settings are tried, confirmed, and shown |
 //! | `progress` | the progress bar of the search |
 //! | `advice` | the answer, and `text` the same for a terminal |
+//! | `choices` | the table of choices, if the wishes conflict |
 
 mod advice;
+mod calls;
+mod choices;
 mod figures;
 mod measure;
 mod progress;
 mod safety;
 mod search;
+mod settings;
 mod text;
 mod timing;
 mod wishes;
@@ -28,7 +34,7 @@ pub use advice::TuneAdvice;
 pub use search::{TuneQuestion, advise};
 pub(crate) use text::toml_line;
 pub(crate) use timing::ProbeTiming;
-pub use wishes::{EjectionRate, TuneRequirements, requirements};
+pub use wishes::{EjectionRate, TuneRequirements, WishRanking, requirements};
 pub(crate) use wishes::{HOURS_PER_MONTH, Wish};
 pub use world::{NetworkSource, Pauses, RttMatrix, TuneWorld};
 

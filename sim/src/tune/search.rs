@@ -1,4 +1,4 @@
-//! The search for an interval and a timeout.
+//! The search for settings that meet the wishes.
 //!
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
 //! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
@@ -11,12 +11,13 @@ use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::{Conditions, Estimate};
 
 use super::advice::{AdviceRow, NearestSettings, SearchResult, TuneAdvice};
+use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::{TrialEffort, TrialPlan};
+use super::measure::{TrialEffort, TrialPlan, true_share_of_pauses};
 use super::progress::SearchProgress;
 use super::safety;
-use super::timing::ProbeTiming;
-use super::wishes::{TuneRequirements, Wish};
+use super::settings::TunedSettings;
+use super::wishes::{TuneRequirements, Wish, WishRanking};
 use crate::scenario::Scenario;
 
 /// Each confirmation begins this many seeds after the one before, and the first as many after the search.
@@ -48,6 +49,10 @@ pub struct TuneQuestion {
     pub seeds: usize,
     /// The first seed.
     pub from: u64,
+    /// Which wishes matter most. Without it, the settings in use stay if the wishes conflict.
+    pub ranking: Option<WishRanking>,
+    /// How often a host falls silent, in the whole cluster. It weighs slow detection against needless ejections.
+    pub crashes_per_month: f64,
 }
 
 impl TuneQuestion {
@@ -58,7 +63,19 @@ impl TuneQuestion {
 
     /// A question with the usual thoroughness.
     pub fn new(scenario: Scenario, wishes: TuneRequirements) -> Self {
-        Self { scenario, wishes, candidates: Self::CANDIDATES.into(), seeds: Self::SEEDS.into(), from: 1 }
+        Self {
+            scenario,
+            wishes,
+            candidates: Self::CANDIDATES.into(),
+            seeds: Self::SEEDS.into(),
+            from: 1,
+            ranking: None,
+            crashes_per_month: CallModel::default().crashes_per_month,
+        }
+    }
+
+    pub(super) fn call_model(&self) -> CallModel {
+        CallModel { crashes_per_month: self.crashes_per_month, ejection_weight: true_share_of_pauses(&self.scenario) }
     }
 }
 
@@ -109,10 +126,10 @@ struct TimingSearch<'a> {
     question: &'a TuneQuestion,
     in_use: Tuning,
     /// The estimate for each candidate.
-    estimates: BTreeMap<ProbeTiming, Estimate>,
+    estimates: BTreeMap<TunedSettings, Estimate>,
     /// In the order in which they are tried. The first is in use.
-    candidates: Vec<ProbeTiming>,
-    tried: BTreeMap<ProbeTiming, TriedTiming>,
+    candidates: Vec<TunedSettings>,
+    tried: BTreeMap<TunedSettings, TriedTiming>,
     confirmations: u64,
     progress: SearchProgress<'a>,
 }
@@ -123,8 +140,8 @@ impl<'a> TimingSearch<'a> {
         let in_use = scenario.tuning.tuning();
         let rtt = Some(scenario.network().round_trip());
         let conditions = Conditions { members: scenario.topology.nodes, rtt, answered: 1.0 };
-        let candidates = ProbeTiming::of(&in_use).candidates();
-        let estimate = |timing: &ProbeTiming| (*timing, Estimate::of(&timing.tuning(&in_use), &conditions));
+        let candidates = TunedSettings::candidates(scenario);
+        let estimate = |settings: &TunedSettings| (*settings, Estimate::of(&settings.tuning(&in_use), &conditions));
         Self {
             question,
             estimates: candidates.iter().map(estimate).collect(),
@@ -137,111 +154,145 @@ impl<'a> TimingSearch<'a> {
     }
 
     fn advice(&mut self) -> TuneAdvice {
-        let (verdict, timing) = match self.answer() {
-            Ok(Some(timing)) if self.tried[&timing].figures.meets(&self.question.wishes) => {
-                (SearchResult::Fits, timing)
+        let (in_use, wishes) = (self.candidates[0], self.question.wishes);
+        let mut nearest = Vec::new();
+        let (verdict, found) = match self.fitting() {
+            Ok(Some(settings)) if self.costs_calls(settings) => (SearchResult::CostsCalls, settings),
+            Ok(Some(settings)) => (SearchResult::Fits, settings),
+            Ok(None) => {
+                let ranked = self.ranked();
+                nearest = self.ways_out(ranked.as_ref().ok().copied().flatten());
+                match ranked {
+                    Err(SearchCutShort) => (SearchResult::CutShort, in_use),
+                    Ok(_) if nearest.is_empty() => (SearchResult::NothingFits, in_use),
+                    Ok(ranked) => (SearchResult::Conflict, ranked.map_or(in_use, |ranked| ranked.settings)),
+                }
             }
-            Ok(Some(timing)) => (SearchResult::Conflict, timing),
-            Ok(None) => (SearchResult::NothingFits, self.candidates[0]),
-            Err(SearchCutShort) => (SearchResult::CutShort, self.candidates[0]),
+            Err(SearchCutShort) => (SearchResult::CutShort, in_use),
         };
-        let nearest = if verdict == SearchResult::Conflict { self.ways_out(timing) } else { Vec::new() };
+        let answer = if self.costs_calls(found) { in_use } else { found };
         // The answer stands even if there is no time left to show its neighbours.
-        let _ = self.survey(&timing.neighbours(&self.candidates));
+        let _ = self.survey(&answer.neighbours(&self.candidates));
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
-        if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&self.question.wishes)) {
+        if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&wishes)) {
             return self.advice();
         }
-        let row = |(other, tried): (&ProbeTiming, &TriedTiming)| AdviceRow {
-            timing: *other,
+        let model = self.question.call_model();
+        let row = |(other, tried): (&TunedSettings, &TriedTiming)| AdviceRow {
+            timing: other.timing,
+            pauses: other.pauses,
             figures: tried.figures.clone(),
+            failed_calls_per_day: model.failed_per_day(&tried.figures),
             confirmed_from_seed: tried.confirmed_from,
             unsafe_because: tried.safety.clone().and_then(Result::err),
-            is_in_use: *other == self.candidates[0],
-            is_answer: *other == timing,
+            is_in_use: *other == in_use,
+            is_answer: *other == answer,
+            is_withheld: *other == found && found != answer,
         };
         let rows = self.tried.iter().map(row).collect();
-        TuneAdvice::new(self.question, timing, verdict, rows, nearest)
+        TuneAdvice::new(self.question, answer, verdict, rows, nearest)
     }
 
-    /// Confirmed and safe settings that meet all wishes, or else two of them.
-    fn answer(&mut self) -> Result<Option<ProbeTiming>, SearchCutShort> {
+    fn costs_calls(&self, settings: TunedSettings) -> bool {
+        self.question.call_model().is_worse(&self.tried[&settings].figures, &self.tried[&self.candidates[0]].figures)
+    }
+
+    /// Confirmed and safe settings that meet all wishes. If they cost calls by further ejections, settings without
+    /// these are preferred.
+    fn fitting(&mut self) -> Result<Option<TunedSettings>, SearchCutShort> {
         let wishes = self.question.wishes;
-        while let Some(timing) = self.first_that_meets(&wishes)? {
-            if self.confirm(timing, &wishes)? {
-                return Ok(Some(timing));
-            }
+        let Some(found) = self.confirmed(&wishes)? else { return Ok(None) };
+        let [ejections, today] = [found, self.candidates[0]].map(|one| self.tried[&one].figures.seen(Wish::Ejections));
+        if self.costs_calls(found)
+            && ejections > today
+            && let Ok(Some(calmer)) = self.confirmed(&wishes.with_limit(Wish::Ejections, today))
+        {
+            return Ok(Some(calmer));
         }
-        while let Some(NearestSettings { given_up, timing }) = self.nearest(&Wish::ALL)? {
-            if self.confirm(timing, &wishes.with_limit(given_up, f64::MAX))? {
-                return Ok(Some(timing));
+        Ok(Some(found))
+    }
+
+    fn confirmed(&mut self, wishes: &TuneRequirements) -> Result<Option<TunedSettings>, SearchCutShort> {
+        while let Some(settings) = self.first_that_meets(wishes)? {
+            if self.confirm(settings, wishes)? {
+                return Ok(Some(settings));
             }
         }
         Ok(None)
     }
 
-    /// The `answer` with the wish that it misses, and then the nearest settings if another wish is given up instead, as
-    /// far as the limits of the search allow.
-    fn ways_out(&mut self, answer: ProbeTiming) -> Vec<NearestSettings> {
-        let (figures, wishes) = (&self.tried[&answer].figures, self.question.wishes);
-        let (missed, met): (Vec<Wish>, Vec<Wish>) =
-            Wish::ALL.into_iter().partition(|wish| figures.proven(*wish) > wishes.limit(*wish));
-        let others = met.into_iter().filter_map(|wish| self.nearest(&[wish]).ok().flatten());
-        missed.into_iter().map(|given_up| NearestSettings { given_up, timing: answer }).chain(others).collect()
-    }
-
-    /// The settings that miss one of these wishes by the smallest factor, and meet the other two.
-    fn nearest(&mut self, may_be_missed: &[Wish]) -> Result<Option<NearestSettings>, SearchCutShort> {
-        let wishes = self.question.wishes;
-        for times in 1..=RELAXED_TIMES_MAX {
-            for &given_up in may_be_missed {
-                let limit = wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times);
-                if let Some(timing) = self.first_that_meets(&wishes.with_limit(given_up, limit))? {
-                    return Ok(Some(NearestSettings { given_up, timing }));
+    /// Confirmed and safe settings that give up the least important wish that they can, if the wishes are ranked.
+    fn ranked(&mut self) -> Result<Option<NearestSettings>, SearchCutShort> {
+        for given_up in self.question.ranking.into_iter().flat_map(WishRanking::dispensable) {
+            while let Some(nearest) = self.nearest(given_up) {
+                if self.confirm(nearest.settings, &self.question.wishes.with_limit(given_up, f64::MAX))? {
+                    return Ok(Some(nearest));
                 }
             }
         }
         Ok(None)
     }
 
+    /// The nearest settings for each wish that could be given up. One of them may be `known`.
+    fn ways_out(&mut self, known: Option<NearestSettings>) -> Vec<NearestSettings> {
+        let way_out = |wish| known.filter(|known| known.given_up == wish).or_else(|| self.nearest(wish));
+        Wish::ALL.into_iter().filter_map(way_out).collect()
+    }
+
+    /// The settings that miss one wish by the smallest factor, and meet the other two. At the limit of the search, only
+    /// those that were tried count.
+    fn nearest(&mut self, given_up: Wish) -> Option<NearestSettings> {
+        let wishes = self.question.wishes;
+        (1..=RELAXED_TIMES_MAX).find_map(|times| {
+            let relaxed = wishes.with_limit(given_up, wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times));
+            let settings = self.first_that_meets(&relaxed).unwrap_or_else(|SearchCutShort| {
+                self.tried.iter().find(|(_, tried)| tried.may_meet(&relaxed)).map(|(settings, _)| *settings)
+            })?;
+            Some(NearestSettings { given_up, settings })
+        })
+    }
+
     /// The first candidate that meets `wishes` by what is measured so far, or by a quick measurement.
-    fn first_that_meets(&mut self, wishes: &TuneRequirements) -> Result<Option<ProbeTiming>, SearchCutShort> {
-        while let Some(timing) = self.candidates.iter().copied().find(|timing| self.may_meet(*timing, wishes)) {
-            if self.tried.contains_key(&timing) {
-                return Ok(Some(timing));
+    fn first_that_meets(&mut self, wishes: &TuneRequirements) -> Result<Option<TunedSettings>, SearchCutShort> {
+        while let Some(settings) = self.candidates.iter().copied().find(|settings| self.may_meet(*settings, wishes)) {
+            if self.tried.contains_key(&settings) {
+                return Ok(Some(settings));
             }
-            self.survey(&[timing])?;
+            self.survey(&[settings])?;
         }
         Ok(None)
     }
 
-    fn may_meet(&self, timing: ProbeTiming, wishes: &TuneRequirements) -> bool {
-        match self.tried.get(&timing) {
+    fn may_meet(&self, settings: TunedSettings, wishes: &TuneRequirements) -> bool {
+        match self.tried.get(&settings) {
             Some(tried) => tried.may_meet(wishes),
-            None => Wish::ALL.into_iter().all(|wish| self.at_best(timing, wish) <= wishes.limit(wish)),
+            None => Wish::ALL.into_iter().all(|wish| self.may_reach(settings, wish, wishes.limit(wish))),
         }
     }
 
-    /// The best figure that untried settings can have, by the estimates and by the measurements of other settings.
-    fn at_best(&self, timing: ProbeTiming, wish: Wish) -> f64 {
+    /// Whether untried settings can stay within `limit`, by the estimates and by the measurements of other settings.
+    fn may_reach(&self, settings: TunedSettings, wish: Wish, limit: f64) -> bool {
         let estimated = match wish {
-            Wish::Detection => timing.probe_interval.0.as_secs_f64() * 1e3 * DETECTION_PER_INTERVAL_MIN,
+            Wish::Detection => {
+                let unnoticed = settings.timing.probe_interval.0.mul_f64(DETECTION_PER_INTERVAL_MIN);
+                (unnoticed + settings.pauses.machine_pause.0).as_secs_f64() * 1e3
+            }
             Wish::Ejections => 0.0,
-            Wish::Traffic => self.estimates[&timing].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
+            Wish::Traffic => self.estimates[&settings].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
         };
-        let whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
-        whole.map(|(other, tried)| self.inferred(timing, wish, *other, tried)).fold(estimated, f64::max)
+        let mut whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
+        estimated <= limit && !whole.any(|(other, tried)| self.inferred(settings, wish, *other, tried) > limit)
     }
 
-    /// The best figure that `timing` can have, by what is known of the settings `other`.
-    fn inferred(&self, timing: ProbeTiming, wish: Wish, other: ProbeTiming, tried: &TriedTiming) -> f64 {
-        let is_more_patient = timing.probe_timeout > other.probe_timeout;
-        let heartbeats_left = other.probe_interval.0.div_duration_f64(timing.probe_interval.0).min(1.0);
+    /// The best figure that `settings` can have, by what is known of the settings `other`.
+    fn inferred(&self, settings: TunedSettings, wish: Wish, other: TunedSettings, tried: &TriedTiming) -> f64 {
+        let as_patient = settings.no_more_patient_than(other);
+        let is_more_patient = as_patient != settings;
+        let heartbeats_left = other.timing.probe_interval.0.div_duration_f64(settings.timing.probe_interval.0).min(1.0);
         match wish {
-            // A longer timeout finds no crash sooner. Otherwise the time changes as its estimate does.
+            // More patience finds no crash sooner. Otherwise the time changes as its estimate does.
             Wish::Detection => {
-                let probe_timeout = timing.probe_timeout.min(other.probe_timeout);
-                let (new, old) = (&self.estimates[&ProbeTiming { probe_timeout, ..timing }], &self.estimates[&other]);
+                let (new, old) = (&self.estimates[&as_patient], &self.estimates[&other]);
                 let share = new.detect_p50.div_duration_f64(old.detect_p50);
                 let share = share.min(new.detect_p99.div_duration_f64(old.detect_p99));
                 // Faster settings may find a crash that these never found.
@@ -251,7 +302,7 @@ impl<'a> TimingSearch<'a> {
                     tried.usual_detection_ms * share
                 }
             }
-            // A longer timeout may end all ejections, and the traffic that they cause.
+            // More patience may end all ejections, and the traffic that they cause.
             Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.ejections > 0 => 0.0,
             // Fewer heartbeats notice fewer pauses and send less, at best in proportion.
             Wish::Ejections | Wish::Traffic => tried.figures.proven(wish) * heartbeats_left,
@@ -259,19 +310,19 @@ impl<'a> TimingSearch<'a> {
     }
 
     /// Measures settings quickly and side by side, except those that were measured already.
-    fn survey(&mut self, timings: &[ProbeTiming]) -> Result<(), SearchCutShort> {
-        let mut untried: Vec<_> = timings.iter().copied().filter(|timing| !self.tried.contains_key(timing)).collect();
+    fn survey(&mut self, all: &[TunedSettings]) -> Result<(), SearchCutShort> {
+        let mut untried: Vec<_> = all.iter().copied().filter(|settings| !self.tried.contains_key(settings)).collect();
         untried.dedup();
         let wanted = self.tried.len() + untried.len();
         untried.truncate(self.question.candidates.saturating_sub(self.tried.len()));
         match untried[..] {
             [] => {}
-            [timing] => self.progress.begin(format!("trying {timing}"), 1),
+            [settings] => self.progress.begin(format!("trying {settings}"), 1),
             _ => self.progress.begin(format!("trying {} settings", untried.len()), untried.len()),
         }
-        let measure = |timing: ProbeTiming| {
-            let figures = self.measure(timing, TrialEffort::survey(self.question.from), None).ok()?;
-            Some((timing, TriedTiming::new(figures, None)))
+        let measure = |settings: TunedSettings| {
+            let figures = self.measure(settings, TrialEffort::survey(self.question.from), None).ok()?;
+            Some((settings, TriedTiming::new(figures, None)))
         };
         let measured: Vec<_> = untried.into_par_iter().with_max_len(1).filter_map(measure).collect();
         let is_whole = self.tried.len() + measured.len() == wanted;
@@ -280,42 +331,42 @@ impl<'a> TimingSearch<'a> {
     }
 
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
-    fn confirm(&mut self, timing: ProbeTiming, wishes: &TuneRequirements) -> Result<bool, SearchCutShort> {
-        if !self.tried[&timing].figures.has_percentile() {
+    fn confirm(&mut self, settings: TunedSettings, wishes: &TuneRequirements) -> Result<bool, SearchCutShort> {
+        if !self.tried[&settings].figures.has_percentile() {
             self.confirmations += 1;
             let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
-            self.progress.begin(format!("confirming {timing}"), 1);
+            self.progress.begin(format!("confirming {settings}"), 1);
             let effort = TrialEffort::confirmation(seed, self.question.seeds);
-            let mut figures = self.measure(timing, effort, Some(wishes))?;
+            let mut figures = self.measure(settings, effort, Some(wishes))?;
             // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
-            let earlier = &self.tried[&timing].figures;
+            let earlier = &self.tried[&settings].figures;
             if !earlier.meets(&self.question.wishes) {
                 figures.merge(earlier);
             }
-            self.tried.insert(timing, TriedTiming::new(figures, Some(seed)));
+            self.tried.insert(settings, TriedTiming::new(figures, Some(seed)));
         }
-        if !self.tried[&timing].figures.meets(wishes) {
+        if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);
         }
-        if timing == self.candidates[0] || self.tried[&timing].safety == Some(Ok(())) {
+        if settings == self.candidates[0] || self.tried[&settings].safety == Some(Ok(())) {
             return Ok(true);
         }
-        self.progress.begin(format!("checking {timing}"), 1);
-        let settings = (&timing.tuning(&self.in_use), &self.in_use);
-        let safety = safety::check(&safety::scenarios(), settings, self.question.from, &self.progress);
+        self.progress.begin(format!("checking {settings}"), 1);
+        let tunings = (&settings.tuning(&self.in_use), &self.in_use);
+        let safety = safety::check(&safety::scenarios(), tunings, self.question.from, &self.progress);
         let safety = safety.ok_or(SearchCutShort)?;
         let is_safe = safety.is_ok();
-        self.tried.entry(timing).and_modify(|tried| tried.safety = Some(safety));
+        self.tried.entry(settings).and_modify(|tried| tried.safety = Some(safety));
         Ok(is_safe)
     }
 
     fn measure(
         &self,
-        timing: ProbeTiming,
+        settings: TunedSettings,
         effort: TrialEffort,
         wishes: Option<&TuneRequirements>,
     ) -> Result<TimingFigures, SearchCutShort> {
-        let plan = TrialPlan::new(&timing.scenario(&self.question.scenario), effort);
+        let plan = TrialPlan::new(&settings.scenario(&self.question.scenario), effort);
         plan.measure(wishes, &self.progress).ok_or(SearchCutShort)
     }
 }

@@ -2,29 +2,50 @@
 
 use std::fmt;
 
-use super::advice::{AdviceRow, NearestSettings, SearchResult, TuneAdvice};
-use super::wishes::{TuneRequirements, Wish};
+use super::advice::{AdviceRow, SearchResult, TuneAdvice};
+use super::wishes::Wish;
 use crate::units::Span;
 
 impl TuneAdvice {
     /// The heads of the table's columns.
-    pub(crate) const COLUMNS: [&str; 8] =
-        ["interval", "timeout", "mean", "slowest", "crashes", "ejections", "traffic", ""];
+    pub(crate) const COLUMNS: [&str; 11] = [
+        "interval",
+        "timeout",
+        "machine",
+        "process",
+        "mean",
+        "slowest",
+        "crashes",
+        "ejections",
+        "traffic",
+        "failed calls",
+        "",
+    ];
 
     /// What the columns mean.
-    pub(crate) const LEGEND: [&str; 3] = [
-        "mean, slowest: the time until all members knew of a silent crash.",
-        "never: some member did not know of one after five minutes.",
-        "ejections: running members taken out. *: the wish is not met.",
-    ];
+    pub(crate) fn legend(&self) -> String {
+        [
+            "machine, process: the settings machine_pause and process_pause.",
+            "mean, slowest: the time until all members knew of a silent crash.",
+            "never: some member did not know of one after five minutes.",
+            "ejections: running members taken out. *: the wish is not met.",
+            &self.call_model.legend(),
+            "worse: more calls fail than with the settings in use.",
+        ]
+        .join("\n")
+    }
 
     /// What the search found, in one sentence.
     pub fn headline(&self) -> String {
         let answer = self.answer_row();
-        let timing = answer.timing;
+        let timing = answer.settings();
         match self.verdict {
             SearchResult::Fits if answer.is_in_use => format!("Keep {timing}: all wishes are met."),
             SearchResult::Fits => format!("Use {timing}: all wishes are met."),
+            SearchResult::CostsCalls => format!("The wishes can be met, but more calls would fail. In use: {timing}."),
+            SearchResult::Conflict if answer.is_in_use => {
+                format!("No settings were found that meet all wishes. In use: {timing}.")
+            }
             SearchResult::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
             SearchResult::NothingFits => {
                 format!("No safe settings were found that meet even two wishes. In use: {timing}.")
@@ -44,7 +65,9 @@ impl TuneAdvice {
                 Wish::Detection => {
                     let mean = wish.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY));
                     let value = match figures.detect_slowest_ms {
-                        Some(_) if figures.has_percentile() => format!("99 of 100 crashes within {seen}"),
+                        Some(_) if figures.has_percentile() => {
+                            format!("99 of 100 crashes within {}", wish.written(figures.proven(wish)))
+                        }
                         Some(_) => format!("the slowest crash {seen}"),
                         None => "a crash was never known to all".to_owned(),
                     };
@@ -64,7 +87,12 @@ impl TuneAdvice {
 
     /// Why the answer is not better, and what the user can do.
     pub(crate) fn reasons(&self) -> Vec<String> {
-        let mut lines: Vec<String> = self.nearest.iter().filter_map(|nearest| self.conflict(nearest)).collect();
+        let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
+        if self.verdict == SearchResult::Conflict {
+            lines.push(
+                "Each choice below meets two wishes, and misses the third the least. --rank picks one.".to_owned(),
+            );
+        }
         if self.verdict == SearchResult::NothingFits {
             lines.extend(Wish::ALL.into_iter().filter_map(|wish| self.unmet(wish)));
         }
@@ -73,21 +101,18 @@ impl TuneAdvice {
         }
         for row in &self.candidates {
             let why = row.unsafe_because.as_ref().or(row.figures.broken.as_ref());
-            lines.extend(why.map(|why| format!("Not {}: {why}.", row.timing)));
+            lines.extend(why.map(|why| format!("Not {}: {why}.", row.settings())));
         }
         lines.extend(self.notes.iter().cloned());
         lines
     }
 
-    fn conflict(&self, NearestSettings { given_up, timing }: &NearestSettings) -> Option<String> {
-        let row = self.candidates.iter().find(|row| row.timing == *timing)?;
-        let (name, limit) = (given_up.name(), given_up.written(self.wishes.limit(*given_up)));
-        let value = given_up.written(row.figures.proven(*given_up));
-        Some(if row.is_answer {
-            format!("The wish for {name} conflicts with the others: {value}, not {limit}.")
-        } else {
-            format!("Or give up the wish for {name}: about {value} with {timing} (not confirmed).")
-        })
+    /// Compares the failed calls of the settings that the search found with those of the settings in use.
+    fn cost(&self, row: &AdviceRow) -> Option<String> {
+        let is_found = row.is_withheld || (row.is_answer && !row.is_in_use);
+        let in_use = self.candidates.iter().find(|other| other.is_in_use).filter(|_| is_found)?;
+        let cost = format!("Failed calls: {}, against {} in use.", row.failed_calls(), in_use.failed_calls());
+        Some(if self.costs_calls(row) { format!("Not offered: {}. {cost}", row.settings()) } else { cost })
     }
 
     /// Says so if no tried settings meet this wish.
@@ -95,7 +120,7 @@ impl TuneAdvice {
         let whole = self.candidates.iter().filter(|row| row.figures.broken.is_none());
         let best = whole.min_by(|one, other| one.figures.proven(wish).total_cmp(&other.figures.proven(wish)))?;
         let (value, limit) = (best.figures.proven(wish), self.wishes.limit(wish));
-        let (name, timing) = (wish.name(), best.timing);
+        let (name, timing) = (wish.name(), best.settings());
         (value > limit).then(|| {
             let (value, limit) = (wish.written(value), wish.written(limit));
             format!("The wish for {name} of {limit} is not met: the best was {value}, with {timing}.")
@@ -103,14 +128,46 @@ impl TuneAdvice {
     }
 
     /// The settings of the answer in each form that a user may need: its name, and the text.
-    pub(crate) fn forms(&self) -> [(&'static str, String); 3] {
+    pub(crate) fn forms(&self) -> Vec<(&'static str, String)> {
+        if !self.is_offered() {
+            return Vec::new();
+        }
         let each = |form: fn(&str, &str) -> String, between: &str| {
             self.answer.iter().map(|(name, value)| form(name, value)).collect::<Vec<_>>().join(between)
         };
-        [
+        vec![
             ("tidings.toml", format!("[tuning]\n{}", each(toml_line, "\n"))),
             ("Flags", each(|name, value| format!("--tuning {name}={value}"), " ")),
             ("Rust", format!("builder\n{}", each(rust_call, "\n"))),
+        ]
+    }
+
+    /// The row of the table, as in [`TuneAdvice::COLUMNS`].
+    pub(crate) fn cells(&self, row: &AdviceRow) -> [String; 11] {
+        let figures = &row.figures;
+        let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
+        let cell = |wish: Wish| {
+            let mark = if figures.proven(wish) > self.wishes.limit(wish) { "*" } else { " " };
+            whole(wish.written(figures.seen(wish)) + mark)
+        };
+        let notes = [
+            (row.is_answer && !row.is_in_use, "answer"),
+            (row.is_in_use, "in use"),
+            (row.unsafe_because.is_some() || figures.broken.is_some(), "unsafe"),
+            (self.costs_calls(row), "worse"),
+        ];
+        [
+            row.timing.probe_interval.to_string(),
+            row.timing.probe_timeout.to_string(),
+            row.pauses.machine_pause.to_string(),
+            row.pauses.process_pause.to_string(),
+            whole(Wish::Detection.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY))),
+            cell(Wish::Detection),
+            figures.crashes.to_string(),
+            cell(Wish::Ejections),
+            cell(Wish::Traffic),
+            whole(row.failed_calls()),
+            notes.iter().find(|(is_so, _)| *is_so).map_or("", |(_, note)| note).to_owned(),
         ]
     }
 }
@@ -129,47 +186,35 @@ fn rust_call(name: &str, value: &str) -> String {
 }
 
 impl AdviceRow {
-    /// The row of the table, as in [`TuneAdvice::COLUMNS`].
-    pub(crate) fn cells(&self, wishes: &TuneRequirements) -> [String; 8] {
-        let figures = &self.figures;
-        let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
-        let cell = |wish: Wish| {
-            let mark = if figures.proven(wish) > wishes.limit(wish) { "*" } else { " " };
-            whole(wish.written(figures.seen(wish)) + mark)
-        };
-        let notes = [
-            (self.is_answer && !self.is_in_use, "answer"),
-            (self.is_in_use, "in use"),
-            (self.unsafe_because.is_some() || figures.broken.is_some(), "unsafe"),
-        ];
-        [
-            self.timing.probe_interval.to_string(),
-            self.timing.probe_timeout.to_string(),
-            whole(Wish::Detection.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY))),
-            cell(Wish::Detection),
-            figures.crashes.to_string(),
-            cell(Wish::Ejections),
-            cell(Wish::Traffic),
-            notes.iter().find(|(is_so, _)| *is_so).map_or("", |(_, note)| note).to_owned(),
-        ]
+    fn failed_calls(&self) -> String {
+        match self.failed_calls_per_day {
+            Some(calls) if calls < 100.0 => format!("{calls:.1}/day"),
+            Some(calls) => format!("{calls:.0}/day"),
+            None => "unbounded".to_owned(),
+        }
     }
 }
 
 /// Writes the table first and the answer last, where a terminal shows it.
 impl fmt::Display for TuneAdvice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut lines = vec![Self::COLUMNS.map(str::to_owned)];
-        lines.extend(self.candidates.iter().map(|row| row.cells(&self.wishes)));
-        let width = |column: usize| lines.iter().map(|cells| cells[column].len()).max().unwrap_or(0);
-        for cells in &lines {
-            let cells = cells.iter().enumerate().map(|(column, cell)| format!("{cell:>0$}", width(column)));
-            writeln!(f, "{}", cells.collect::<Vec<_>>().join("  ").trim_end())?;
-        }
-        writeln!(f, "{}\n\n{}", Self::LEGEND.join("\n"), self.headline().replace(". ", ".\n"))?;
+        let mut lines = vec![Self::COLUMNS.map(str::to_owned).to_vec()];
+        lines.extend(self.candidates.iter().map(|row| self.cells(row).to_vec()));
+        write_table(f, &lines)?;
+        writeln!(f, "{}\n\n{}", self.legend(), self.headline().replace(". ", ".\n"))?;
         for (name, lines) in self.figures() {
             writeln!(f, "  {name:<19}  {}", lines.join(&format!("\n{:23}", "")))?;
         }
         self.reasons().iter().try_for_each(|line| writeln!(f, "{line}"))?;
+        write_table(f, &self.choices())?;
         self.forms().iter().try_for_each(|(name, text)| writeln!(f, "\n# {name}\n{text}"))
     }
+}
+
+fn write_table(f: &mut fmt::Formatter<'_>, lines: &[Vec<String>]) -> fmt::Result {
+    let width = |column: usize| lines.iter().map(|cells| cells[column].len()).max().unwrap_or(0);
+    lines.iter().try_for_each(|cells| {
+        let cells = cells.iter().enumerate().map(|(column, cell)| format!("{cell:>0$}", width(column)));
+        writeln!(f, "{}", cells.collect::<Vec<_>>().join("  ").trim_end())
+    })
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tidings_core::node::Tuning;
 
-use crate::scenario::{Scenario, TuningSpec};
 use crate::units::Span;
 
 /// The values of one decade that are tried, in tenths.
@@ -46,11 +45,6 @@ impl ProbeTiming {
         tuning
     }
 
-    /// `scenario` with this interval and this timeout.
-    pub(super) fn scenario(self, scenario: &Scenario) -> Scenario {
-        Scenario { tuning: TuningSpec::of(&self.tuning(&scenario.tuning.tuning())), ..scenario.clone() }
-    }
-
     /// All timings that may be tried if this one is in use: this one first, then those that change the least.
     pub(super) fn candidates(self) -> Vec<Self> {
         let timeouts = ladder(TIMEOUTS_MS, self.probe_timeout);
@@ -62,12 +56,12 @@ impl ProbeTiming {
         all
     }
 
-    /// The timings that show the trade-off around this one: a half, twice and four times the interval, and the same for
+    /// The timings that show the trade-off around this one: half and twice the interval, and the same for
     /// the timeout. Each is the nearest of `candidates`.
     pub(super) fn neighbours(self, candidates: &[Self]) -> Vec<Self> {
         let scaled = |span: Span, factor| Span(span.0.mul_f64(factor));
-        let intervals = [0.5, 2.0, 4.0].map(|by| Self { probe_interval: scaled(self.probe_interval, by), ..self });
-        let timeouts = [0.5, 2.0, 4.0].map(|by| Self { probe_timeout: scaled(self.probe_timeout, by), ..self });
+        let intervals = [0.5, 2.0].map(|by| Self { probe_interval: scaled(self.probe_interval, by), ..self });
+        let timeouts = [0.5, 2.0].map(|by| Self { probe_timeout: scaled(self.probe_timeout, by), ..self });
         let nearest = |wanted: Self| {
             let in_line = candidates.iter().filter(|other| other.is_in_line_with(self));
             in_line.min_by(|one, other| wanted.change_to(**one).total_cmp(&wanted.change_to(**other))).copied()

@@ -50,6 +50,15 @@ impl Wish {
         }
     }
 
+    /// The word for this wish in a [`WishRanking`].
+    pub(super) const fn word(self) -> &'static str {
+        match self {
+            Self::Detection => "detection",
+            Self::Ejections => "ejections",
+            Self::Traffic => "traffic",
+        }
+    }
+
     /// A value in the unit that a person uses.
     pub(crate) fn written(self, value: f64) -> String {
         match self {
@@ -84,6 +93,33 @@ impl TuneRequirements {
             Wish::Traffic => self.bytes_per_s = limit,
         }
         self
+    }
+}
+
+/// The wishes, the most important first. As text: `detection,ejections,traffic`. Wishes that are left out follow in
+/// that order.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct WishRanking([Wish; 3]);
+
+impl WishRanking {
+    /// The wishes that may be given up, the least important first. The most important one is never given up.
+    pub(super) const fn dispensable(self) -> [Wish; 2] {
+        [self.0[2], self.0[1]]
+    }
+}
+
+impl FromStr for WishRanking {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let words: Vec<&str> = text.split(',').map(str::trim).collect();
+        let place = |wish: &Wish| words.iter().position(|word| *word == wish.word());
+        if Wish::ALL.iter().filter_map(place).count() < words.len() {
+            return Err("name each wish at most once, the most important first: detection,ejections,traffic".to_owned());
+        }
+        let mut wishes = Wish::ALL;
+        wishes.sort_by_key(|wish| place(wish).unwrap_or(usize::MAX));
+        Ok(Self(wishes))
     }
 }
 

@@ -37,8 +37,30 @@ pub struct TuneWorld {
     pub rtt: Option<String>,
     /// The share of packets that every link loses, in each direction.
     pub loss: Share,
-    /// The pauses of each member.
+    /// The pauses of each member's machine.
     pub pauses: Vec<Pauses>,
+    /// The pauses of each member's process, during which its host still accepts connections.
+    pub process_pauses: Vec<Pauses>,
+}
+
+/// What stands still in a pause.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum PauseKind {
+    Machine,
+    Process,
+}
+
+impl PauseKind {
+    fn of(step: &Step) -> Option<Self> {
+        let is_pause = step.freeze.is_some() || step.block.is_some();
+        is_pause.then_some(if step.is_stop() { Self::Process } else { Self::Machine })
+    }
+
+    /// How long the pauses of this kind last in `scenario`.
+    pub(super) fn lengths(self, scenario: &Scenario) -> impl Iterator<Item = Duration> {
+        let steps = scenario.timeline.iter().map(Spanned::get_ref);
+        steps.filter(move |step| Self::of(step) == Some(self)).filter_map(|step| Some(step.lasts?.0))
+    }
 }
 
 /// How long and how often each member stands still. As text: `400ms/100s`.
@@ -99,7 +121,9 @@ impl TuneWorld {
             network.apply(&mut scenario)?;
         }
         let loss = (self.loss.0 > 0.0).then(|| Ok(Step { loss: Some(self.loss), ..Step::default() }));
-        for step in loss.into_iter().chain(self.pauses.iter().map(|pauses| pauses.step(nodes))) {
+        let machines = self.pauses.iter().map(|pauses| pauses.step(PauseKind::Machine, nodes));
+        let processes = self.process_pauses.iter().map(|pauses| pauses.step(PauseKind::Process, nodes));
+        for step in loss.into_iter().chain(machines).chain(processes) {
             scenario.timeline.push(Spanned::new(0..0, step?));
         }
         Scenario::parse(&scenario.to_toml(), "").map_err(|error| error.what)
@@ -126,7 +150,7 @@ pub(super) fn is_steady(scenario: &Scenario) -> bool {
     let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0;
     let is_steady = |step: &Step| match step.every {
         Some(every) => {
-            let is_pause = (step.freeze.is_some() || step.block.is_some()) && step.lasts.is_some();
+            let is_pause = PauseKind::of(step).is_some() && step.lasts.is_some();
             is_pause && step.times.is_none() && step.at.0 <= every.0.max(FIRST_CRASH_AFTER)
         }
         None => {
@@ -139,16 +163,21 @@ pub(super) fn is_steady(scenario: &Scenario) -> bool {
 
 impl Pauses {
     /// The step that pauses one random member after the other, so that each pauses this often on average.
-    fn step(&self, nodes: usize) -> Result<Step, String> {
+    fn step(&self, kind: PauseKind, nodes: usize) -> Result<Step, String> {
         let nodes = u32::try_from(nodes).unwrap_or(u32::MAX);
         let apart = self.every.0 / nodes;
         if apart < PAUSES_APART_MIN {
             let least = Span(PAUSES_APART_MIN * nodes);
-            return Err(format!("--pauses: {nodes} members can pause every {least} at most, not every {}", self.every));
+            let flag = if kind == PauseKind::Machine { "--pauses" } else { "--process-pauses" };
+            return Err(format!("{flag}: {nodes} members can pause every {least} at most, not every {}", self.every));
         }
         let every = Span(Duration::from_micros(apart.as_micros() as u64));
         let any_one = "any 1".to_owned().try_into().expect("it is a choice of hosts");
-        Ok(Step { lasts: Some(self.lasts), every: Some(every), freeze: Some(any_one), ..Step::default() })
+        let step = match kind {
+            PauseKind::Machine => Step { freeze: Some(any_one), ..Step::default() },
+            PauseKind::Process => Step::stop(any_one),
+        };
+        Ok(Step { lasts: Some(self.lasts), every: Some(every), ..step })
     }
 }
 

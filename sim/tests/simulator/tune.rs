@@ -1,4 +1,4 @@
-//! `tidings-sim tune` answers with an interval and a timeout, or says why it cannot.
+//! `tidings-sim tune` answers with settings, or says why it cannot.
 
 use std::fs;
 use std::path::Path;
@@ -23,9 +23,10 @@ fn row<'a>(result: &'a Value, flag: &str) -> &'a Value {
 }
 
 #[test]
-fn pauses_get_a_longer_timeout_which_holds_with_other_seeds() {
+fn each_kind_of_long_pause_gets_its_setting_which_holds_with_other_seeds() {
     let dir = tempfile::tempdir().expect("a directory");
-    let question = "tune --nodes 12 --zones 3 --rtt 2ms --pauses 400ms/60s --seeds 1 --out a.json --html a.html";
+    let question = "tune --nodes 12 --zones 3 --rtt 2ms --pauses 1500ms/60s --process-pauses 3s/120s \
+        --seeds 1 --out a.json --html a.html";
     let (code, text) = sim(dir.path(), question);
     assert_eq!(code, 0, "{text}");
     let result = json(&dir.path().join("a.json"));
@@ -34,15 +35,14 @@ fn pauses_get_a_longer_timeout_which_holds_with_other_seeds() {
     assert_eq!((&answer["ejections"], &answer["crashes"]), (&0.into(), &300.into()), "{text}");
     assert!(answer["confirmed_from_seed"].as_u64() > Some(1_000), "{answer}");
 
-    let timeout = answer["probe_timeout"].as_str().expect("text");
-    let millis = timeout.strip_suffix("ms").expect("below a second");
+    assert!(answer["failed_calls_per_day"].as_f64() < in_use["failed_calls_per_day"].as_f64(), "{text}");
     for form in [
-        format!("[tuning]\nprobe_interval = \"450ms\"\nprobe_timeout = \"{timeout}\"\n"),
-        format!("--tuning probe_interval=450ms --tuning probe_timeout={timeout}\n"),
-        format!(".probe_timeout(Duration::from_millis({millis}))"),
-        "99 of 100 crashes within".to_owned(),
+        "[tuning]\nprobe_interval = \"450ms\"\nprobe_timeout = \"80ms\"\nprocess_pause = \"3s\"\nmachine_pause = ",
+        "--tuning probe_interval=450ms --tuning probe_timeout=80ms --tuning process_pause=3s --tuning machine_pause=",
+        ".machine_pause(Duration::from_millis(1500))",
+        "99 of 100 crashes within",
     ] {
-        assert!(text.contains(&form), "no {form} in {text}");
+        assert!(text.contains(form), "no {form} in {text}");
     }
 
     fs::write(dir.path().join("a.toml"), result["scenario"].as_str().expect("text")).expect("it can be written");
@@ -50,7 +50,7 @@ fn pauses_get_a_longer_timeout_which_holds_with_other_seeds() {
         sim(dir.path(), &format!("run a.toml --seed 77 --set lasts=10m {settings} --result r.json"));
         json(&dir.path().join("r.json"))["figures"]["ejections"].as_f64().expect("it was measured")
     };
-    assert!(ejections("") == 0.0 && ejections("--set probe_timeout=80ms") > 0.0);
+    assert!(ejections("") == 0.0 && ejections("--set machine_pause=0s") > 0.0);
 
     assert_eq!(sim(dir.path(), "report a.json -o b.html").0, 0);
     let [page, again] = ["a.html", "b.html"].map(|name| fs::read_to_string(dir.path().join(name)).expect(name));
@@ -70,17 +70,30 @@ fn settings_in_use_that_fit_are_kept_and_named() {
 }
 
 #[test]
-fn a_wish_that_conflicts_is_named_with_the_nearest_settings() {
+fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
     let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s");
-    assert_eq!(code, 1, "{text}");
-    assert!(text.contains("that meet all wishes.\nThe nearest: probe_interval "), "{text}");
-    assert!(text.contains("conflicts with the others") && text.contains("Or give up the wish for "), "{text}");
-    assert!(text.matches("NOT MET").count() == 1 && text.contains("[tuning]"), "{text}");
+    assert!(code == 1 && text.contains("that meet all wishes.\nIn use: probe_interval 450ms"), "{text}");
+    assert!(text.contains("ejections,traffic  detection,ejections\n") && !text.contains("[tuning]"), "{text}");
+}
+
+#[test]
+fn ranked_settings_that_cost_calls_are_offered_in_no_form() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let question = "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s --rank traffic,ejections";
+    let (code, text) = sim(dir.path(), &format!("{question} --out a.json --html a.html"));
+    let page = fs::read_to_string(dir.path().join("a.html")).expect("it was written");
+    for shown in [&text, &page] {
+        assert!(code == 1 && shown.contains("Not offered: ") && !shown.contains("--tuning"), "{shown}");
+    }
+    let result = json(&dir.path().join("a.json"));
+    assert!(row(&result, "is_withheld")["bytes_per_s"].as_f64() <= Some(62.5), "{text}");
+    assert!(row(&result, "is_answer")["is_in_use"] == true && result["answer"][0][1] == "450ms", "{result}");
+    assert!(!page.contains("class=\"chosen\""));
 }
 
 #[test]
 fn a_search_that_is_cut_short_recommends_nothing_and_states_no_percentile() {
-    let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 1s/20s --candidates 1");
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 2s/20s --candidates 1");
     assert_eq!(code, 1, "{text}");
     assert!(text.contains("ended before an answer was confirmed") && text.contains("--candidates"), "{text}");
     assert!(text.contains("too few for a percentile") && !text.contains("99 of 100"), "{text}");
@@ -124,6 +137,9 @@ fn a_search_that_fails_leaves_no_file_and_a_wrong_path_is_found_before_it() {
 fn a_wrong_question_ends_with_2_and_the_right_form() {
     for (flags, expected) in [
         ("--pauses 400ms", "such as 400ms/100s"),
+        ("--process-pauses 1ms/10ms", "--process-pauses: 50 members"),
+        ("--rank speed", "detection,ejections,traffic"),
+        ("--rank traffic,traffic", "at most once"),
         ("--ejections 3", "2/hour"),
         ("--false-per-month nan", "0 or more"),
         ("--rtt 2", "a time such as 2ms"),
