@@ -9,7 +9,7 @@ use crate::time::Time;
 const HELPER_REQUESTS_MAX: u8 = 2;
 
 /// How many further helpers are asked for each one that is lost. A lost helper is a sign of a cut, and the remaining
-/// ones may all be on this member's side of it. With one, the scenario `moving-cut` fails once in 100 seeds.
+/// ones may all be on this member's side of it.
 pub(super) const REPLACEMENTS: usize = 2;
 
 /// A helper that was asked about a suspect.

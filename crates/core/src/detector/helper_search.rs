@@ -42,15 +42,11 @@ impl HelperSearch<'_> {
         found.retain(|other| !self.asked.contains_key(other));
         found.truncate(count);
         let room = HELPERS_MAX.saturating_sub(self.asked.len());
-        let start = if reachable > 0 { rng.random_range(0..reachable) } else { 0 };
-        // Start at a random position and continue in strides: neighbours on the ring may have failed together, so they
-        // should not be asked together. Each position comes up once.
-        let stride = (reachable / (count + 1)).max(1);
-        for step in 0..reachable.min(4 * HELPERS_MAX) {
+        // Each helper is drawn by itself. In fixed strides, all of them can miss one side of a cut again and again.
+        for index in rand::seq::index::sample(rng, reachable, reachable.min(4 * HELPERS_MAX)) {
             if found.len() >= count.min(room) {
                 break;
             }
-            let index = (start + step * stride + step * stride / reachable) % reachable;
             let Some(other) = self.roster.nth_reachable(index) else { break };
             if self.may_help(other) && !self.asked.contains_key(&other) && !found.contains(&other) {
                 found.push(other);
