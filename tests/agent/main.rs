@@ -20,6 +20,7 @@ mod old_names;
 mod other_registries;
 mod outages;
 mod owners;
+mod pauses;
 mod protections;
 mod run_ends;
 mod saved_services;

@@ -114,6 +114,9 @@ impl TestCluster {
     /// Stops a member like SIGSTOP: its ports stay open, but it answers nothing. Its lookups return what it knew
     /// before. Methods that need its thread, such as `register`, wait until it is [resumed](Self::resume). Does nothing
     /// to a member that is paused or has stopped.
+    ///
+    /// The others report it only after [`process_pause`](crate::Builder::process_pause). For a silent host, also cut it
+    /// off with [`partition`](Self::partition).
     pub async fn pause(&mut self, name: &str) {
         let member = self.member_mut(name);
         if member.pause.is_none() {

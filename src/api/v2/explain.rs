@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 
 use super::json::ok;
-use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, MemberJson};
+use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, InstanceJson, MemberJson, millis};
 use crate::api::state::HttpState;
 use crate::catalog::listing::{listed, services_with};
 use crate::http::error_response::ErrorResponse;
@@ -28,6 +28,8 @@ pub(super) async fn member(
         confirmations: explanation.standing.confirmations,
         confirmed_by: explanation.story.confirmed_by,
         rtt_us: explanation.rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
+        stall_figure_ms: millis(explanation.stall_figure),
+        allowed_pause_ms: millis(explanation.allowed_pause),
         cause: CauseJson {
             reason: explanation.reason,
             told_by: explanation.told_by,

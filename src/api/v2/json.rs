@@ -50,7 +50,13 @@ impl MemberJson {
             wire: [member.wire.0, member.wire.1],
             tags: member.tags.clone(),
             restarting: member.back_within.is_some(),
+            stall_figure_ms: None,
         }
+    }
+
+    /// The figure is no part of the view, so events and fingerprints do not have it.
+    pub(super) fn with_stall_figure(http: &HttpState, member: &Member) -> Self {
+        Self { stall_figure_ms: http.registry.stall_figure(member.peer.id).map(millis), ..Self::of(http, member) }
     }
 }
 

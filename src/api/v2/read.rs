@@ -99,7 +99,7 @@ pub(super) async fn members(State(api): State<V2Api>, query: V2Query) -> Result<
     let members = api.http.reader.members();
     let wanted =
         members.iter().filter(|member| state.is_none_or(|state| member.state == state) && tags.matches(&member.tags));
-    let members: Vec<_> = wanted.map(|member| MemberJson::of(&api.http, member)).collect();
+    let members: Vec<_> = wanted.map(|member| MemberJson::with_stall_figure(&api.http, member)).collect();
     let stale = api.http.why_outdated().is_some();
     Ok(with_index(index, &MembersJson { stale, members }))
 }
@@ -110,7 +110,7 @@ pub(super) async fn member(
 ) -> Result<Response, ErrorResponse> {
     let member = find(&http, &asked)?;
     let stale = http.why_outdated().is_some();
-    Ok(ok(&OneMemberJson { stale, member: MemberJson::of(&http, &member) }))
+    Ok(ok(&OneMemberJson { stale, member: MemberJson::with_stall_figure(&http, &member) }))
 }
 
 pub(super) async fn rtt(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

@@ -50,8 +50,14 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     let member = &answer.member;
     let title = format!("{} at {} is {}", member.member, member.addr, member_state(member));
     show(&screen, title, &answer, &answer.cause).await?;
-    // A service may have the name of a member.
     if screen.is_table() {
+        let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
+        if allowed > 0 {
+            screen
+                .line(format!("Pauses: its stall figure is {figure} ms; a silence of {allowed} ms is waited out"))
+                .await;
+        }
+        // A service may have the name of a member.
         explain_service(&api, &screen, &args.name).await?;
     }
     Ok(())

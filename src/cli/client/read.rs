@@ -167,6 +167,7 @@ pub(super) const MEMBERS: &[Column<MemberJson>] = &[
     wide("GENERATION", |row| dim(&row.generation)),
     wide("SOFTWARE", |row| plain(release_of(row))),
     column("OUTDATED", |row| warning(outdated_release(row))),
+    column("STALLS", |row| optional(row.stall_figure_ms.map(|millis| format!("{millis}ms")))),
 ];
 
 pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[

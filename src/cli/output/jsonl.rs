@@ -349,6 +349,7 @@ pub(crate) fn estimate(estimate: &Estimate) -> String {
         detect_worst_ms: u64,
         idle_packets_per_s: f64,
         idle_bytes_per_s: f64,
+        note: &'static str,
     }
     let Estimate { detect_p50, detect_p99, detect_worst, packets_per_s, bytes_per_s } = estimate;
     let ms = |span: &Duration| span.as_millis() as u64;
@@ -361,6 +362,7 @@ pub(crate) fn estimate(estimate: &Estimate) -> String {
         detect_worst_ms: ms(detect_worst),
         idle_packets_per_s: rounded(packets_per_s),
         idle_bytes_per_s: rounded(bytes_per_s),
+        note: super::table::ESTIMATE_NOTE,
     })
 }
 
@@ -383,6 +385,8 @@ pub(crate) fn explanation(explanation: &Explanation) -> String {
         confirmed_by: Vec<String>,
         #[serde(skip_serializing_if = "Option::is_none")]
         rtt_us: Option<u64>,
+        stall_figure_ms: u64,
+        allowed_pause_ms: u64,
         #[serde(skip_serializing_if = "Option::is_none")]
         reason: Option<&'a str>,
         told_by: &'a str,
@@ -405,6 +409,8 @@ pub(crate) fn explanation(explanation: &Explanation) -> String {
         confirmations: standing.confirmations,
         confirmed_by: story.confirmed_by.clone(),
         rtt_us: rtt.map(|rtt| rtt.smoothed.as_micros() as u64),
+        stall_figure_ms: explanation.stall_figure.as_millis() as u64,
+        allowed_pause_ms: explanation.allowed_pause.as_millis() as u64,
         reason: explanation.reason.as_deref(),
         told_by: &explanation.told_by,
         missing: explanation.missing.as_ref().map(ToString::to_string),

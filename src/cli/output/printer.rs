@@ -90,7 +90,7 @@ impl<'a> Printer<'a> {
             }
             PrintMode::Lines => self.output.line(table::estimate(promise)).await,
             PrintMode::Screen | PrintMode::Brief => {
-                tracing::info!("{promise}");
+                tracing::info!("{promise}; {}", table::ESTIMATE_NOTE);
                 Ok(())
             }
         }

@@ -52,9 +52,12 @@ pub(crate) fn render(shown: &ShownView, notice: Option<&str>, width: usize, heig
     lines.join("\n")
 }
 
+/// What an estimate from the settings alone knows of pauses.
+pub(crate) const ESTIMATE_NOTE: &str = "the times include machine_pause, but not measured stalls or process_pause";
+
 /// Formats the estimate of how soon crashes are detected and what an idle member sends, as a line for people.
 pub(crate) fn estimate(estimate: &Estimate) -> String {
-    format!("{} {:<18} {estimate}", jsonl::now(), "estimate")
+    format!("{} {:<18} {estimate}; {ESTIMATE_NOTE}", jsonl::now(), "estimate")
 }
 
 /// Formats what a reload of the configuration changed, as a line for people.

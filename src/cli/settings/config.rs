@@ -23,6 +23,7 @@ use super::spelling::variable;
 use super::validate::validate;
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::member::dev::with_default_name;
+use crate::cli::output::table::ESTIMATE_NOTE;
 use crate::cli::{Cli, CliCommand, keys};
 
 const EXAMPLES: &str = "\
@@ -240,7 +241,7 @@ fn protocol_setting_lines(merged: &MergedArguments, matches: &ArgMatches) -> Res
     };
     let estimate = Estimate::of(&tuning, &profile.conditions());
     let mut lines: Vec<_> = SETTINGS.iter().map(line).collect();
-    lines.push((format!("# {estimate}"), "estimated from these".to_owned()));
+    lines.push((format!("# {estimate}; {ESTIMATE_NOTE}"), "estimated from these".to_owned()));
     Ok(lines)
 }
 

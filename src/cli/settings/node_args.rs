@@ -177,7 +177,8 @@ pub(crate) struct NodeArgs {
     /// How soon every member must know of a crash if no probe is lost, such as 2s
     ///
     /// The settings probe_interval, probe_timeout and probe_attempts follow from this.
-    /// If the time is out of range, the error names the possible range.
+    /// If the time is out of range, the error names the possible range. The time includes machine_pause. The stalls
+    /// that members measure can add up to 1s, and a process that hangs also gets process_pause.
     #[arg(long, env = "TIDINGS_DETECT_WITHIN", value_name = "TIME", value_parser = parse_span)]
     #[arg(help_heading = PROTOCOL)]
     detect_within: Option<Duration>,
@@ -203,7 +204,8 @@ pub(crate) struct NodeArgs {
     /// Whether to hold idle TCP connections to a few members, at the port number of their gossip
     ///
     /// They show within milliseconds that a process has ended. Without them, or where TCP is blocked, the next probe
-    /// shows it, about 0.3 s later.
+    /// shows it, about 0.3 s later. With false, the member also sends and answers no host probes, so process_pause has
+    /// no effect.
     #[arg(long, env = "TIDINGS_NEIGHBOUR_CONNECTIONS", value_name = "BOOL", default_value_t = true)]
     #[arg(action = clap::ArgAction::Set, help_heading = PROTOCOL)]
     neighbour_connections: bool,

@@ -37,6 +37,10 @@ pub struct Explanation {
     pub published_by: String,
     /// The round-trip time from the local member to the explained one, if it was probed.
     pub rtt: Option<Rtt>,
+    /// How long the explained member has stood still lately, by its own measurement.
+    pub stall_figure: Duration,
+    /// How long the local member waits out a silence of the explained member's machine.
+    pub allowed_pause: Duration,
     /// Why the member is not reachable, in one sentence; `None` if it is.
     pub reason: Option<String>,
     /// What the member [`told_by`](Self::told_by) has seen.
@@ -83,7 +87,20 @@ impl Explanation {
             Story { steps: last_reports(&history).map(step).collect(), confirmed_by: confirmed_by.map(name).collect() };
         let reporter = report.filter(|report| report.by != me).map(|report| (report.by, name(report.by)));
         let published_by = name(standing.by);
-        Some(Self { member, standing, published_by, rtt, reason, story, told_by, missing: None, reporter })
+        let pause = node.pause_allowance(id).unwrap_or_default();
+        Some(Self {
+            member,
+            standing,
+            published_by,
+            rtt,
+            stall_figure: pause.measured,
+            allowed_pause: pause.allowed,
+            reason,
+            story,
+            told_by,
+            missing: None,
+            reporter,
+        })
     }
 }
 

@@ -25,6 +25,7 @@ mod pulse;
 mod saved_members;
 mod shared_ledger;
 mod shared_state;
+mod stall_figures;
 mod stall_log;
 pub mod stats;
 mod watchdog;
@@ -54,6 +55,7 @@ pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
 pub use self::pulse::LoopPulse;
 use self::shared_ledger::SharedLedger;
 pub(crate) use self::shared_state::SharedDriverState;
+use self::stall_figures::StallFigureCopier;
 use self::stall_log::StallLog;
 pub use self::stall_log::{StallClass, StallSummary};
 #[cfg(test)]
@@ -220,6 +222,7 @@ struct Driver {
     operators: OperatorServer,
     measurer: Measurer,
     stalls: StallLog,
+    stall_figures: StallFigureCopier,
     data_dir: Option<DataDirWriter>,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
@@ -315,6 +318,7 @@ impl Driver {
             service_counters: ServiceCounters::default(),
             panics: panics.clone(),
             neighbours: NeighbourCounts::default(),
+            stall_figures: ArcSwap::default(),
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
         });
@@ -369,6 +373,7 @@ impl Driver {
             operators: OperatorServer::new(WeakDriverHandle::new(to_ourselves, Arc::clone(&shared))),
             measurer: Measurer::default(),
             stalls: StallLog::new(clock.now()),
+            stall_figures: StallFigureCopier::new(now),
             shared,
             socket,
             inbound,
@@ -517,6 +522,7 @@ impl Driver {
         }
         self.owners.catch_up(now, &mut self.effects);
         self.measurer.end_if_due(now, &self.stalls, &mut self.effects);
+        self.stall_figures.copy_if_due(now, self.effects.node(), &self.shared);
         if self.neighbours_at.is_some_and(|at| at <= now) {
             self.neighbours_at = Some(now + NEIGHBOURS_EVERY);
             let neighbours = self.effects.neighbours();

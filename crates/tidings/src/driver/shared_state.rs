@@ -1,8 +1,10 @@
 //! The state that a driver shares with the handles.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
 use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
@@ -23,7 +25,7 @@ use crate::store::saved_view::SavedView;
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
-use tidings_core::membership::Peer;
+use tidings_core::membership::{NodeId, Peer};
 use tidings_core::view::{Status, StopReason, ViewReader};
 
 /// The state of a driver that handles can read without sending a command.
@@ -63,6 +65,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) panics: Panics,
     /// Whom this member is connected to; see [`neighbours`](super::neighbours).
     pub(crate) neighbours: NeighbourCounts,
+    /// The stall figures that are not zero; see [`stall_figures`](super::stall_figures).
+    pub(crate) stall_figures: ArcSwap<BTreeMap<NodeId, Duration>>,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).

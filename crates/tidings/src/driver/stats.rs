@@ -110,8 +110,13 @@ pub struct HealthStats {
     /// The 99th percentile of the smoothed round-trip times to the members that were probed, in microseconds; 0 if none
     /// was.
     pub rtt_us_p99: u64,
+    /// The stall figure that this member has published, in milliseconds: how long it has stood still lately.
+    pub stall_figure_ms: u64,
+    /// How long members with the same settings wait out a silence of this member's machine, in milliseconds.
+    pub allowed_pause_ms: u64,
     /// Estimated time after which half of all crashes are known to every member, in milliseconds. The estimates are for
-    /// the current settings, members and links.
+    /// the current settings, members and links. They include `machine_pause` and the usual stall figure, but no pause
+    /// that coincides with a crash.
     pub estimated_detect_ms_p50: u64,
     /// Estimated time after which 99 of 100 crashes are known to every member, in milliseconds.
     pub estimated_detect_ms_p99: u64,
@@ -132,6 +137,7 @@ impl HealthStats {
             rtts.get(index.saturating_sub(1)).copied().unwrap_or_default()
         };
         let promise = node.estimate();
+        let pause = node.pause_allowance(node.peer().id).unwrap_or_default();
         let ms = |span: Duration| u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
         Self {
             score: node.health().into(),
@@ -141,6 +147,8 @@ impl HealthStats {
             partition_suspected: node.partition_since().is_some().into(),
             rtt_us_p50: at(0.5),
             rtt_us_p99: at(0.99),
+            stall_figure_ms: ms(pause.measured),
+            allowed_pause_ms: ms(pause.allowed),
             estimated_detect_ms_p50: ms(promise.detect_p50),
             estimated_detect_ms_p99: ms(promise.detect_p99),
             estimated_detect_ms_worst: ms(promise.detect_worst),
@@ -310,6 +318,8 @@ impl Stats {
             ("partition_suspected", self.health.partition_suspected),
             ("rtt_us_p50", self.health.rtt_us_p50),
             ("rtt_us_p99", self.health.rtt_us_p99),
+            ("stall_figure_ms", self.health.stall_figure_ms),
+            ("allowed_pause_ms", self.health.allowed_pause_ms),
             ("estimated_detect_ms_p50", self.health.estimated_detect_ms_p50),
             ("estimated_detect_ms_p99", self.health.estimated_detect_ms_p99),
             ("estimated_detect_ms_worst", self.health.estimated_detect_ms_worst),

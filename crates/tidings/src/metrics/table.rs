@@ -16,11 +16,15 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
         .of("rtt_us_p50", 1e-6),
     gauge("tidings_link_rtt_p99_seconds", "99th percentile of the smoothed round-trip times to others.")
         .of("rtt_us_p99", 1e-6),
+    gauge("tidings_stall_figure_seconds", "How long this member has stood still lately, as it tells the others.")
+        .of("stall_figure_ms", 1e-3),
+    gauge("tidings_allowed_pause_seconds", "How long a silence of this member's machine is waited out.")
+        .of("allowed_pause_ms", 1e-3),
     gauges(
         "tidings_estimated_detection_seconds",
         "share",
         &[("estimated_detect_ms_p50", "0.5"), ("estimated_detect_ms_p99", "0.99"), ("estimated_detect_ms_worst", "1")],
-        "Estimated time within which all members know of this share of crashes.",
+        "Estimated time within which all members know of this share of crashes, with the usual allowed pause.",
     )
     .scaled(1e-3),
     gauge(
@@ -58,7 +62,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_swim_confirmations", "Confirmations begun because SWIM suspects a reachable member."),
     gauge("tidings_neighbours", "Members to which this one should hold an idle connection."),
     gauge("tidings_neighbours_connected", "Members to which this one holds an idle connection."),
-    counter("tidings_neighbours_refused", "TCP connections on which no member of this cluster introduced itself."),
+    counter("tidings_neighbours_refused", "TCP connections on which no member introduced itself, except host probes."),
     counter("tidings_suspicions", "Suspicions raised by this member."),
     counters(
         "tidings_suspicions_unconfirmed",
@@ -100,6 +104,8 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     ),
     counter("tidings_isolations", "Times that this member became isolated."),
     counter("tidings_stalls", "Times that this process stalled so long that its probes did not count."),
+    counter("tidings_host_probes", "Host probes that were due: TCP connections to the host of a silent member."),
+    counter("tidings_host_probes_answered", "Host probes that were accepted, so that the member got more time."),
     counter("tidings_renewals", "Times this member was wrongly declared dead and began a new generation."),
     counter("tidings_epochs_taken", "Times others knew a later start of this member than its own."),
     counter("tidings_new_ids", "Times this member took a new id, because its own was in use elsewhere."),

@@ -183,6 +183,9 @@ impl Builder {
     /// Whether to hold idle TCP connections to a few members, at the port number of their gossip; default `true`. When
     /// a process ends, its kernel closes them, so its neighbours notice it within milliseconds. Without them, or where
     /// TCP is blocked, they notice it at their next probe.
+    ///
+    /// With `false`, the member also sends and answers no host probes, so [`process_pause`](Self::process_pause) has no
+    /// effect.
     pub fn neighbour_connections(mut self, are_kept: bool) -> Self {
         self.plan.neighbour_connections = are_kept;
         self

@@ -21,6 +21,9 @@ impl Builder {
 
     /// How soon every member must know of a crash if no probe is lost. The probe interval, the probe timeout and the
     /// number of attempts follow from it. If the time cannot be reached, the error names the possible range.
+    ///
+    /// The time includes [`machine_pause`](Self::machine_pause). The stalls that members measure can add up to 1 s, and
+    /// a process that hangs also gets [`process_pause`](Self::process_pause).
     pub fn detect_within(mut self, time: Duration) -> Self {
         self.protocol.program.detect_within = Some(time);
         self

@@ -3,6 +3,7 @@
 mod clients;
 mod keys;
 mod old_rust_names;
+mod pauses;
 mod promises;
 mod recording;
 mod replay;
