@@ -25,13 +25,18 @@ pub(super) struct Attempt {
     /// The attempt does not fail before this time, because of earlier waves of latency. `None` on other links.
     patient_until: Option<Time>,
     /// When the pause that is allowed to the member's machine is over. The attempt sends its last probe no earlier.
-    pause_ends: Time,
+    pause_ends: Option<Time>,
 }
 
 impl Attempt {
     pub(super) fn has_probes_left(&self) -> bool {
-        self.burst.probes.len() < usize::from(self.probes)
-            || self.burst.probes.last().is_some_and(|last| last.sent_at < self.pause_ends)
+        self.burst.probes.len() < usize::from(self.probes) || self.only_waits_for_pause()
+    }
+
+    /// Whether the usual probes are sent, and the attempt would end if no pause were allowed.
+    pub(super) fn only_waits_for_pause(&self) -> bool {
+        let probes = &self.burst.probes;
+        probes.len() >= usize::from(self.probes) && probes.last().map(|last| last.sent_at) < self.pause_ends
     }
 
     /// Whether a probe is unanswered, on a link on which that is unusual.
@@ -48,8 +53,8 @@ impl Attempt {
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(self.heartbeats)));
         burst.next_at = if burst.probes.len() < wanted {
             now + timeout
-        } else if now < self.pause_ends {
-            self.pause_ends.min(now + prober.settings.probe_interval)
+        } else if let Some(pause_ends) = self.pause_ends.filter(|ends| now < *ends) {
+            pause_ends.min(now + prober.settings.probe_interval)
         } else {
             self.patient_until.unwrap_or(now).max(now + timeout)
         };
@@ -58,11 +63,7 @@ impl Attempt {
 
 /// The attempts that are under way, by member.
 #[derive(Default, Debug)]
-pub(super) struct Attempts {
-    open: BTreeMap<NodeId, Attempt>,
-    /// The ends of the pauses in the attempts that the last stall of this process has discarded.
-    interrupted: BTreeMap<NodeId, Time>,
-}
+pub(super) struct Attempts(BTreeMap<NodeId, Attempt>);
 
 impl Attempts {
     /// Begins an attempt. Its first probe is due at once. `pause` is how long the member's machine may stand still.
@@ -75,57 +76,52 @@ impl Attempts {
         prober: &Prober,
     ) {
         let (peer, state) = (*member.peer, member.state);
-        let pause_ends = self.interrupted.remove(&peer.id).unwrap_or(now + pause);
+        let pause_ends = (!pause.is_zero()).then(|| now + pause);
         let most = if state == MemberState::Unreachable { 1 } else { PROBE_ATTEMPTS_MAX };
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
         let heartbeats = Heartbeats::request(peer.id, prober).filter(|_| is_successor);
         let patience = prober.waves.patience(now, peer.id);
         let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
-        self.open.insert(
+        self.0.insert(
             peer.id,
             Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats, patient_until, pause_ends },
         );
     }
 
     pub(super) fn get(&self, id: NodeId) -> Option<&Attempt> {
-        self.open.get(&id)
+        self.0.get(&id)
     }
 
     pub(super) fn remove(&mut self, id: NodeId) -> Option<Attempt> {
-        self.open.remove(&id)
+        self.0.remove(&id)
     }
 
     pub(super) fn clear(&mut self) {
-        self.open.clear();
+        self.0.clear();
     }
 
-    /// Discards all attempts after a stall of this process. If the next round finds a member still silent, its pause is
-    /// not waited out a second time.
-    pub(super) fn interrupt(&mut self) {
-        self.interrupted = self.open.iter().map(|(id, attempt)| (*id, attempt.pause_ends)).collect();
-        self.clear();
-    }
-
-    /// Notes that a round has begun its attempts. Later ones are about a new silence.
-    pub(super) fn end_interruption(&mut self) {
-        self.interrupted.clear();
+    /// Discards the attempts after a stall of this process. Those with a pause only begin their probes again, so that
+    /// the pause is not waited out a second time.
+    pub(super) fn handle_stall(&mut self, now: Time) {
+        self.0.retain(|_, attempt| attempt.pause_ends.is_some());
+        self.0.values_mut().for_each(|attempt| attempt.burst.discard_unanswered(now));
     }
 
     /// When the next probe is due, or the last probe of an attempt has waited long enough; `None` if no attempt is
     /// under way.
     pub(super) fn next_at(&self) -> Option<Time> {
-        self.open.values().map(|attempt| attempt.burst.next_at).min()
+        self.0.values().map(|attempt| attempt.burst.next_at).min()
     }
 
     /// The members whose next probe is due, or whose last probe has waited long enough for its answer.
     pub(super) fn due(&self, now: Time) -> Vec<NodeId> {
-        self.open.iter().filter(|(_, attempt)| attempt.burst.next_at <= now).map(|(id, _)| *id).collect()
+        self.0.iter().filter(|(_, attempt)| attempt.burst.next_at <= now).map(|(id, _)| *id).collect()
     }
 
     /// Sends the next probe to a member, if it is due.
     pub(super) fn step(&mut self, now: Time, id: NodeId, prober: &mut Prober) {
-        let due = self.open.get_mut(&id).filter(|attempt| attempt.burst.next_at <= now && attempt.has_probes_left());
+        let due = self.0.get_mut(&id).filter(|attempt| attempt.burst.next_at <= now && attempt.has_probes_left());
         if let Some(attempt) = due {
             attempt.probe(now, prober);
         }

@@ -57,8 +57,11 @@ impl CutChecks {
         });
     }
 
-    pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) {
-        self.0.entry(id).and_modify(|check| check.allowed_pause = pause);
+    /// Returns when the pause ends. A check outlasts the stalls of this process, so it knows when the silence began.
+    pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) -> Option<Time> {
+        let check = self.0.get_mut(&id)?;
+        check.allowed_pause = pause;
+        Some(check.silent_since + pause)
     }
 
     pub(super) fn remove(&mut self, id: NodeId) {
@@ -82,6 +85,9 @@ impl CutChecks {
             if !suspects.contains(id) {
                 return false;
             }
+            if check.is_complete {
+                check.next_at = check.next_at.max(check.silent_since + check.allowed_pause);
+            }
             if now < check.next_at {
                 return true;
             }
@@ -101,9 +107,6 @@ impl CutCheck {
         self.unanswered += 1;
         let needed = prober.answer_ratio.lost_in_a_row(CUT_BY_CHANCE, CUT_PROBES_MIN, CUT_PROBES_MAX);
         self.is_complete = self.unanswered >= usize::from(needed);
-        self.next_at = match self.is_complete {
-            true => (now + self.timeout).max(self.silent_since + self.allowed_pause),
-            false => now + self.timeout / PROBES_PER_TIMEOUT,
-        };
+        self.next_at = now + if self.is_complete { self.timeout } else { self.timeout / PROBES_PER_TIMEOUT };
     }
 }

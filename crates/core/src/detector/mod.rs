@@ -275,7 +275,7 @@ impl Detector {
         // The next round starts again what is still needed. Repeating everything would add work to an overloaded
         // machine: 600 members on one processor stalled every few seconds, probed each other for suspicions that never
         // ended, and kept the processor busy for good.
-        self.attempts.interrupt();
+        self.attempts.handle_stall(now);
         self.indirect_probes.clear();
         self.suspicions.handle_stall(now, stall, &mut self.prober);
         self.cut_checks.handle_stall(now);
@@ -294,7 +294,6 @@ impl Detector {
         for id in absent.into_iter().chain(suspects).chain(random_unreachable(roster, rng)) {
             self.begin_attempt(now, id, roster);
         }
-        self.attempts.end_interruption();
     }
 
     /// Probes the next reachable successor on the ring, and more while these are silent. Returns the unreachable
@@ -390,8 +389,9 @@ impl Detector {
         self.counters.host_probes_answered += 1;
         self.host_probes.remove(id);
         self.quick_checks.forget(id);
-        self.suspicions.allow_pause(id, self.prober.settings.process_pause);
-        self.cut_checks.allow_pause(id, self.prober.settings.process_pause);
+        if let Some(ends) = self.cut_checks.allow_pause(id, self.prober.settings.process_pause) {
+            self.suspicions.allow_pause(id, ends);
+        }
         self.prober.add_to_history(id, Observation::HostAnswered);
     }
 
@@ -496,6 +496,10 @@ impl Detector {
         self.quick_checks.forget(id);
         let is_new = self.suspicions.suspects.insert(id);
         self.begin_suspicion(now, burst, false, roster, rng);
+        // Behind a cut link, only the helpers can see how long a silence lasts.
+        if let Some(entry) = roster.get(id).filter(|_| self.suspicions.backoffs.is_reached_by_others(id)) {
+            self.suspicions.allow_pause(id, now + self.allowed_pause(id, now.since(entry.since), roster));
+        }
         if !is_new {
             return;
         }

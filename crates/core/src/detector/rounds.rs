@@ -85,7 +85,8 @@ impl Successors {
             // On lossy links, a run of members with one lost probe each could go on without end. So unanswered probes
             // count only on clean links.
             let has_lost_probe = is_retried && prober.has_clean_links() && !suspicions.suspects.contains(id);
-            if !run.note(is_suspected || has_lost_probe, is_suspected) {
+            let may_pause = attempts.get(id).is_some_and(Attempt::only_waits_for_pause);
+            if !run.note(is_suspected || has_lost_probe || may_pause, is_suspected) {
                 break;
             }
         }

@@ -267,10 +267,10 @@ impl Suspicions {
         self.last_evidence_at = now;
     }
 
-    /// Lets the silence of a suspect confirm nothing until it has lasted for `pause`.
-    pub(super) fn allow_pause(&mut self, id: NodeId, pause: Duration) {
+    /// Lets the silence of a suspect confirm nothing before this time.
+    pub(super) fn allow_pause(&mut self, id: NodeId, ends: Time) {
         let Some(suspicion) = self.open.get_mut(&id) else { return };
-        let longer = (suspicion.burst.began(suspicion.opened) + pause).since(suspicion.patient_until);
+        let longer = ends.since(suspicion.patient_until);
         suspicion.patient_until = suspicion.patient_until + longer;
         suspicion.until = suspicion.until + longer;
     }

@@ -227,6 +227,18 @@ fn the_only_other_member_is_found_silent_without_helpers() {
 }
 
 #[test]
+fn a_pause_is_waited_out_once_for_dead_neighbours_although_the_observer_stalls() {
+    let mut bench = DetectorBench::new(20);
+    bench.detector.prober.settings.machine_pause = Duration::from_secs(10);
+    let dead: Vec<_> = bench.roster.successors().take(2).map(|(id, _)| id).collect();
+    let acts = bench.run(after(9_000), |id| !dead.contains(&id), |_, _| Some((6, 0)));
+    assert_eq!(confirmed_failures(&acts), []);
+    bench.detector.handle_stall(bench.now, STALL_MIN);
+    let acts = bench.run(after(12_000), |id| !dead.contains(&id), |_, _| Some((6, 0)));
+    assert_eq!(confirmed_failures(&acts).len(), 2);
+}
+
+#[test]
 fn a_stall_discards_unanswered_probes() {
     let mut bench = DetectorBench::new(20);
     // The first round sends its probe. Then the process stalls for two seconds, in which no answer is read.
