@@ -71,10 +71,10 @@ fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
 fn holds(text: &str, wishes: &TuneRequirements) -> bool {
     let mut quiet = Scenario::parse(text, "the answer").expect("tune writes valid scenarios");
     let nodes = quiet.topology.nodes;
-    quiet.lasts = Span::from_secs(QUIET_MEMBER_S / nodes as u64);
-    let outcomes = runs(&quiet, QUIET_RUNS);
-    let mean = |name: &str| outcomes.iter().map(|outcome| outcome.figures[name]).sum::<f64>() / QUIET_RUNS as f64;
-    let (per_hour, bytes_per_s) = (mean("ejections_per_hour"), mean("bytes_per_s_mean"));
+    let measured_s = QUIET_MEMBER_S / nodes as u64;
+    let (learning, whole) = (totals(&quiet, LEARNING_S), totals(&quiet, LEARNING_S + measured_s));
+    let per_hour = (whole.ejections - learning.ejections) * 3_600.0 / measured_s as f64;
+    let bytes_per_s = (whole.bytes - learning.bytes) / measured_s as f64;
 
     // The crashes come so far apart that each is known before the next, and not in step with the heartbeats.
     let (times, apart_ms) = (nodes / 4, wishes.detect_p99_ms as usize + 1_037);
@@ -97,6 +97,23 @@ fn holds(text: &str, wishes: &TuneRequirements) -> bool {
         bytes_per_s / 125.0
     );
     holds
+}
+
+/// An answer does not cover the time in which members learn their stalls.
+const LEARNING_S: u64 = 120;
+
+/// Means over the runs. Equal seeds begin equally, so the totals of a shorter run can be subtracted.
+struct QuietTotals {
+    ejections: f64,
+    bytes: f64,
+}
+
+fn totals(scenario: &Scenario, seconds: u64) -> QuietTotals {
+    let mut scenario = scenario.clone();
+    scenario.lasts = Span::from_secs(seconds);
+    let outcomes = runs(&scenario, QUIET_RUNS);
+    let mean = |name: &str| outcomes.iter().map(|outcome| outcome.figures[name]).sum::<f64>() / QUIET_RUNS as f64;
+    QuietTotals { ejections: mean("ejections"), bytes: mean("bytes_per_s_mean") * seconds as f64 }
 }
 
 fn runs(scenario: &Scenario, count: u64) -> Vec<RunOutcome> {

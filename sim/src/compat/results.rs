@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use tidings_core::node::Tuning;
-use tidings_core::settings::SettingValue;
+use tidings_core::settings::SETTINGS;
 
 use crate::tune::{AdviceRow, MemberSettings, ProbeTiming, TuneAdvice, TuneFile, TuneRow, Wish, toml_line};
 
@@ -33,17 +33,21 @@ pub fn with_old_keys(file: &TuneFile) -> Value {
 pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
     let mut advice = advice.clone();
     advice.candidates.sort_by_key(|row| !row.is_in_use);
-    let others: Vec<_> =
-        advice.answer.iter().filter(|(name, _)| !ProbeTiming::NAMES.contains(&name.as_str())).collect();
-    let settings = |ProbeTiming { probe_interval, probe_timeout }| {
-        let values = [probe_interval, probe_timeout].map(|span| SettingValue::Span(span.0).to_string());
-        let timing = ProbeTiming::NAMES.into_iter().zip(&values);
-        let all = timing.chain(others.iter().map(|(name, value)| (name.as_str(), value)));
-        all.map(|(name, value)| format!("tuning.{}", toml_line(name, value))).collect::<Vec<_>>().join(", ")
+    let shipped = Tuning::default();
+    let is_tuned = |name: &str| ProbeTiming::NAMES.contains(&name) || matches!(name, "machine_pause" | "process_pause");
+    let others: Vec<_> = advice.answer.iter().filter(|(name, _)| !is_tuned(name)).cloned().collect();
+    let settings = |row: &AdviceRow| {
+        let tuning = row.settings().tuning(&shipped);
+        let named = SETTINGS.iter().filter(|setting| {
+            ProbeTiming::NAMES.contains(&setting.name) || setting.value(&tuning) != setting.value(&shipped)
+        });
+        let tuned = named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string()));
+        let all = tuned.chain(others.iter().cloned());
+        all.map(|(name, value)| format!("tuning.{}", toml_line(&name, &value))).collect::<Vec<_>>().join(", ")
     };
     let old_row = |row: &AdviceRow| TuneRow {
-        settings: settings(row.timing),
-        detect_p99_ms: row.figures.detect_slowest_ms,
+        settings: settings(row),
+        detect_p99_ms: row.figures.detect_p99_below_ms.or(row.figures.detect_slowest_ms),
         false_per_month: row.figures.seen(Wish::Ejections),
         bytes_per_s: row.figures.bytes_per_s,
         is_in_use: row.is_in_use,
@@ -56,7 +60,7 @@ pub fn advice_with_old_keys(advice: &TuneAdvice) -> Value {
         for (key, value) in old["candidates"][place].as_object().into_iter().flatten() {
             written[key] = value.clone();
         }
-        written["is_shipped"] = json!(others.is_empty() && row.timing == ProbeTiming::of(&Tuning::default()));
+        written["is_shipped"] = json!(others.is_empty() && row.settings().tuning(&shipped) == shipped);
     }
     result
 }

@@ -38,8 +38,11 @@ impl CallModel {
 
     /// Whether callers lose more with `figures` than with those `in_use`. Such settings are never offered.
     pub(super) fn is_worse(self, figures: &TimingFigures, in_use: &TimingFigures) -> bool {
-        let failed = |figures| self.failed_per_day(figures).unwrap_or(f64::INFINITY);
-        failed(figures) > failed(in_use)
+        // It is not known which ejections come from the rare pauses, so both ends of the range count.
+        [self, Self { ejection_weight: 1.0, ..self }].into_iter().any(|model| {
+            let failed = |figures| model.failed_per_day(figures).unwrap_or(f64::INFINITY);
+            failed(figures) > failed(in_use)
+        })
     }
 
     /// The model in words, as lines for a terminal.
@@ -47,7 +50,8 @@ impl CallModel {
         let crashes = Wish::Ejections.written(self.crashes_per_month);
         format!(
             "failed calls: a model. Each member gets {CALLS_PER_S} calls a second that only it can answer.\n  \
-             They fail until its crash is known (--crashes: {crashes}), and for {EJECTION_LASTS_S} s at an ejection.\n  \
+             They fail until its crash is known (--crashes: {crashes}), \
+             and for {EJECTION_LASTS_S} s at an ejection.\n  \
              Calls during a pause fare the same with all settings, and are left out."
         )
     }
