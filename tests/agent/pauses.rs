@@ -3,8 +3,6 @@
 
 use std::io::{Write as _, read_to_string};
 use std::net::TcpStream;
-use std::thread::sleep;
-use std::time::Duration;
 
 use crate::support::PATIENCE;
 use crate::support::blocking::eventually;
@@ -18,6 +16,13 @@ fn text(http: &str, path: &str) -> String {
 
 fn get(http: &str, path: &str) -> Value {
     serde_json::from_str(&text(http, path)).expect("JSON")
+}
+
+/// Waits until a counter of an agent has grown by `more`.
+fn until_counted(http: &str, counter: &str, more: u64) {
+    let count = || get(http, "/v2/stats")["stats"][counter].as_u64().expect(counter);
+    let before = count();
+    eventually(counter, || count() >= before + more);
 }
 
 /// What watchers go by: the indexes, the fingerprint of the view, and the events so far.
@@ -47,15 +52,15 @@ fn short_stops_show_as_a_stall_figure_and_wake_no_watcher() {
     eventually("the instance is known", || text(&http, "/v2/history").contains("web"));
     let mut before = watched(&http);
     eventually("the indexes have followed", || {
-        sleep(Duration::from_millis(300));
+        until_counted(&http, "heartbeats_sent", 2);
         std::mem::replace(&mut before, watched(&http)) == before
     });
 
     eventually("the figure is known", || {
         b.signal("STOP");
-        sleep(Duration::from_millis(700));
+        until_counted(&http, "suspicions", 1);
         b.signal("CONT");
-        sleep(Duration::from_millis(700));
+        until_counted(&http_of_b, "heartbeats_sent", 2);
         get(&http, "/v2/members/b")["member"]["stall_figure_ms"].is_u64()
     });
 

@@ -8,7 +8,7 @@ use super::wishes::{HOURS_PER_MONTH, Wish};
 /// The calls that each member gets. The number scales all rows alike, and so decides nothing.
 const CALLS_PER_S: f64 = 100.0;
 
-/// How long an ejected member gets no calls although it runs. See "Pauses under load" in `performance.md`.
+/// How long an ejected member gets no calls although it runs. Members report changed states this often at most.
 const EJECTION_LASTS_S: f64 = 0.35;
 
 const DAYS_PER_MONTH: f64 = HOURS_PER_MONTH / 24.0;

@@ -97,7 +97,7 @@ fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
 #[test]
 fn the_detection_time_is_measured_while_pauses_keep_the_views_wrong() {
     let mut playground = Playground::new(24).expect("24 are allowed");
-    let trials = try_out(&mut playground, ["450ms", "80ms", "2s", "10s"]);
+    let trials = try_out(&mut playground, ["450ms", "80ms", "2s", "7s"]);
     assert_eq!(json!(playground.snapshot())["history"][0]["known_after_ms"], Value::Null);
     assert!(trials[0]["detected_ms"].is_u64(), "{trials}");
 }

@@ -9,7 +9,7 @@ use tidings::select::http::HttpClient;
 use tidings::select::{Call, ServiceClient};
 use tidings::test_cluster::TestCluster;
 use tokio::net::TcpListener;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 const PATIENCE: Duration = Duration::from_secs(20);
 const NAMES: [&str; 4] = ["a", "b", "c", "paused"];
@@ -59,7 +59,9 @@ async fn a_short_pause_changes_no_view_but_callers_avoid_the_instance() {
             let _ = client.request(request.body(Body::empty()).unwrap()).await;
         }
     };
-    tokio::join!(timeout(PATIENCE, calls), sleep(SHORT_PAUSE)).0.unwrap();
+    let mut watch = cluster.member("a").watch("web");
+    let (avoided, changed) = tokio::join!(timeout(PATIENCE, calls), timeout(SHORT_PAUSE, watch.changed()));
+    assert!(avoided.is_ok() && changed.is_err(), "{avoided:?} {changed:?}");
     for name in NAMES {
         assert_eq!(cluster.member(name).lookup("web").unwrap().healthy().len(), 3, "at {name}");
     }
