@@ -10,6 +10,8 @@ use crate::support::process::{Process, output, tidings, tidings_at};
 use crate::support::request::request;
 use serde_json::Value;
 
+const ROUNDS_MAX: usize = 20;
+
 fn text(http: &str, path: &str) -> String {
     request(http, "GET", path, "", &Value::Null).expect("an answer").1
 }
@@ -51,18 +53,20 @@ fn short_stops_show_as_a_stall_figure_and_wake_no_watcher() {
     let (b, http_of_b) = Process::agent("b", &[grace, "--join", &seed, "--service", "name=web,addr=127.0.0.1:1"]);
     eventually("the instance is known", || text(&http, "/v2/history").contains("web"));
     let mut before = watched(&http);
-    eventually("the indexes have followed", || {
+    let have_indexes_followed = (0..ROUNDS_MAX).any(|_| {
         until_counted(&http, "heartbeats_sent", 2);
         std::mem::replace(&mut before, watched(&http)) == before
     });
+    assert!(have_indexes_followed);
 
-    eventually("the figure is known", || {
+    let is_figure_known = (0..ROUNDS_MAX).any(|_| {
         b.signal("STOP");
         until_counted(&http, "suspicions", 1);
         b.signal("CONT");
         until_counted(&http_of_b, "heartbeats_sent", 2);
         get(&http, "/v2/members/b")["member"]["stall_figure_ms"].is_u64()
     });
+    assert!(is_figure_known);
 
     assert_eq!(watched(&http), before);
     let shown = |arguments: &[&str]| output(&mut tidings_at(&http, arguments)).1;
