@@ -92,9 +92,11 @@ impl PauseSettings {
     fn candidates(scenario: &Scenario) -> Vec<Self> {
         let in_use = Self::of(&scenario.tuning.tuning());
         let mut machine = lengths(scenario, PauseKind::Machine, "machine_pause");
+        let mut process = lengths(scenario, PauseKind::Process, "process_pause");
+        // `machine_pause` also covers a pause of a process that is too long for `process_pause`.
+        machine.extend(lengths(scenario, PauseKind::Process, "machine_pause").difference(&process));
         machine.insert(Span::default());
         machine.remove(&in_use.machine_pause);
-        let mut process = lengths(scenario, PauseKind::Process, "process_pause");
         process.insert(in_use.process_pause);
         let with_process = |machine_pause| {
             process.range(in_use.process_pause..).map(move |&process_pause| Self { machine_pause, process_pause })

@@ -53,9 +53,8 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     if screen.is_table() {
         let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
         if allowed > 0 {
-            screen
-                .line(format!("Pauses: its stall figure is {figure} ms; a silence of {allowed} ms is waited out"))
-                .await;
+            let waited = format!("its machine may stand still for {allowed} ms, and its process for process_pause");
+            screen.line(format!("Pauses: its stall figure is {figure} ms; {waited}")).await;
         }
         // A service may have the name of a member.
         explain_service(&api, &screen, &args.name).await?;

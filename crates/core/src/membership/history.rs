@@ -167,7 +167,7 @@ impl Observation {
             }
             Self::HelperRefused { .. } => format!("its host told {by} that no process has the port"),
             Self::Cleared { by: Some(_) } => format!("{by} reaches it, so {me} did not report it"),
-            Self::Cleared { by: None } => format!("others reach it, so {me} did not report it"),
+            Self::Cleared { by: None } => format!("it answered enough probes, so {me} did not report it"),
             Self::Restarted => {
                 format!("it answered some probes, so {me} asked all again: a pause looks like lost packets")
             }

@@ -182,7 +182,8 @@ impl Profile {
                 "with probe_interval={observe_every}, probe_timeout={answer_within} and probe_attempts={tries} \
                  a crash is detected after up to {worst}, but detect_within is {within}"
             );
-            return Err(SettingError::Conflict(what));
+            let cause = if tuning.detector.machine_pause.is_zero() { "" } else { "; the time includes machine_pause" };
+            return Err(SettingError::Conflict(what + cause));
         }
         Ok(tuning)
     }
