@@ -458,8 +458,8 @@ impl Registry {
         self.driver.send(DriverCommand::Join(addresses.into_iter().collect()))
     }
 
-    /// Counts the members that have the same records as this one and know the same members. Asks those of which this is
-    /// not known yet, and waits for their answers for at most a quarter of a second.
+    /// Counts the members that have the same records as this one and know the same members. Asks each member whose view
+    /// is not known yet, and waits for the answers for at most a quarter of a second.
     ///
     /// # Errors
     /// The member stopped.
