@@ -192,6 +192,14 @@ impl Contacts {
         self.begin_asking(addr, now, rng);
     }
 
+    /// Asks a suspected address if it is that of a seed. A seed that has restarted knows no member, and cannot read the
+    /// probes for its earlier start. It must not depend on the member that suspects it, which may be cut off.
+    pub(crate) fn ask_suspected_seed(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
+        if self.seeds.contains(&addr) {
+            self.ask(addr, now, rng);
+        }
+    }
+
     /// Asks an address at once, even if it did not answer before, because a member was newly reported there.
     pub(crate) fn ask_now(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
         if self.own_addrs.contains(&addr) {

@@ -180,6 +180,9 @@ impl Node {
         if let (Probe::Pong { number, .. }, Some(measurement)) = (probe, &mut self.measurement) {
             measurement.note_answer(now, &from, number);
         }
+        if let Probe::Ask { suspect, .. } = probe {
+            self.contacts.ask_suspected_seed(suspect.addr, now, &mut self.rng);
+        }
         self.detector.receive(now, from, probe, &self.roster);
         if let Probe::Ping { suspicion: Some(suspicion), .. } | Probe::Pong { suspicion: Some(suspicion), .. } = probe
             && suspicion.is_about(&self.peer())
