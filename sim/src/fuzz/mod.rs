@@ -226,7 +226,8 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
     let is_for_good =
         |step: &&Step| step.leave.is_some() || ((step.crash.is_some() || step.kill.is_some()) && step.lasts.is_none());
     let joins = timeline.iter().any(|step| step.join.is_some());
-    let left_alone = if joins { timeline.iter().filter(is_for_good).count() + 1 } else { 1 };
+    let lasting_seeds = (timeline.iter().filter(is_for_good).count() + 1).min(nodes);
+    let first_end = timeline.iter().filter(is_for_good).map(|step| step.at).min();
     let mut scenario = Scenario {
         mode: ModeName::Tidings,
         lasts: Span::from_secs(secs),
@@ -234,7 +235,7 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
         drawn: true,
         topology: Topology {
             nodes,
-            seeds: rng.random_range(1..=3).max(left_alone).min(nodes),
+            seeds: rng.random_range(1..=3).min(nodes),
             network,
             start_within: Span::from_millis(rng.random_range(0..3_000)),
             join_within: if rng.random_bool(0.2) { Span::default() } else { Span::from_secs(60) },
@@ -268,6 +269,12 @@ pub fn draw(seed: u64, without: &[FaultKind]) -> Scenario {
         },
         expect: Vec::new(),
     };
+    // A timeline that does not wait for the first members may stop a seed before the last of them has joined.
+    let topology = &mut scenario.topology;
+    let joins_late = topology.join_within == Span::default() && first_end.is_some_and(|at| at <= topology.start_within);
+    if joins || joins_late {
+        topology.seeds = topology.seeds.max(lasting_seeds);
+    }
     if kinds.contains(&FaultKind::Crash) && rng.random_bool(SEED_RESTART_SHARE) {
         scenario.timeline.push(Spanned::new(0..0, seed_restart(secs, scenario.topology.seeds, rng)));
     }
@@ -495,6 +502,16 @@ mod tests {
             assert!((0..200).any(|seed| restarts_all(&draw(seed, &[]), with)));
             assert!(!(0..200).any(|seed| restarts_all(&draw(seed, &[FaultKind::Crash]), with)));
         }
+    }
+
+    #[test]
+    fn restarted_seeds_are_found_although_their_observers_are_cut_off() {
+        assert!(run(&draw(2838, &[]), 2838, RunOptions::default()).is_pass());
+    }
+
+    #[test]
+    fn a_seed_host_keeps_running_until_the_first_members_have_started() {
+        assert!(run(&draw(8466, &[]), 8466, RunOptions::default()).is_pass());
     }
 
     #[test]
