@@ -89,9 +89,8 @@ impl TuneAdvice {
     pub(crate) fn reasons(&self) -> Vec<String> {
         let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
         if self.verdict == SearchResult::Conflict {
-            lines.push(
-                "Each choice below meets two wishes, and misses the third the least. --rank picks one.".to_owned(),
-            );
+            let hint = if self.answer_row().is_in_use { " --rank picks one." } else { "" };
+            lines.push(format!("Each choice below meets two wishes, and misses the third the least.{hint}"));
         }
         if self.verdict == SearchResult::NothingFits {
             lines.extend(Wish::ALL.into_iter().filter_map(|wish| self.unmet(wish)));

@@ -43,7 +43,8 @@ impl DisplayedCounters {
         page.family(self.family);
         let mut write = |figure: &str, labels: Labels<'_>| {
             if let Some(value) = figures.get(figure) {
-                page.series(labels, *value as f64 * self.scale);
+                // A product would show 700 ms as 0.7000000000000001.
+                page.series(labels, *value as f64 / self.scale.recip());
             }
         };
         match self.of {
