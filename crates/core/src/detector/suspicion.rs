@@ -337,7 +337,7 @@ impl Suspicions {
             if suspicion.burst.next_at <= now {
                 self.probe(now, id, roster, rng, prober);
             }
-            self.evaluate(now, id, roster, prober);
+            self.evaluate(now, id, roster, rng, prober);
         }
     }
 
@@ -448,7 +448,7 @@ impl Suspicions {
         burst.next_at = now + timeout;
     }
 
-    fn evaluate(&mut self, now: Time, id: NodeId, roster: &Roster, prober: &mut Prober) {
+    fn evaluate(&mut self, now: Time, id: NodeId, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) {
         let quorum = QUORUM.min(possible_helpers(id, roster));
         let Some(suspicion) = self.open.get_mut(&id) else { return };
         suspicion.has_new_evidence = false;
@@ -461,9 +461,34 @@ impl Suspicions {
             }
             _ => false,
         };
-        if !is_early {
-            self.apply_result(now, id, result, prober);
+        let is_silent = matches!(result, SuspicionState::Confirmed { is_lossy: false, .. });
+        if is_early || (is_silent && self.look_beyond_cut(now, id, roster, rng, prober)) {
+            return;
         }
+        self.apply_result(now, id, result, prober);
+    }
+
+    /// Asks all further helpers if a report is missing although no other helper has lost a packet. That is a cut, and
+    /// the reports may all be from one side of it. Returns whether there are new helpers to wait for.
+    fn look_beyond_cut(
+        &mut self,
+        now: Time,
+        id: NodeId,
+        roster: &Roster,
+        rng: &mut Xoshiro256PlusPlus,
+        prober: &mut Prober,
+    ) -> bool {
+        let helpers = &self.open[&id].helpers;
+        let (asked, reports) = (helpers.len(), || helpers.values().filter_map(|asked| asked.report));
+        if reports().count() == asked || reports().any(|report| report.requester.answered < report.requester.sent) {
+            return false;
+        }
+        self.ask_further_helpers(now, id, usize::MAX, roster, rng, prober);
+        let has_more = self.open[&id].helpers.len() > asked;
+        if has_more {
+            self.allow_pause(id, now + prober.timeout_after_loss(id) / 2);
+        }
+        has_more
     }
 
     fn apply_result(&mut self, now: Time, id: NodeId, result: SuspicionState, prober: &mut Prober) {
