@@ -14,6 +14,9 @@ use crate::wire::{BodyRef, decode_statement};
 /// stall together, and their gossip must not cause the next stall.
 const FIGURES_PER_SECOND: usize = 10;
 
+/// For at most this long after its start, a member holds its figure back while its view differs from those of others.
+const CATCH_UP_MAX: Duration = Duration::from_secs(90);
+
 /// How long a member may stand still.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 #[non_exhaustive]
@@ -56,7 +59,9 @@ impl Node {
         let (id, figure) = (self.config.id, self.own_stalls.figure());
         let turns = (self.roster.present_len() / FIGURES_PER_SECOND).max(1) as u64;
         let is_its_turn = self.clock.uptime(now).as_secs() % turns == id.0 % turns;
-        if is_its_turn && figure != self.detector.stalls.of(id) && !self.is_overloaded() {
+        // Members that start together on one machine need its processors for each other's records.
+        let is_catching_up = self.clock.uptime(now) < CATCH_UP_MAX && !self.sync.has_agreed_lately(now);
+        if is_its_turn && figure != self.detector.stalls.of(id) && !self.is_overloaded() && !is_catching_up {
             // If a limit refuses the record, the next turn tries again.
             let _ = self.state(now, &Statement::Stalls(figure), out);
         }

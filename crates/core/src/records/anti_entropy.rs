@@ -75,6 +75,8 @@ pub(crate) struct AntiEntropy {
     difference: Option<Difference>,
     /// When this member last had the same fingerprints as another one, or ended an exchange.
     agreed: Time,
+    /// When this member last had the same fingerprints as another one.
+    equal_at: Option<Time>,
     not_before: Time,
     pause: Duration,
     backstop_at: Time,
@@ -84,7 +86,15 @@ pub(crate) struct AntiEntropy {
 impl AntiEntropy {
     pub(crate) fn new(now: Time, rng: &mut Xoshiro256PlusPlus) -> Self {
         let backstop_at = now + BACKSTOP_EVERY.mul_f64(rng.random_range(0.5..1.5));
-        Self { difference: None, agreed: now, not_before: now, pause: PAUSE_MIN, backstop_at, is_running: false }
+        Self {
+            difference: None,
+            agreed: now,
+            equal_at: None,
+            not_before: now,
+            pause: PAUSE_MIN,
+            backstop_at,
+            is_running: false,
+        }
     }
 
     /// Handles the fingerprints over records and over members that another member sent; `ours` are those of this
@@ -98,7 +108,7 @@ impl AntiEntropy {
     ) -> Option<AntiEntropyStep> {
         let (is_equal, latest) = (theirs == ours, [theirs, ours]);
         if is_equal {
-            self.agreed = now;
+            (self.agreed, self.equal_at) = (now, Some(now));
             self.pause = PAUSE_MIN;
         }
         if !is_equal && now.since(self.agreed) >= CHANGING_MAX && self.may_begin(now) {
@@ -154,6 +164,11 @@ impl AntiEntropy {
             Some(seen) if !self.is_running => seen.request_at.min(self.backstop_at),
             _ => self.backstop_at,
         }
+    }
+
+    /// Whether another member had the same fingerprints a moment ago.
+    pub(crate) fn has_agreed_lately(&self, now: Time) -> bool {
+        self.equal_at.is_some_and(|at| now.since(at) < CHANGING_MAX)
     }
 
     /// Whether an exchange may begin now.
