@@ -43,6 +43,7 @@ pub mod effect;
 pub mod grammar;
 pub mod histogram;
 mod id_map;
+pub mod identity;
 pub mod journal;
 pub mod ledger;
 pub mod membership;

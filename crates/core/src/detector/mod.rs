@@ -402,6 +402,16 @@ impl Detector {
         }
     }
 
+    /// How long to wait for an answer of a member that another one has reported.
+    pub(crate) fn timeout_after_loss(&self, id: NodeId) -> Duration {
+        self.prober.timeout_after_loss(id)
+    }
+
+    /// The suspect of the open suspicion with this number.
+    pub(crate) fn suspect_of(&self, number: u32) -> Option<Peer> {
+        self.suspicions.suspect_of(number)
+    }
+
     /// Probes a member at once, because there is reason to doubt that it is alive.
     pub(crate) fn probe_now(&mut self, now: Time, id: NodeId, roster: &Roster) {
         self.begin_attempt(now, id, roster);

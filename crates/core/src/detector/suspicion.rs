@@ -170,6 +170,10 @@ impl Suspicions {
         self.open.contains_key(&id)
     }
 
+    pub(super) fn suspect_of(&self, number: u32) -> Option<Peer> {
+        self.open.values().find(|suspicion| suspicion.number == number).map(|suspicion| suspicion.burst.peer)
+    }
+
     /// Whether the limits allow another suspicion, or with `is_final` another final check.
     pub(super) fn has_room(&self, now: Time, is_final: bool, prober: &Prober) -> bool {
         let is_cut_off = prober.is_mostly_unanswered() && !is_final;

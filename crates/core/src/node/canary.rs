@@ -14,7 +14,7 @@ use rand::RngExt;
 
 use super::Node;
 use super::gossip::RumorRoutes;
-use crate::effect::{Datagram, InputError, Outbox};
+use crate::effect::{InputError, Outbox};
 use crate::histogram::Histogram;
 use crate::membership::{Epoch, NodeId, Peer};
 use crate::time::Time;
@@ -175,7 +175,7 @@ impl Node {
                 let mut builder = self.begin_datagram_to(&to);
                 builder.fingerprints(fingerprints).expect("fingerprints always fit");
                 builder.canary(&CanaryMessage { until, ..canary }).expect("a canary fits beside them");
-                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
+                self.push_gossip(&to, builder, out);
             }
         }
     }

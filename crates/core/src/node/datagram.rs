@@ -7,13 +7,14 @@ use rand::RngExt;
 
 use super::Node;
 use crate::effect::{Datagram, InputError, KeyProblem, Outbox, Warning};
+use crate::identity::{IdentityCheck, is_private_datagram, pair};
 use crate::membership::join::HelloAnswer;
 use crate::membership::{MemberState, Peer};
 use crate::records::{Key, Owner};
 use crate::time::Time;
 use crate::wire::{
     DatagramBuilder, DatagramKind, DatagramRefusal, Fingerprints, HEADER_BYTES, Header, Hello, MEMBERS_BYTES, Record,
-    RefusalReason, Section, Sections, WIRE_OLDEST, WireError, members_within,
+    RefusalReason, SIGNATURE_SECTION_BYTES, Section, Sections, WIRE_OLDEST, WireError, members_within,
 };
 
 /// A member that appeared at least this long ago is assumed to know what the others know.
@@ -32,7 +33,11 @@ impl Node {
         if self.has_left {
             return Err(InputError::HasLeft);
         }
-        let (header, body) = Header::read(bytes).map_err(|error| self.malformed(error))?;
+        let private = is_private_datagram(bytes).then(|| pair::gossip_header(bytes)).flatten();
+        let (header, body) = match private {
+            Some(header) => (header, &[][..]),
+            None => Header::read(bytes).map_err(|error| self.malformed(error))?,
+        };
         if header.kind == DatagramKind::Refusal {
             return self.on_refusal(now, from, &header, body, out);
         }
@@ -53,6 +58,10 @@ impl Node {
         match header.kind {
             DatagramKind::Hello => self.on_hello(now, from, &header, body, out),
             DatagramKind::HelloBack => self.on_hello_back(now, from, &header, body, out),
+            DatagramKind::Gossip if private.is_some() => self.on_private_datagram(now, from, &header, bytes, out),
+            DatagramKind::Gossip if self.enforces(IdentityCheck::PairKey) => {
+                self.on_unproven_gossip(now, from, &header, out)
+            }
             DatagramKind::Gossip => self.on_gossip(now, from, &header, body, out),
             DatagramKind::Refusal => Ok(()),
         }
@@ -66,7 +75,7 @@ impl Node {
         })
     }
 
-    fn on_gossip(
+    pub(super) fn on_gossip(
         &mut self,
         now: Time,
         from: SocketAddr,
@@ -95,7 +104,7 @@ impl Node {
         let (mut has_updates, mut theirs) = (false, None);
         for section in Sections::new(body) {
             match &section {
-                Ok(Section::StatusUpdates { .. }) => has_updates = true,
+                Ok(Section::StatusUpdates { .. } | Section::SignedUpdates { .. }) => has_updates = true,
                 Ok(Section::Fingerprints(fingerprints)) => theirs = Some(fingerprints.members),
                 _ => {}
             }
@@ -131,7 +140,9 @@ impl Node {
                     }
                     let rumor = (record.owner, record.version);
                     self.store_record(now, record, Some(until), Some(sender), out);
-                    self.note_backlog(now, rumor, sender.id, until);
+                    if !self.is_strict() || self.table.digest(rumor.0.id, 0).is_some_and(|own| own.highest >= rumor.1) {
+                        self.note_backlog(now, rumor, sender.id, until);
+                    }
                 }
                 Ok(())
             }
@@ -147,6 +158,15 @@ impl Node {
                 self.handle_updates(now, &updates, until, sender, out);
                 Ok(())
             }
+            Section::SignedUpdates { until, updates } => {
+                let updates = self.take_signatures(&updates);
+                self.handle_updates(now, &updates, until, sender, out);
+                Ok(())
+            }
+            Section::Rules(hash) => {
+                self.on_rules_hash(now, sender, hash, out);
+                Ok(())
+            }
             Section::Notice { number, records } => self.on_notice(now, sender, number, records, out),
             Section::Receipt(number) => {
                 self.on_receipt(now, sender.id, number, out);
@@ -160,7 +180,12 @@ impl Node {
                 self.on_fingerprints(now, from, sender, theirs, out);
                 Ok(())
             }
-            Section::Hello(_) | Section::Members(_) | Section::Refusal(_) | Section::Quote(_) | Section::Unknown(_) => {
+            Section::Hello(_)
+            | Section::Members(_)
+            | Section::Refusal(_)
+            | Section::Quote(_)
+            | Section::Signature(_)
+            | Section::Unknown(_) => {
                 self.counters.unknown_sections += 1;
                 Ok(())
             }
@@ -203,7 +228,7 @@ impl Node {
         if self.limits.take_refusal(now) {
             let mut builder = self.begin_datagram(DatagramKind::Gossip);
             builder.rumors(0, [&record[..]]).expect("one record fits a datagram");
-            out.datagrams.push(Datagram { to, nonce: Some(peer.nonce), bytes: builder.finish() });
+            self.push_gossip(&Peer { addr: to, ..*peer }, builder, out);
         }
     }
 
@@ -236,14 +261,18 @@ impl Node {
                 // The Hello may be a recording of an old one. So this member sends a Hello to the address, because only
                 // a live process answers.
                 self.contacts.ask(from, now, &mut self.rng);
-            } else {
+            } else if self.is_vouched_for(&rival) {
                 self.on_own_id(now, &rival, out);
             }
         }
         let mut answer = self.begin_hello(DatagramKind::HelloBack, hello.cookie, 0);
         // A Hello in clear can be longer than an answer may be, which leaves room for its seal.
         let room = (HEADER_BYTES + body.len()).saturating_sub(answer.len()).min(answer.room());
-        let others = self.settled_members(now, members_within(room));
+        // Any process may ask a member with an identity, so its answer names no others.
+        let others = self.settled_members(now, if self.guard.is_some() { 0 } else { members_within(room) });
+        if room >= SIGNATURE_SECTION_BYTES {
+            self.sign_hello_answer(header, hello.cookie, &mut answer);
+        }
         if !others.is_empty() {
             answer.members(&others).expect("they fit a Hello, and so its answer");
         }
@@ -270,13 +299,16 @@ impl Node {
             return Ok(());
         }
         let peer = hello.peer(header);
+        if !self.is_hello_answer_signed(from, &peer, hello.cookie, body, out) {
+            return Err(InputError::NotAccepted("an answer without a known signature"));
+        }
         if peer.id == self.config.id {
             self.on_own_id(now, &Peer { addr: from, ..peer }, out);
             return Err(InputError::NotAccepted("another process with our id"));
         }
         self.send_later_start(now, from, &peer, out);
         let others = Sections::new(body).find_map(|section| match section {
-            Ok(Section::Members(members)) => Some(members),
+            Ok(Section::Members(members)) if !self.is_strict() => Some(members),
             _ => None,
         });
         self.on_member_answer(now, peer, from, &others.unwrap_or_default(), out);
@@ -335,6 +367,7 @@ impl Node {
         // Leave room for some members in the answer, so that joining members do not all fetch their records from the
         // same one.
         let room = if self.roster.present_len() == 0 { MEMBERS_BYTES } else { 0 };
+        let room = if self.is_strict() { SIGNATURE_SECTION_BYTES } else { room };
         let hello = self.begin_hello(DatagramKind::Hello, cookie, room);
         out.datagrams.push(Datagram { to, nonce: None, bytes: hello.finish() });
     }
@@ -406,8 +439,8 @@ impl Node {
         builder.fingerprints(fingerprints).expect("fingerprints always fit");
         // An unreachable member would not read a repeat, which would then be lost.
         if self.roster.is_reachable(to.id) {
-            self.repeat_gossip(to.id, &mut builder);
+            self.repeat_gossip(to, &mut builder);
         }
-        out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
+        self.push_gossip(to, builder, out);
     }
 }

@@ -7,11 +7,13 @@ use bytes::Bytes;
 use rand::RngExt;
 
 use super::Node;
+use super::guard::UNPROVEN;
 pub use super::open_requests::CONVERSATIONS_MAX;
 use super::open_requests::OpenRequest;
 use super::records::StoreResult;
 use super::responder::Responder;
 use crate::effect::{InputError, Outbox, StreamFailure, StreamReply, StreamRequest};
+use crate::identity::IdentityCheck;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::anti_entropy::{
@@ -33,9 +35,6 @@ const REPAIRS_MAX: usize = 16;
 /// Limit on the members that are probed at once because another member does not list them. Further ones follow after
 /// the next comparison.
 const UNLISTED_MAX: usize = 16;
-
-/// Limit on the members that one datagram reports as gone.
-const GONE_REPORTED_MAX: usize = 20;
 
 impl Node {
     pub(super) fn any_member(&mut self) -> Option<Peer> {
@@ -124,7 +123,7 @@ impl Node {
         }
     }
 
-    fn request_missing_from(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u16, out: &mut Outbox) {
+    pub(super) fn request_missing_from(&mut self, with: Peer, want: Vec<DeltaRequest>, rounds: u16, out: &mut Outbox) {
         // Also send the owner its records that are newer than the missing ones, as this member knows them. If one of
         // them is forged, the owner publishes a newer record in its place.
         let above: Vec<_> = want.iter().copied().filter(|want| want.id == with.id && !want.whole).collect();
@@ -217,9 +216,9 @@ impl Node {
     fn answer(&mut self, now: Time, from: SocketAddr, ask: FrameRequest, out: &mut Outbox) -> FrameResponse {
         match ask {
             FrameRequest::Pull { asker, after, own } => {
-                self.add_requester(now, from, asker, out);
+                let sender = self.add_requester(now, from, asker, out);
                 for delta in own {
-                    self.take_delta(now, delta, Some(self.roster.position()), asker, out);
+                    self.take_delta(now, delta, Some(self.roster.position()), sender, out);
                 }
                 self.responder().page(&asker, after)
             }
@@ -228,9 +227,12 @@ impl Node {
                 self.responder().differences(salt, &sums, members != self.members_fingerprint())
             }
             FrameRequest::Trade { asker, want, give, members } => {
-                self.add_requester(now, from, asker, out);
-                self.handle_member_list(now, &members, asker, out);
-                self.take_deltas(now, give, asker, out);
+                let sender = self.add_requester(now, from, asker, out);
+                // A joining member takes a list as it is.
+                if sender.id != UNPROVEN || self.is_ready() {
+                    self.handle_member_list(now, &members, asker, out);
+                }
+                self.take_deltas(now, give, sender, out);
                 let own = want.iter().filter(|want| (want.id, want.epoch) == (self.config.id, self.peer().epoch()));
                 if let Some(known) = own.map(|want| want.since).max() {
                     self.on_own_version(now, known, out);
@@ -241,6 +243,7 @@ impl Node {
                 self.add_requester(now, from, asker, out);
                 self.responder().content(owner, &key, version)
             }
+            FrameRequest::Introduce { own, about } => self.answer_introduction(now, own, &about, out),
         }
     }
 
@@ -268,12 +271,16 @@ impl Node {
     }
 
     /// Notes that a member sent a request over a stream. If the request came from the address of that member, this
-    /// proves that it lives there.
-    fn add_requester(&mut self, now: Time, from: SocketAddr, asker: Peer, out: &mut Outbox) {
+    /// proves that it lives there. Returns the sender, as far as it is believed.
+    fn add_requester(&mut self, now: Time, from: SocketAddr, asker: Peer, out: &mut Outbox) -> Peer {
+        if self.enforces(IdentityCheck::MemberRecord) {
+            return self.unproven_requester(now, from, asker);
+        }
         self.add_reported(now, asker, from == asker.addr, out);
         if let Some(entry) = self.roster.get(asker.id).filter(|entry| entry.peer.is_same_start(&asker)) {
             entry.note_heard(now);
         }
+        asker
     }
 
     pub(super) fn on_response(
@@ -297,12 +304,16 @@ impl Node {
                 OpenRequest::Pull { with, rest },
                 Some(FrameResponse::Pulled { teller, is_ready, members, deltas, after }),
             ) => {
-                if teller.is_same_start(&with) {
+                if teller.is_same_start(&with) && !self.is_strict() {
                     self.add_reported(now, teller, true, out);
                 }
                 self.handle_member_list(now, &members, with, out);
                 let rest = rest.into_iter().chain(remaining_wants(&[], &deltas)).collect();
                 self.take_page(now, with, deltas, out);
+                if self.is_strict() {
+                    // Only their records have brought the members, so their states are still missing.
+                    self.handle_member_list(now, &members, with, out);
+                }
                 self.after_page(now, with, is_ready, rest, after, out);
             }
             (OpenRequest::PullRest { with, want, rounds }, Some(FrameResponse::Traded { deltas })) => {
@@ -343,6 +354,10 @@ impl Node {
                 self.store_record(now, record, until, None, out);
             }
             (OpenRequest::Content { .. }, _) => self.counters.bodies_failed += 1,
+            (OpenRequest::Introduce { with }, Some(FrameResponse::Introduced(theirs))) => {
+                self.on_introduced(now, with, theirs, out);
+            }
+            (OpenRequest::Introduce { .. }, _) => {}
         }
         if is_malformed { Err(InputError::Malformed("answer")) } else { Ok(()) }
     }
@@ -370,11 +385,12 @@ impl Node {
             self.on_own_version(now, own.highest, out);
         }
         let buckets: BTreeSet<_> = buckets.into_iter().collect();
-        let roster = &self.roster;
-        let is_welcome = |digest: &OwnerDigest| {
-            roster
-                .get(digest.owner.id)
-                .is_some_and(|entry| entry.peer.epoch() == digest.owner.epoch && entry.state != MemberState::Left)
+        let is_welcome = |digest: &OwnerDigest| match self.roster.get(digest.owner.id) {
+            Some(entry) if entry.peer.epoch() >= digest.owner.epoch => {
+                entry.peer.epoch() == digest.owner.epoch && entry.state != MemberState::Left
+            }
+            // With identities, no list adds a member, but only its records.
+            _ => self.is_strict(),
         };
         let mut found = plan_exchange(&self.table, digests, &buckets, salt, is_welcome);
         found.want.retain(|want| !self.backlogs.covers(want.id, &self.table));
@@ -434,6 +450,21 @@ impl Node {
         from: Peer,
         out: &mut Outbox,
     ) -> bool {
+        if self.enforces(IdentityCheck::SetHash) {
+            return self.take_signed_delta(now, delta, until, from, out);
+        }
+        self.learn_owner(now, &delta, from.id, out);
+        self.take_trusted_delta(now, delta, until, from, out)
+    }
+
+    pub(super) fn take_trusted_delta(
+        &mut self,
+        now: Time,
+        delta: Delta,
+        until: Option<u64>,
+        from: Peer,
+        out: &mut Outbox,
+    ) -> bool {
         let owner = delta.owner;
         let mut brought = false;
         let mut is_complete = true;
@@ -448,8 +479,8 @@ impl Node {
         let newest = delta.records.last().map(|record| record.version);
         for record in own.into_iter().chain(others) {
             // Many records are announced by the newest one, as their owner does it.
-            let until = until.filter(|_| is_few || record.key.is_member() || Some(record.version) == newest);
-            match self.store_record(now, record.clone(), until, Some(from), out) {
+            let until = until.filter(|_| is_few || record.key.introduces_owner() || Some(record.version) == newest);
+            match self.store_trusted(now, record.clone(), until, Some(from), out) {
                 StoreResult::Stored => {
                     self.counters.anti_entropy_records += 1;
                     brought = true;
@@ -497,10 +528,16 @@ impl Node {
     fn handle_member_list(&mut self, now: Time, members: &[ListedMember], from: Peer, out: &mut Outbox) {
         let mut buried = Vec::new();
         let was_away = self.was_away(now, from.id);
+        let needs_leave_messages = self.enforces(IdentityCheck::MemberRecord);
+        if needs_leave_messages {
+            self.ask_for_leave_messages(members, from, out);
+        }
         for listed in members {
             let peer = listed.peer;
             let ListedState::Known { incarnation: turn, finding, by, confirmations: witnesses } = listed.state else {
-                self.handle_left_member(now, peer, out);
+                if !needs_leave_messages {
+                    self.handle_left_member(now, peer, out);
+                }
                 continue;
             };
             let generation = peer.generation;
@@ -508,7 +545,7 @@ impl Node {
             if finding.ends_generation() {
                 // A listed member that is down need not be added if this member does not know it.
                 if self.roster.get(peer.id).is_some() && update.is_consistent() {
-                    self.handle_update(now, &update, None, out);
+                    self.handle_update(now, &update, None, UNPROVEN, out);
                 }
                 continue;
             }
@@ -523,12 +560,10 @@ impl Node {
             }
             self.add_reported_by_other(now, peer, was_away || finding.is_failure(), out);
             if turn > 0 && update.is_consistent() {
-                self.handle_update(now, &update, None, out);
+                self.handle_update(now, &update, None, UNPROVEN, out);
             }
         }
-        for some in buried.chunks(GONE_REPORTED_MAX) {
-            self.send(&from, out, |builder| builder.status_updates(0, some));
-        }
+        self.send_updates(&from, 0, &buried, out);
     }
 
     /// Probes members that another member does not list, because they may be gone.

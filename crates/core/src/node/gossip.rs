@@ -7,7 +7,7 @@ use std::time::Duration;
 use rand::RngExt;
 
 use super::{Node, QueueLengths};
-use crate::effect::{Datagram, Outbox};
+use crate::effect::Outbox;
 use crate::membership::roster::Roster;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::{Generation, NodeId, Peer};
@@ -256,7 +256,8 @@ impl Node {
     /// Passes a record on that is new here. `until` ends the part of the ring that gets it; with `None` it is not
     /// passed on.
     pub(super) fn gossip_record(&mut self, now: Time, record: &Record, until: Option<u64>) {
-        let Some(until) = until else { return };
+        // A record of a fetched set may have no signature of its own.
+        let Some(until) = until.filter(|_| !self.is_strict() || !record.proof.0.is_empty()) else { return };
         // Use the copy of the key in the table, if there is one, because it stays in memory anyway.
         let key = self.table.key(record.owner.id, &record.key).unwrap_or(&record.key).clone();
         if !self.gossip.records.add((record.owner, key), record.version, until, now) {
@@ -312,7 +313,10 @@ impl Node {
         let mut routes = RumorRoutes::new(&self.roster, random);
         let mut parcels: BTreeMap<(NodeId, u64), Vec<StatusUpdate>> = BTreeMap::new();
         for rumor in due {
-            let Some(update) = self.current_update(rumor.subject) else { continue };
+            let Some(update) = self.unchecked_report(rumor.subject.0).or_else(|| self.current_update(rumor.subject))
+            else {
+                continue;
+            };
             for receiver in routes.receivers(update.subject, rumor.until, rumor.is_new) {
                 parcels.entry(receiver).or_default().push(update);
             }
@@ -322,8 +326,16 @@ impl Node {
             for some in updates.chunks(STATUS_UPDATES_MAX) {
                 self.detector.count_failure_datagram(self.clock.now());
                 self.counters.status_updates_sent += some.len() as u64;
-                self.send(&to, out, |builder| builder.status_updates(until, some));
+                self.send_updates(&to, until, some, out);
             }
+        }
+    }
+
+    /// Sends status updates to a member, in as many datagrams as they need with their signatures.
+    pub(super) fn send_updates(&mut self, to: &Peer, until: u64, updates: &[StatusUpdate], out: &mut Outbox) {
+        for some in updates.chunks(STATUS_UPDATES_MAX * STATUS_UPDATE_BYTES_MAX / self.update_bytes_max()) {
+            let signed = self.with_signatures(to, some);
+            self.send(to, out, |builder| builder.signed_updates(until, &signed));
         }
     }
 
@@ -372,22 +384,22 @@ impl Node {
                 continue;
             }
             self.counters.rumors_sent += count as u64;
-            out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
+            self.push_gossip(to, builder, out);
         }
     }
 
     /// Fills the rest of a datagram with gossip that is still to be repeated.
-    pub(super) fn repeat_gossip(&mut self, to: NodeId, builder: &mut DatagramBuilder) {
-        let count = (builder.room().saturating_sub(16) / STATUS_UPDATE_BYTES_MAX).min(STATUS_UPDATES_MAX);
-        let subjects = self.gossip.take_update_repeats(to, count);
+    pub(super) fn repeat_gossip(&mut self, to: &Peer, builder: &mut DatagramBuilder) {
+        let count = (builder.room().saturating_sub(16) / self.update_bytes_max()).min(STATUS_UPDATES_MAX);
+        let subjects = self.gossip.take_update_repeats(to.id, count);
         let updates: Vec<_> = subjects.into_iter().filter_map(|subject| self.current_update(subject)).collect();
         if !updates.is_empty() {
             self.counters.status_updates_sent += updates.len() as u64;
-            if builder.status_updates(0, &updates).is_err() {
+            if builder.signed_updates(0, &self.with_signatures(to, &updates)).is_err() {
                 self.counters.bugs += 1;
             }
         }
-        let records = self.gossip.take_record_repeats(to, builder.room(), &self.table);
+        let records = self.gossip.take_record_repeats(to.id, builder.room(), &self.table);
         if !records.is_empty() {
             self.counters.rumors_sent += records.len() as u64;
             // The records fit, because only those that fit into the room were taken.
@@ -395,6 +407,6 @@ impl Node {
                 self.counters.bugs += 1;
             }
         }
-        self.canaries.repeat(self.clock.now(), to, builder);
+        self.canaries.repeat(self.clock.now(), to.id, builder);
     }
 }

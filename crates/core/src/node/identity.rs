@@ -211,14 +211,15 @@ impl Node {
             self.counters.new_ids_limited += 1;
             return;
         }
-        let (before, id) = (self.config.id, NodeId(self.rng.random()));
+        let random = self.rng.random();
+        let (before, id) = (self.config.id, self.id_from(random));
         self.identity.take_id(id);
         self.counters.new_ids += 1;
         // The datagrams in the outbox name the old id as their sender, and can no longer be sealed. To drop them is
         // harmless, because datagrams may be lost anyway.
         out.datagrams.clear();
         out.events.push(Event::Warning(Warning::IdReplaced { id: before, addr: rival.addr, taken: id }));
-        let records: Vec<_> = self.table.live_bodies(before).filter(|(key, _)| !key.is_member()).collect();
+        let records: Vec<_> = self.table.live_bodies(before).filter(|(key, _)| !key.introduces_owner()).collect();
         self.drop_records(before, GoneReason::OwnerRestarted, out);
         self.reports.forget_self(out);
         self.config.id = id;
@@ -236,7 +237,7 @@ impl Node {
     /// Publishes all own records again, in a new epoch. The program is not told, because nothing has changed for it.
     pub(super) fn republish_all(&mut self, now: Time, out: &mut Outbox) {
         let id = self.config.id;
-        let records: Vec<_> = self.table.live_bodies(id).filter(|(key, _)| !key.is_member()).collect();
+        let records: Vec<_> = self.table.live_bodies(id).filter(|(key, _)| !key.introduces_owner()).collect();
         self.table.remove(id);
         self.begin_records();
         self.publish_self(now, false, out);

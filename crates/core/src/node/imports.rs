@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use super::Node;
 use crate::effect::{GoneReason, Report};
+use crate::identity::IdentityRight;
 use crate::membership::{MemberState, NodeId};
 use crate::records::{Key, Owner, PackedInstance, SourceKind, SourceLink, SourceState, Statement};
 use crate::sources::{ImportChanges, ImporterStatus, SOURCES_MAX, SourceStatus};
@@ -40,6 +41,8 @@ struct FollowedSource {
     importers: BTreeSet<NodeId>,
     kind: Option<SourceKind>,
     followed: Option<Owner>,
+    /// The importer that was followed last. What it has imported goes when it loses that right.
+    shown_from: Option<NodeId>,
     /// The records of the followed importer that have changed, and are not shown yet.
     changed: BTreeSet<Key>,
     /// By the key of the record. `None` until an importer has had a snapshot.
@@ -129,12 +132,16 @@ impl Node {
         sources.retain(|name, source| {
             let importers = self.importers_of(name, source);
             let mut reports = Vec::new();
+            let is_barred = source.shown_from.is_some_and(|id| !self.has_right(id, IdentityRight::Import));
+            if is_barred && source.choose(&importers).is_none() {
+                reports.extend(source.take_shown());
+            }
             let stays = source.stays(now, &importers);
             if stays {
                 self.follow(name, source, &importers, &mut reports, unix_ms);
                 statuses.extend(self.status_of(name, source, &importers));
             } else {
-                reports.extend(source.shown.take().into_iter().flat_map(BTreeMap::into_values).map(ShownImport::down));
+                reports.extend(source.take_shown());
             }
             match source.kind {
                 Some(SourceKind::Region) => changes.abroad.extend(reports.into_iter().map(|one| (name.clone(), one))),
@@ -163,7 +170,7 @@ impl Node {
 
     /// What a member says of a source, with the version of that record.
     fn statement_of(&self, id: NodeId, source: &str) -> Option<(Owner, u64, Statement)> {
-        let owner = Owner { id, epoch: self.table.epoch(id)? };
+        let owner = Owner { id, epoch: self.table.epoch(id).filter(|_| self.has_right(id, IdentityRight::Import))? };
         let ((version, _), BodyRef::Live(bytes), _) = self.table.body(owner, &Key::of_source(source))? else {
             return None;
         };
@@ -198,6 +205,7 @@ impl Node {
         let owner = chosen.map(|importer| importer.owner);
         let mut changed = std::mem::take(&mut source.changed);
         if let Some(owner) = owner {
+            source.shown_from = Some(owner.id);
             let shown = source.shown.get_or_insert_default();
             if source.followed != Some(owner) {
                 let published = self.table.live(owner.id).map(|(key, ..)| key);
@@ -247,6 +255,11 @@ impl Node {
 }
 
 impl FollowedSource {
+    fn take_shown(&mut self) -> impl Iterator<Item = Report> + use<> {
+        self.shown_from = None;
+        self.shown.take().into_iter().flat_map(BTreeMap::into_values).map(ShownImport::down)
+    }
+
     /// Whether the source is still shown.
     fn stays(&mut self, now: Time, importers: &[KnownImporter]) -> bool {
         self.abandoned_at = importers.is_empty().then(|| self.abandoned_at.unwrap_or(now));

@@ -119,6 +119,11 @@ impl Joining {
         self.needs_pull
     }
 
+    /// Whether this member has fetched all records, or is the first of its cluster.
+    pub(super) const fn has_met_cluster(&self) -> bool {
+        !self.lacks_records
+    }
+
     /// Makes this member fetch all records from one of `candidates`, beginning with the last.
     pub(super) fn pull_from_any(&mut self, now: Time, candidates: Vec<Peer>) {
         (self.needs_pull, self.pull_at, self.pull_candidates) = (true, now, candidates);
@@ -198,6 +203,8 @@ impl Node {
     /// Asks a random member for the next page. While many members join, few are ready, so the last source is asked too.
     fn resume_pull(&mut self, now: Time, progress: PullProgress, out: &mut Outbox) {
         let is_random = progress.attempts < RANDOM_SOURCES_FIRST || progress.attempts.is_multiple_of(2);
+        // A random member might give old records, and the parts of a signed set must have one source.
+        let is_random = is_random && !self.is_strict();
         let with = is_random.then(|| self.any_member()).flatten().unwrap_or(progress.source);
         self.pull_later(now);
         self.ask_for_page(with, Some(progress.after), progress.rest.clone(), out);

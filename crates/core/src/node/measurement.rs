@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{Node, Tuning};
-use crate::effect::{Datagram, InputError, Outbox};
+use crate::effect::{InputError, Outbox};
 use crate::membership::{NodeId, Peer};
 use crate::time::Time;
 use crate::wire::Probe;
@@ -123,7 +123,7 @@ impl Node {
         // The probe travels alone: repeats of rumors are meant for random members, and would be used up on these few.
         let mut datagram = self.begin_datagram_to(&to);
         datagram.probe(&Probe::Ping { number, suspicion: None, heartbeats: None }).expect("a probe fits a datagram");
-        out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: datagram.finish() });
+        self.push_gossip(&to, datagram, out);
     }
 }
 

@@ -64,6 +64,9 @@ impl Node {
 
     /// Adds a reported member. `is_proven` if it answered this member itself, at its own address.
     pub(super) fn add_reported(&mut self, now: Time, peer: Peer, is_proven: bool, out: &mut Outbox) {
+        if !self.is_vouched_for(&peer) {
+            return;
+        }
         if peer.id == self.config.id {
             self.on_rival(now, &peer, is_proven, out);
             return;
@@ -87,6 +90,10 @@ impl Node {
     /// the member to be unreachable: an unknown member may then have died or left long ago. So it is added only when it
     /// answers a Hello.
     pub(super) fn add_reported_by_other(&mut self, now: Time, peer: Peer, is_doubtful: bool, out: &mut Outbox) {
+        if !self.is_vouched_for(&peer) {
+            return;
+        }
+        let is_doubtful = is_doubtful || self.may_be_replayed(now, &peer);
         if is_doubtful && self.is_ready() && peer.id != self.config.id && self.roster.get(peer.id).is_none() {
             self.contacts.ask(peer.addr, now, &mut self.rng);
         } else {

@@ -9,6 +9,7 @@
 //! - `joining`: becoming a member; `members`: members that join, fail and leave; `forget`: members that are forgotten
 //! - `successors`: members that take the name of a lost one; `restart`: members that have left to restart
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
+//! - `guard`: signing and checking, for a member with an identity
 //! - `pauses`: how long members may stand still
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
@@ -31,6 +32,7 @@ mod drain_tests;
 pub mod exchange;
 mod forget;
 mod gossip;
+mod guard;
 mod identity;
 mod imports;
 #[cfg(test)]
@@ -101,6 +103,8 @@ use forget::Forgetting;
 pub use forget::{DOWN_KEPT, FORGETS_MAX};
 use gossip::Gossip;
 pub use gossip::LEAVE_MESSAGES_MAX;
+use guard::Guard;
+pub use guard::{IdentityConfig, IdentityFigures, PARTIAL_SET_BYTES_MAX, RECORDS_PER_IDENTITY_MAX, RenewalError};
 use identity::Identity;
 pub use identity::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
 pub use imports::ABANDONED_IMPORTS_KEPT;
@@ -168,6 +172,7 @@ pub struct Node {
     has_left: bool,
     counters: Counters,
     limits: InputLimits,
+    guard: Option<Box<Guard>>,
 
     // The state of this member itself.
     identity: Identity,
@@ -230,6 +235,7 @@ impl Node {
             has_left: false,
             counters: Counters::default(),
             limits: InputLimits::new(now),
+            guard: None,
             identity,
             joining: Joining::new(now),
             own_status: OwnStatus::new(&me, now),
@@ -343,6 +349,7 @@ impl Node {
         };
         self.finish_input(now, out);
         self.reports.take_all(first_event, out, reports);
+        self.show_allowed(first_report, reports);
         self.hold_back_departures(now, first_report, reports);
         self.count_sent(out);
         result
@@ -385,6 +392,7 @@ impl Node {
             self.backlogs.next_wake(),
             self.notices.next_wake(),
             self.next_pull(),
+            self.next_report_check(),
             self.measurement.as_ref().and_then(Measurement::next_wake),
         ]
         .into_iter()
@@ -558,6 +566,7 @@ impl Node {
             self.run_anti_entropy_step(now, step, out);
         }
         self.repeat_notices(now, out);
+        self.step_report_checks(now, out);
         self.send_timed_probe(now, out);
         if self.clock.take_housekeeping(now) {
             self.run_housekeeping(now, out);
@@ -572,6 +581,7 @@ impl Node {
         self.report_states(now, out);
         self.finish_notices(out);
         if !self.has_left {
+            self.finish_guarded_input(now, out);
             self.gossip_batch(now);
             self.fetch_backlogs(now, out);
         }
@@ -604,6 +614,7 @@ impl Node {
         self.forget_gone_members(now, out);
         self.replace_silent_rival(now, out);
         self.end_survey(now);
+        self.keep_guard_tidy(now);
         self.forget_canaries(now);
         self.reports.note_alive(now);
         self.backlogs.remove_old(now, &self.table);

@@ -1,6 +1,7 @@
 //! The open requests to other members, with what is needed to handle their answers.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 
 use crate::membership::{NodeId, Peer};
 use crate::wire::{DeltaRequest, Record};
@@ -26,6 +27,8 @@ pub(super) enum OpenRequest {
     Backlog { with: Peer, want: Vec<DeltaRequest>, rounds: u16 },
     /// Fetches the content of a large record.
     Content { record: Record, len: u32, hash: u64, until: Option<u64> },
+    /// Exchanges credentials and rules.
+    Introduce { with: Peer },
 }
 
 /// The open requests, each with the token that its answer will have.
@@ -59,6 +62,14 @@ impl OpenRequests {
     /// Whether this member is fetching all records from another one.
     pub(super) fn is_pulling(&self) -> bool {
         self.by_token.values().any(|open| matches!(open, OpenRequest::Pull { .. } | OpenRequest::PullRest { .. }))
+    }
+
+    /// The addresses with which an introduction is under way.
+    pub(super) fn introductions(&self) -> impl Iterator<Item = SocketAddr> {
+        self.by_token.values().filter_map(|open| match open {
+            OpenRequest::Introduce { with } => Some(with.addr),
+            _ => None,
+        })
     }
 
     /// Whether missing records are being fetched.

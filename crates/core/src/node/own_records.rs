@@ -82,6 +82,8 @@ impl Node {
             None if self.is_draining() && !self.has_left => return Err(InputError::Draining),
             None => instance.id.clone(),
         };
+        self.check_own_instance(instance)
+            .map_err(|_| InputError::NotAccepted("an instance that the policy forbids"))?;
         self.check_may_change(now, &key)?;
         let bytes = encode_instance(instance).map_err(|error| match error {
             WireError::TooLarge { bytes, limit, .. } => InputError::RecordTooLarge { bytes, limit },
@@ -172,6 +174,7 @@ impl Node {
         self.table.begin(owner);
         self.table.set_counted(owner.id, true);
         self.own_records.restart();
+        self.begin_signed_set();
     }
 
     /// Publishes this member's own record: at the start, when a part of it changes, and when it leaves.
@@ -213,7 +216,7 @@ impl Node {
 
     /// Gossips the change of an own record, at once or with the next batch. The member's own record never waits.
     fn gossip_change(&mut self, now: Time, key: &Key) {
-        if key.is_member() || !self.batch.holds_back(now, key) {
+        if key.introduces_owner() || !self.batch.holds_back(now, key) {
             self.gossip_own_record(now, key);
         }
     }
@@ -235,7 +238,8 @@ impl Node {
 
     fn next_record(&mut self, now: Time, key: Key, body: RecordBody) -> (Record, MergeResult) {
         let (version, superseded) = self.own_records.next_version(&key);
-        let record = Record { owner: self.owner(), key, version, superseded, body, proof: Proof::default() };
+        let mut record = Record { owner: self.owner(), key, version, superseded, body, proof: Proof::default() };
+        self.sign_record(&mut record);
         let merge = self.table.merge(&record, now);
         self.note_record(record.owner.id, &record.key);
         debug_assert!(matches!(merge, MergeResult::New { .. }), "room was made, and the version is the next");
@@ -245,7 +249,7 @@ impl Node {
     /// Handles the highest version that another member knows of this one. If this member never published it, it may be
     /// from a forged withdrawal whose tombstone has expired. The others refuse lower versions, so this member skips it.
     pub(super) fn on_own_version(&mut self, now: Time, version: Version, out: &mut Outbox) {
-        if version > self.own_records.version {
+        if version > self.own_records.version && !self.is_strict() {
             let (owner, key, body) = (self.owner(), Key::member(), RecordBody::Gone);
             self.on_own_record(now, &Record { owner, key, version, superseded: 0, body, proof: Proof::default() }, out);
         }

@@ -136,7 +136,9 @@ impl Node {
         self.counters.suspected += 1;
         // Heartbeats still arrive at a member that cannot send. Only a probe shows that.
         self.detector.bring_round_forward(now, &mut self.rng);
-        if self.own_status.status.finding == Finding::Lossy || !self.detector.connectivity().is_steady(now) {
+        // A liar must not make this member take itself for slow.
+        let is_lossy = self.own_status.status.finding == Finding::Lossy && !self.is_strict();
+        if is_lossy || !self.detector.connectivity().is_steady(now) {
             self.detector.note_suspected();
         }
     }

@@ -1,6 +1,7 @@
 //! Hands the pages of other agents to the [ledger](crate::ledger).
 
 use super::Node;
+use crate::identity::IdentityRight;
 use crate::ledger::LedgerPage;
 use crate::membership::NodeId;
 use crate::records::{Key, Owner, Statement};
@@ -13,6 +14,7 @@ impl Node {
             Some(number) if owner != self.config.id => drop(self.changed_pages.insert((number, owner))),
             Some(_) => {}
             None if key.is_of_stalls() => self.note_stall_figure(owner),
+            None if !key.is_of_source() || !self.has_right(owner, IdentityRight::Import) => {}
             None => self.imports.note_record(owner, key),
         }
     }
@@ -28,7 +30,7 @@ impl Node {
     }
 
     fn page(&mut self, id: NodeId, number: u16) -> Option<LedgerPage> {
-        let owner = Owner { id, epoch: self.table.epoch(id)? };
+        let owner = Owner { id, epoch: self.table.epoch(id).filter(|_| self.has_right(id, IdentityRight::Change))? };
         let (_, BodyRef::Live(bytes), _) = self.table.body(owner, &Key::of_page(number))? else { return None };
         if let Ok(Statement::Page(page)) = decode_statement(bytes) {
             return Some(page);

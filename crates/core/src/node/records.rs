@@ -46,6 +46,21 @@ impl Node {
         from: Option<Peer>,
         out: &mut Outbox,
     ) -> StoreResult {
+        match self.guard {
+            Some(_) => self.store_if_signed(now, record, until, from, out),
+            None => self.store_trusted(now, record, until, from, out),
+        }
+    }
+
+    /// Like [`store_record`](Self::store_record), for a record that needs no further proof.
+    pub(super) fn store_trusted(
+        &mut self,
+        now: Time,
+        record: Record,
+        until: Option<u64>,
+        from: Option<Peer>,
+        out: &mut Outbox,
+    ) -> StoreResult {
         let owner = record.owner;
         if owner.id == self.config.id {
             self.on_own_record(now, &record, out);
@@ -59,7 +74,8 @@ impl Node {
             && self.is_newer_generation(owner, said.generation)
         {
             let peer = Peer { id: owner.id, addr: said.addr, generation: said.generation, nonce: said.nonce };
-            let is_doubtful = from.is_some_and(|from| from.id != owner.id && self.was_away(now, from.id));
+            let is_doubtful =
+                from.is_some_and(|from| from.id != owner.id && !self.is_strict() && self.was_away(now, from.id));
             self.add_reported_by_other(now, peer, is_doubtful, out);
         }
         match self.roster.get(owner.id).map(|entry| (entry.peer.epoch(), entry.state)) {
@@ -129,7 +145,7 @@ impl Node {
             self.fetch(&record, (len, hash), until, from, out);
             return StoreResult::NotStored;
         }
-        let merge = self.table.merge(&record, now);
+        let merge = if self.exceeds_quota(&record) { MergeResult::TooMany } else { self.table.merge(&record, now) };
         let counter = match &merge {
             MergeResult::New { .. } => &mut self.counters.rumors_new,
             MergeResult::Known => {
@@ -164,7 +180,7 @@ impl Node {
     }
 
     /// Keeps a record until its owner is known, and also the start of the owner that published it.
-    fn keep_orphan(&mut self, now: Time, record: Record, until: Option<u64>) {
+    pub(super) fn keep_orphan(&mut self, now: Time, record: Record, until: Option<u64>) {
         let owner = record.owner;
         if self.roster.has_tombstone(owner.id, Generation::first(owner.epoch)) {
             self.counters.records_of_gone_owners += 1;

@@ -12,7 +12,7 @@ use crate::effect::{Event, GoneReason, Outbox, Report};
 use crate::membership::{Member, MemberState, NodeId, Peer};
 use crate::records::stored::StoredRecord;
 use crate::records::table::MergeResult;
-use crate::records::{Key, MemberRecord, RecordContent};
+use crate::records::{Key, MemberRecord, PackedInstance, RecordContent};
 use crate::time::Time;
 use crate::wire::Record;
 
@@ -102,7 +102,7 @@ impl Reports {
     }
 
     /// Whether the program has yet to be told about an instance.
-    fn is_unreported(&self, owner: NodeId, key: &Key) -> bool {
+    pub(super) fn is_unreported(&self, owner: NodeId, key: &Key) -> bool {
         !self.unreported_instances.is_empty() && self.unreported_instances.contains(&(owner, key.clone()))
     }
 
@@ -158,6 +158,7 @@ impl Node {
     /// instances that the program does not hold as up.
     pub(super) fn report_member(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
         let Some(record) = self.member_record(id) else { return };
+        let record = self.with_rightful_name(id, record);
         let Some(entry) = self.roster.get(id).filter(|entry| entry.state.is_present()) else { return };
         let (was_present, is_new) = (entry.is_reported_present(), !self.is_start_reported(id));
         if record.name == self.config.name {
@@ -224,16 +225,24 @@ impl Node {
             return;
         }
         let report = match (before, after) {
-            (None, Some(instance)) if self.is_start_reported(owner) => Report::Up { owner, instance },
-            (None, Some(_)) => {
-                self.reports.unreported_instances.insert((owner, record.key.clone()));
-                return;
+            (None, Some(instance)) => {
+                let Some(report) = self.report_when_present(owner, instance) else { return };
+                report
             }
             (Some(before), Some(instance)) if before != instance => Report::Changed { owner, before, instance },
             (Some(instance), None) => Report::Down { owner, instance, reason: GoneReason::Withdrawn },
             (Some(_), Some(_)) | (None, _) => return,
         };
         self.reports.add(report, out);
+    }
+
+    /// The report of a new instance; `None` if it waits until the program is told of its owner.
+    pub(super) fn report_when_present(&mut self, owner: NodeId, instance: PackedInstance) -> Option<Report> {
+        if self.is_start_reported(owner) {
+            return Some(Report::Up { owner, instance });
+        }
+        self.reports.unreported_instances.insert((owner, instance.id().clone()));
+        None
     }
 
     /// Tells the program that the instances of a member are down, although their records are kept.

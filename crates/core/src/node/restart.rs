@@ -40,8 +40,38 @@ impl Node {
             return;
         }
         for report in reports.split_off(first) {
+            if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = &report {
+                self.release_predecessors(member, reports);
+            }
             self.restarts.pass_on(now, report, reports);
         }
+    }
+
+    fn release_predecessors(&mut self, member: &Member, reports: &mut Vec<Report>) {
+        let replaced = self.restarts.0.iter().filter(|(_, restart)| is_successor(member, &restart.member));
+        let replaced = replaced.map(|(id, _)| *id).filter(|id| self.have_one_identity(*id, member.peer.id));
+        for id in replaced.collect::<Vec<_>>() {
+            self.restarts.release(id, reports);
+        }
+    }
+
+    /// Ends the wait for a member, and tells the program all that was held back.
+    pub(super) fn give_up_restart(&mut self, id: NodeId, out: &Outbox) {
+        let mut released = Vec::new();
+        self.restarts.release(id, &mut released);
+        released.into_iter().for_each(|report| self.reports.add(report, out));
+    }
+
+    /// Takes the kept instances of a restarting member that `is_meant` selects.
+    pub(super) fn take_kept_instances(
+        &mut self,
+        id: NodeId,
+        is_meant: impl Fn(&PackedInstance) -> bool,
+    ) -> Vec<PackedInstance> {
+        let Some(restart) = self.restarts.0.get_mut(&id) else { return Vec::new() };
+        let taken = restart.instances.values().filter(|instance| is_meant(instance)).cloned().collect();
+        restart.instances.retain(|_, instance| !is_meant(instance));
+        taken
     }
 
     /// Ends the wait for the members that are restored, and for those whose time is over.
@@ -53,9 +83,7 @@ impl Node {
         for (id, is_restored) in self.restarts.0.iter().filter_map(ended).collect::<Vec<_>>() {
             self.counters.restarts_completed += u64::from(is_restored);
             self.counters.restarts_timed_out += u64::from(!is_restored);
-            let mut released = Vec::new();
-            self.restarts.release(id, &mut released);
-            released.into_iter().for_each(|report| self.reports.add(report, out));
+            self.give_up_restart(id, out);
         }
     }
 
@@ -109,10 +137,6 @@ impl AwaitedRestarts {
     /// Begins, continues or ends the wait for a member, as its new state requires.
     fn follow(&mut self, now: Time, member: &Arc<Member>, events: &mut Vec<Report>) {
         let id = member.peer.id;
-        let replaced = self.0.iter().filter(|(_, restart)| is_successor(member, &restart.member));
-        for replaced in replaced.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.release(replaced, events);
-        }
         if let Some(restart) = self.0.get_mut(&id).filter(|restart| member.peer.epoch() > restart.member.peer.epoch()) {
             restart.is_back = true;
             restart.departure.clear();

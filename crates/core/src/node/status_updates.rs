@@ -12,6 +12,7 @@ use super::gossip::STATUS_UPDATES_MAX;
 use crate::detector::{DetectorAction, Rtt, refutation_wait};
 use crate::effect::{Event, Outbox};
 use crate::histogram::Histogram;
+use crate::identity::IdentityCheck;
 use crate::membership::history::{HistoryEvent, Observation};
 use crate::membership::roster::RosterEntry;
 use crate::membership::status_update::{Finding, INCARNATION_MAX, MemberStatus, StatusUpdate};
@@ -162,6 +163,7 @@ impl Node {
     pub(super) fn on_port_closed(&mut self, now: Time, addr: SocketAddr, out: &mut Outbox) {
         self.counters.ports_closed += 1;
         let members: Vec<_> = self.roster.at(addr).take(MEMBERS_AT_PORT_MAX).collect();
+        members.iter().for_each(|id| self.confirm_report(now, *id, out));
         self.detector.on_port_closed(now, addr, &members, &self.roster, &mut self.rng);
         self.run_detector_actions(now, out);
     }
@@ -177,8 +179,14 @@ impl Node {
     }
 
     pub(super) fn on_probe(&mut self, now: Time, from: Peer, probe: Probe, out: &mut Outbox) {
-        if let (Probe::Pong { number, .. }, Some(measurement)) = (probe, &mut self.measurement) {
-            measurement.note_answer(now, &from, number);
+        if !self.is_probe_credible(now, &from, &probe, out) {
+            return;
+        }
+        if let Probe::Pong { number, .. } = probe {
+            self.note_own_probe_answer(now, from.id, number);
+            if let Some(measurement) = &mut self.measurement {
+                measurement.note_answer(now, &from, number);
+            }
         }
         if let Probe::Ask { suspect, .. } = probe {
             self.contacts.ask_suspected_seed(suspect.addr, now, &mut self.rng);
@@ -201,7 +209,7 @@ impl Node {
             finding: Finding::Down,
             ..MemberStatus::never_unreachable(self.config.id, self.clock.now())
         };
-        self.send(to, out, |builder| builder.status_updates(0, &[over.as_update(to.id, generation)]));
+        self.send_updates(to, 0, &[over.as_update(to.id, generation)], out);
     }
 
     fn publish_failure(&mut self, now: Time, peer: &Peer, finding: Finding, witnesses: u8, out: &mut Outbox) {
@@ -235,8 +243,8 @@ impl Node {
         let Some(entry) = self.roster.get(peer.id).filter(|entry| *entry.peer == *peer) else { return };
         let standing = entry.status;
         // Only a lossy member is cleared here. A silent one may answer this member while most others do not reach it.
-        // It refutes the report itself once it reaches them.
-        if entry.state != MemberState::Unreachable || standing.finding != Finding::Lossy {
+        // It refutes the report itself once it reaches them. With identities, a lossy one must do so too.
+        if entry.state != MemberState::Unreachable || standing.finding != Finding::Lossy || self.is_strict() {
             return;
         }
         self.history.add(now, peer.id, Observation::RecoveryPublished { sent, answered });
@@ -278,7 +286,7 @@ impl Node {
         }
         self.detector.count_failure_datagram(now);
         self.counters.status_updates_sent += updates.len() as u64;
-        self.send(to, out, |builder| builder.status_updates(until, updates));
+        self.send_updates(to, until, updates, out);
     }
 
     /// Handles status updates that a member sent. `until` ends the part of the ring to which this member passes them
@@ -293,7 +301,7 @@ impl Node {
     ) {
         let mut later = Vec::new();
         for update in updates {
-            self.handle_update(now, update, Some(until), out);
+            self.handle_update(now, update, Some(until), from.id, out);
             // If the sender reports an old incarnation, it must learn the latest one. Otherwise no member believes its
             // reports.
             if self.has_old_incarnation(update) && later.len() < STATUS_UPDATES_MAX {
@@ -305,12 +313,20 @@ impl Node {
 
     /// Handles a status update. `until` ends the part of the ring to which this member passes it on; with `None` it is
     /// not passed on.
-    pub(super) fn handle_update(&mut self, now: Time, update: &StatusUpdate, until: Option<u64>, out: &mut Outbox) {
+    pub(super) fn handle_update(
+        &mut self,
+        now: Time,
+        update: &StatusUpdate,
+        until: Option<u64>,
+        sender: NodeId,
+        out: &mut Outbox,
+    ) {
         self.counters.status_updates_received += 1;
+        let Some(update) = &self.screen_update(update, sender, out) else { return };
         let is_news = if update.subject == self.config.id {
             self.apply_own_update(now, update, out)
         } else {
-            self.apply_if_credible(now, update, until.is_some(), out)
+            self.apply_if_credible(now, update, until, out)
         };
         match until {
             Some(until) if is_news => self.gossip_update(now, update, until),
@@ -325,10 +341,10 @@ impl Node {
         update.finding.is_failure() && entry.is_some_and(|entry| update.turn < entry.status.incarnation)
     }
 
-    /// Applies a status update about another member if it is new and credible. Returns whether it did. A report from a
-    /// list of members (not `is_fresh`), or from a member that is unreachable here, may have been refuted long ago.
-    /// This member then probes the subject itself.
-    fn apply_if_credible(&mut self, now: Time, update: &StatusUpdate, is_fresh: bool, out: &mut Outbox) -> bool {
+    /// Applies a status update about another member if it is new and credible. Returns whether to pass it on. A report
+    /// from a list of members (without `until`), or from a member that is unreachable here, may have been refuted long
+    /// ago. This member then probes the subject itself.
+    fn apply_if_credible(&mut self, now: Time, update: &StatusUpdate, until: Option<u64>, out: &mut Outbox) -> bool {
         let Some(entry) = self.roster.get(update.subject) else { return false };
         let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_heard());
         let is_open = state.is_present() || (state == MemberState::Down && update.finding == Finding::Forgotten);
@@ -340,7 +356,7 @@ impl Node {
         let others = self.roster.reachable_len() - usize::from(self.roster.is_reachable(peer.id));
         let is_weak = usize::from(witnesses) < QUORUM.min(others);
         let is_strange = self.roster.get(by).is_none_or(|entry| entry.state == MemberState::Unreachable);
-        let is_hearsay = self.is_ready() && (!is_fresh || (is_strange && by != self.config.id));
+        let is_hearsay = self.is_ready() && (until.is_none() || (is_strange && by != self.config.id));
         let is_accused = entry.status.finding.is_failure() || state == MemberState::Down;
         let is_contested = match finding {
             Finding::Clear => false,
@@ -376,21 +392,34 @@ impl Node {
             self.run_detector_actions(now, out);
             return false;
         }
+        let is_from_join = !self.is_ready() && until.is_none();
+        if finding.is_failure() && !is_accused && !is_from_join && self.enforces(IdentityCheck::OwnProbe) {
+            return self.check_report(now, update, until.unwrap_or(0), out);
+        }
+        self.believe_update(now, update, out);
+        true
+    }
+
+    /// Applies a status update that another member has published.
+    pub(super) fn believe_update(&mut self, now: Time, update: &StatusUpdate, out: &mut Outbox) {
+        let StatusUpdate { subject, finding, turn, by, witnesses, .. } = *update;
+        let Some((peer, heard)) = self.roster.get(subject).map(|entry| (*entry.peer, entry.last_heard())) else {
+            return;
+        };
         self.history.add(
             now,
-            peer.id,
+            subject,
             Observation::UpdateApplied { finding, incarnation: turn, by, confirmations: witnesses },
         );
-        if finding.is_failure() && is_heard(MESSAGE_FRESH_FOR) {
+        if finding.is_failure() && heard.is_some_and(|at| now.since(at) < MESSAGE_FRESH_FOR) {
             // The subject may be alive, so it should know of the report at once.
             self.forward_suspicion(SuspicionNotice::new(&peer, turn, finding), &peer, out);
         }
         self.apply_update(now, update, out);
-        true
     }
 
     /// Tells a member that another one reports it as unreachable.
-    fn forward_suspicion(&mut self, accusation: SuspicionNotice, accused: &Peer, out: &mut Outbox) {
+    pub(super) fn forward_suspicion(&mut self, accusation: SuspicionNotice, accused: &Peer, out: &mut Outbox) {
         if self.detector.is_failure_limit_reached(self.clock.now()) {
             self.counters.status_updates_limited += 1;
             return;

@@ -1,7 +1,7 @@
 //! Connects SWIM with the rest of the node: sends its messages, and lets the detector confirm its doubts.
 
 use super::Node;
-use crate::effect::{Datagram, Outbox};
+use crate::effect::Outbox;
 use crate::membership::{NodeId, Peer};
 use crate::swim::{OwnCondition, PERIOD, SwimActions};
 use crate::time::Time;
@@ -42,7 +42,7 @@ impl Node {
             if self.common_wire_version(&to) >= WIRE_WITH_SWIM {
                 let mut builder = self.begin_datagram_to(&to);
                 builder.swim(&message).expect("a message of foca fits a datagram");
-                out.datagrams.push(Datagram { to: to.addr, nonce: Some(to.nonce), bytes: builder.finish() });
+                self.push_gossip(&to, builder, out);
             }
         }
         for id in actions.to_confirm {

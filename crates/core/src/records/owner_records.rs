@@ -15,10 +15,13 @@ use crate::membership::{Epoch, NodeId};
 use crate::records::stored::{StoredBody, StoredRecord};
 use crate::records::{Key, Owner, Version};
 use crate::time::Time;
-use crate::wire::{Delta, OwnerDigest, Record, RecordBody};
+use crate::wire::{Delta, OwnerDigest, Proof, Record, RecordBody};
 
 /// The most records in a set that nodes share. A node copies a shared set before it changes it.
 const SHARED_RECORDS_MAX: usize = 8;
+
+/// In a delta with more records than this, the signature of the newest stands for all.
+pub(crate) const SINGLE_PROOFS_MAX: usize = 64;
 
 /// The records of one owner.
 #[derive(Clone, Debug)]
@@ -229,8 +232,9 @@ impl OwnerRecords {
     /// Deletes tombstones that are older than `kept`. Returns the time of the oldest one that is left.
     pub(super) fn forget_tombstones(&mut self, now: Time, kept: Duration) -> Option<Time> {
         let mut oldest: Option<Time> = None;
-        let floor = &mut self.floor;
+        let (floor, watermark) = (&mut self.floor, self.versions.watermark());
         self.entries.retain(|held| match held.body {
+            _ if held.proves_set(watermark) => true,
             StoredBody::Gone { since } if now.since(since) > kept => {
                 *floor = (*floor).max(held.version);
                 false
@@ -290,7 +294,7 @@ impl OwnerRecords {
             .iter()
             .filter(|held| held.version > since)
             // A later part of a complete set must withdraw what an earlier part has brought.
-            .filter(|held| !is_whole || since > 0 || !held.is_gone())
+            .filter(|held| !is_whole || since > 0 || !held.is_gone() || held.proves_set(self.watermark()))
             .map(|held| (held.version, held))
             .collect();
         // Only the records that may fit are sorted, and one more to see that the delta is cut off.
@@ -306,12 +310,14 @@ impl OwnerRecords {
         let watermark = self.versions.watermark().max(since);
         let mut delta = Delta { owner, since, watermark, is_whole, more: false, records: Vec::new() };
         let mut bytes = 0;
+        let is_bulk = newer.len() > SINGLE_PROOFS_MAX;
         for (_, held) in newer {
             let body = match &held.body {
                 StoredBody::Live { bytes, .. } => RecordBody::Live(Bytes::copy_from_slice(bytes)),
                 StoredBody::Gone { .. } => RecordBody::Gone,
             };
-            let (key, proof) = (held.key.clone(), held.proof.clone());
+            let needs_proof = !is_bulk || held.proves_set(self.watermark()) || held.key.introduces_owner();
+            let (key, proof) = (held.key.clone(), if needs_proof { held.proof.clone() } else { Proof::default() });
             let record = Record { owner, key, version: held.version, superseded: held.superseded, body, proof };
             bytes += record_bytes(&record);
             if bytes > bytes_max && !delta.records.is_empty() {

@@ -17,7 +17,23 @@ const PAGE_START: &str = "\u{1}\u{3}";
 /// The key of a member's stall figure. Members of earlier releases only pass that record on.
 const STALLS: &str = "\u{1}\u{4}";
 
+/// The key of a member's credential. Members of earlier releases only pass that record on.
+const CREDENTIAL: &str = "\u{1}\u{5}";
+
 impl Key {
+    pub(crate) fn of_credential() -> Self {
+        CREDENTIAL.into()
+    }
+
+    pub(crate) fn is_of_credential(&self) -> bool {
+        self.as_str() == CREDENTIAL
+    }
+
+    /// Whether a member must have this record of an owner before it can take any other.
+    pub(crate) fn introduces_owner(&self) -> bool {
+        self.is_member() || self.is_of_credential()
+    }
+
     pub(crate) fn of_stalls() -> Self {
         STALLS.into()
     }

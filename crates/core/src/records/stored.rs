@@ -7,7 +7,7 @@ use crate::membership::NodeId;
 use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Version};
 use crate::time::Time;
 use crate::wire::{
-    InstanceNames, Proof, Record, content_hash, decode_content, instance_names, is_import, with_stale_mark,
+    BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, instance_names, is_import, with_stale_mark,
 };
 
 /// One version of a record. It never changes.
@@ -100,6 +100,18 @@ impl StoredRecord {
 
     pub(crate) const fn is_gone(&self) -> bool {
         matches!(self.body, StoredBody::Gone { .. })
+    }
+
+    /// Whether this record may be the one whose signature proves the set of its owner, which has this watermark.
+    pub(super) fn proves_set(&self, watermark: Version) -> bool {
+        !self.proof.0.is_empty() && self.version >= watermark
+    }
+
+    pub(crate) fn body_ref(&self) -> BodyRef<'_> {
+        match &self.body {
+            StoredBody::Live { bytes, .. } => BodyRef::Live(bytes),
+            StoredBody::Gone { .. } => BodyRef::Gone,
+        }
     }
 
     /// Decodes the content; `None` for a tombstone.
@@ -239,8 +251,13 @@ impl PackedInstance {
 
     /// Whether the metadata has this key. The instance is decoded only if the key occurs in its bytes.
     pub fn has_meta(&self, key: &str) -> bool {
-        let occurs = |bytes: &[u8]| key.is_empty() || bytes.windows(key.len()).any(|part| part == key.as_bytes());
-        self.0.packed_bytes().is_none_or(occurs) && self.unpack().meta.contains_key(key)
+        self.may_contain(key) && self.unpack().meta.contains_key(key)
+    }
+
+    /// Whether a text may occur anywhere in the instance. Nothing is decoded.
+    pub(crate) fn may_contain(&self, text: &str) -> bool {
+        let occurs = |bytes: &[u8]| text.is_empty() || bytes.windows(text.len()).any(|part| part == text.as_bytes());
+        self.0.packed_bytes().is_none_or(occurs)
     }
 
     /// Whether both are the same stored record. Other records may still be equal.

@@ -14,8 +14,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-pub(crate) use super::owner_records::record_bytes;
 use super::owner_records::{LiveTotals, OwnerRecords};
+pub(crate) use super::owner_records::{SINGLE_PROOFS_MAX, record_bytes};
 use super::owners::Owners;
 use crate::membership::{Epoch, NodeId};
 use crate::records::interner::Interner;
@@ -136,11 +136,28 @@ impl RecordTable {
     /// The version, body and proof of a record, for sending it to other members.
     pub(crate) fn body(&self, owner: Owner, key: &Key) -> Option<((Version, u8), BodyRef<'_>, &Proof)> {
         let held = self.of_start(owner)?.entry(key)?;
-        let body = match &held.body {
-            StoredBody::Live { bytes, .. } => BodyRef::Live(bytes),
-            StoredBody::Gone { .. } => BodyRef::Gone,
-        };
-        Some(((held.version, held.superseded), body, &held.proof))
+        Some(((held.version, held.superseded), held.body_ref(), &held.proof))
+    }
+
+    /// A record with its whole content.
+    pub(crate) fn record(&self, owner: Owner, key: &Key) -> Option<Record> {
+        let ((version, superseded), body, proof) = self.body(owner, key)?;
+        Some(Record { owner, key: key.clone(), version, superseded, body: body.to_owned(), proof: proof.clone() })
+    }
+
+    /// The version up to which no record of this start of an owner is missing.
+    pub(crate) fn watermark(&self, owner: Owner) -> Version {
+        self.of_start(owner).map_or(0, OwnerRecords::watermark)
+    }
+
+    /// The number of an owner's records, tombstones included.
+    pub(crate) fn stored_count(&self, id: NodeId) -> usize {
+        self.owners.get(id).map_or(0, OwnerRecords::len)
+    }
+
+    /// Whether the table is so full that no single identity may fill it any further.
+    pub(crate) const fn is_half_full(&self) -> bool {
+        self.records >= RECORDS_MAX / 2
     }
 
     /// The live records of an owner, in order of their keys.

@@ -6,10 +6,12 @@ use super::header::{HEADER_BYTES, Header};
 use super::probe::Probe;
 use super::section::{
     CanaryMessage, DatagramRefusal, Fingerprints, Hello, SECTION_HEAD_BYTES, TAG_CANARY, TAG_FINGERPRINTS, TAG_HELLO,
-    TAG_MEMBERS, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RUMORS, TAG_STATUS_UPDATES, TAG_SWIM,
+    TAG_MEMBERS, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RULES, TAG_RUMORS, TAG_SIGNATURE,
+    TAG_SIGNED_UPDATES, TAG_STATUS_UPDATES, TAG_SWIM,
 };
 use super::swim::SwimMessage;
-use super::{WireError, put};
+use super::{SignedUpdate, WireError, put};
+use crate::identity::Signature;
 use crate::membership::Peer;
 use crate::membership::status_update::StatusUpdate;
 
@@ -37,6 +39,9 @@ pub(crate) const fn members_within(bytes: usize) -> usize {
 
 /// The most bytes of one encoded status update.
 pub(crate) const STATUS_UPDATE_BYTES_MAX: usize = 9 + 9 + 5 + 1 + 9 + 1;
+
+/// The bytes of a section with a signature.
+pub(crate) const SIGNATURE_SECTION_BYTES: usize = SECTION_HEAD_BYTES + Signature::BYTES;
 
 /// The most bytes of records in a notice, which also contains the fingerprints.
 pub(crate) const NOTICE_RECORDS_BYTES_MAX: usize =
@@ -98,6 +103,22 @@ impl DatagramBuilder {
             into.extend_from_slice(&until.to_le_bytes());
             updates.into_iter().try_for_each(|update| put(into, update))
         })
+    }
+
+    /// Adds status updates. If none has a signature, they get the section that every member reads.
+    pub(crate) fn signed_updates(&mut self, until: u64, updates: &[SignedUpdate]) -> Result<(), WireError> {
+        if updates.iter().all(|(_, signature)| signature.is_none()) {
+            return self.status_updates(until, updates.iter().map(|(update, _)| update));
+        }
+        self.section(TAG_SIGNED_UPDATES, |into| put(into, &(until, updates)))
+    }
+
+    pub(crate) fn signature(&mut self, signature: &Signature) -> Result<(), WireError> {
+        self.section(TAG_SIGNATURE, |into| put(into, signature))
+    }
+
+    pub(crate) fn rules(&mut self, hash: u64) -> Result<(), WireError> {
+        self.section(TAG_RULES, |into| put(into, &hash))
     }
 
     /// Adds rumors: records that were encoded with [`Record::encode`](super::Record::encode).

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::record::{Record, VERSION_MAX};
-use super::{WIRE_OLDEST, WireError, put, split, take_all};
+use super::{Introduction, WIRE_OLDEST, WireError, put, split, take_all};
 use crate::membership::status_update::Finding;
 use crate::membership::{Epoch, NodeId, Peer};
 use crate::records::{Key, Owner, Version};
@@ -83,6 +83,8 @@ pub(crate) enum FrameRequest {
     Trade { asker: Requester, want: Vec<DeltaRequest>, give: Vec<Delta>, members: Vec<ListedMember> },
     /// Requests the content of a large record.
     Content { asker: Requester, owner: Owner, key: Key, version: Version },
+    /// Exchanges credentials and rules, and asks for the credentials of the members in `about`.
+    Introduce { own: Introduction, about: Vec<NodeId> },
 }
 
 /// A response.
@@ -100,6 +102,8 @@ pub(crate) enum FrameResponse {
     Content { bytes: Bytes },
     /// Answers [`FrameRequest::Content`] if this version of the record is not stored here, or not any more.
     Missing,
+    /// Answers [`FrameRequest::Introduce`].
+    Introduced(Introduction),
 }
 
 pub(crate) fn encode_ask(ask: &FrameRequest, version: u8) -> Result<Bytes, WireError> {
@@ -111,6 +115,7 @@ pub(crate) fn decode_ask(bytes: &[u8], newest: u8) -> Result<FrameRequest, WireE
     match &mut ask {
         FrameRequest::Pull { own, .. } => check(own)?,
         FrameRequest::Trade { give, .. } => check(give)?,
+        FrameRequest::Introduce { own, .. } => own.check()?,
         FrameRequest::Compare { sums, .. } if sums.len() != 256 => return Err(WireError::Invalid("number of buckets")),
         FrameRequest::Compare { .. } | FrameRequest::Content { .. } => {}
     }
@@ -126,6 +131,7 @@ pub(crate) fn decode_answer(bytes: &[u8], newest: u8) -> Result<FrameResponse, W
     let mut answer: FrameResponse = decode(bytes, newest)?;
     match &mut answer {
         FrameResponse::Pulled { deltas, .. } | FrameResponse::Traded { deltas } => check(deltas)?,
+        FrameResponse::Introduced(introduction) => introduction.check()?,
         FrameResponse::Content { bytes } if bytes.len() > crate::records::limits::RECORD_BYTES_MAX => {
             return Err(WireError::Invalid("record length"));
         }

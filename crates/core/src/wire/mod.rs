@@ -19,6 +19,7 @@ pub(crate) mod future_version;
 #[cfg(test)]
 mod golden;
 mod header;
+mod identity;
 mod keyring;
 mod page;
 mod probe;
@@ -37,7 +38,8 @@ use serde::de::DeserializeOwned;
 pub use clear::{decode_hello_answer, encode_hello, encode_key_refusal};
 pub use datagram_builder::{DATAGRAM_BYTES_MAX, SEAL_BYTES};
 pub(crate) use datagram_builder::{
-    DatagramBuilder, MEMBERS_BYTES, NOTICE_RECORDS_BYTES_MAX, STATUS_UPDATE_BYTES_MAX, members_within, rumor_bytes,
+    DatagramBuilder, MEMBERS_BYTES, NOTICE_RECORDS_BYTES_MAX, SIGNATURE_SECTION_BYTES, STATUS_UPDATE_BYTES_MAX,
+    members_within, rumor_bytes,
 };
 #[doc(hidden)]
 pub use forge::{FALSE_STATEMENTS, forge};
@@ -47,6 +49,7 @@ pub(crate) use frame::{
     decode_ask, encode_answer, encode_ask,
 };
 pub use header::{DatagramKind, HEADER_BYTES, Header, cluster_tag};
+pub(crate) use identity::{CredentialRecord, INTRODUCED_MAX, Introduction, SignedUpdate, bytes_to_sign};
 pub use keyring::{KeyringMessage, decode_ring, encode_ring, is_about_keys};
 pub(crate) use page::statement_digest;
 pub(crate) use probe::{HeartbeatRequest, Probe, SuspicionNotice};
@@ -146,7 +149,7 @@ pub fn can_decode(bytes: &[u8]) -> bool {
     let datagram = Header::read(bytes).is_ok_and(|(_, body)| Sections::new(body).all(|section| section.is_ok()));
     let content = [crate::records::Key::member(), "k".into()].iter().any(|key| decode_content(key, bytes).is_ok());
     let frame = decode_ask(bytes, WIRE_NEWEST).is_ok() || decode_answer(bytes, WIRE_NEWEST).is_ok();
-    datagram || content || frame || decode_statement(bytes).is_ok()
+    datagram || content || frame || decode_statement(bytes).is_ok() || CredentialRecord::decode(bytes).is_ok()
 }
 
 /// For fuzzing: builds a gossip datagram from `sender` in the cluster `cluster`, with these bytes as its body.

@@ -42,12 +42,11 @@ pub struct Record {
     pub superseded: u8,
     /// The content, or a tombstone.
     pub body: RecordBody,
-    /// Reserved for a signature of the owner.
+    /// The signature of the owner, if it has an identity.
     pub proof: Proof,
 }
 
-/// Reserved for a signature, or whatever else owners may add to their records in later versions. Empty today, and
-/// passed on unchanged.
+/// The hash of an owner's set and its signature. Empty without identities, and for a record that a later one proves.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct Proof(pub Box<[u8]>);
 

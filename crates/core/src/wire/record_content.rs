@@ -24,6 +24,7 @@ pub(super) const KIND_SOURCE: u8 = 4;
 pub(super) const KIND_DATACENTER: u8 = 5;
 pub(super) const KIND_PAGE: u8 = 6;
 pub(super) const KIND_STALLS: u8 = 7;
+pub(super) const KIND_CREDENTIAL: u8 = 8;
 
 /// The field that a member adds to its own copy of a stale import. It is never sent.
 const STALE_SINCE: u8 = 17;

@@ -9,7 +9,8 @@ use super::probe::Probe;
 use super::quote::DatagramQuote;
 use super::record::Record;
 use super::swim::SwimMessage;
-use super::{WireError, split, take, take_all};
+use super::{SignedUpdate, WireError, split, take, take_all};
+use crate::identity::Signature;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::{Epoch, Generation, NodeId, Peer};
 
@@ -19,6 +20,7 @@ pub(super) const SECTION_HEAD_BYTES: usize = 3;
 pub(super) const TAG_RUMORS: u8 = 2;
 pub(super) const TAG_FINGERPRINTS: u8 = 3;
 pub(super) const TAG_PROBE: u8 = 4;
+pub(super) const TAG_SIGNATURE: u8 = 5;
 pub(super) const TAG_HELLO: u8 = 6;
 pub(super) const TAG_REFUSAL: u8 = 7;
 pub(super) const TAG_STATUS_UPDATES: u8 = 8;
@@ -28,7 +30,9 @@ pub(super) const TAG_CANARY: u8 = 11;
 pub(super) const TAG_MEMBERS: u8 = 12;
 pub(super) const TAG_SWIM: u8 = 13;
 pub(super) const TAG_QUOTE: u8 = 14;
-// Tag 5 is reserved for signatures. Tag 1 had another meaning in 0.1.0.
+pub(super) const TAG_SIGNED_UPDATES: u8 = 15;
+pub(super) const TAG_RULES: u8 = 16;
+// Tag 1 had another meaning in 0.1.0.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,6 +123,15 @@ pub(crate) enum Section {
     /// Some members, for a receiver that knows no other member to ask.
     Members(Vec<Peer>),
     Swim(SwimMessage),
+    /// The signature of the answer to a Hello.
+    Signature(Signature),
+    /// Like `StatusUpdates`, between members with identities.
+    SignedUpdates {
+        until: u64,
+        updates: Vec<SignedUpdate>,
+    },
+    /// The hash of the rules that the sender knows.
+    Rules(u64),
     /// A section with an unknown tag.
     Unknown(u8),
 }
@@ -175,6 +188,9 @@ impl<'a> Sections<'a> {
             TAG_HELLO => take(&mut { bytes }, "hello").map(Section::Hello),
             TAG_REFUSAL => take_all(bytes, "refusal").map(Section::Refusal),
             TAG_QUOTE => take_all(bytes, "quote").map(DatagramQuote).map(Section::Quote),
+            TAG_SIGNATURE => take_all(bytes, "signature").map(Section::Signature),
+            TAG_SIGNED_UPDATES => read_signed_updates(bytes),
+            TAG_RULES => take_all(bytes, "hash of rules").map(Section::Rules),
             tag => Ok(Section::Unknown(tag)),
         }
     }
@@ -211,6 +227,14 @@ fn read_status_updates(mut bytes: &[u8]) -> Result<Section, WireError> {
         updates.push(update);
     }
     Ok(Section::StatusUpdates { until, updates })
+}
+
+fn read_signed_updates(bytes: &[u8]) -> Result<Section, WireError> {
+    let (until, updates): (u64, Vec<SignedUpdate>) = take_all(bytes, "signed updates")?;
+    if updates.iter().any(|(update, _)| !update.is_consistent()) {
+        return Err(WireError::Invalid("status update"));
+    }
+    Ok(Section::SignedUpdates { until, updates })
 }
 
 fn read_members(mut bytes: &[u8]) -> Result<Section, WireError> {

@@ -29,7 +29,6 @@
 mod cipher;
 mod senders;
 mod stats;
-mod window;
 
 use std::fmt;
 
@@ -38,9 +37,9 @@ use self::cipher::{AssociatedData, SealKeys, nonce_of};
 pub use self::senders::{SESSIONS_MAX, STARTS_MAX};
 use self::senders::{Senders, Session};
 pub use self::stats::SealStats;
-pub use self::window::WINDOW;
 use super::keys::Keyring;
 use tidings_core::effect::KeyProblem;
+pub use tidings_core::identity::replay_window::WINDOW;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::rate_limit::TokenBucket;
 use tidings_core::time::Time;

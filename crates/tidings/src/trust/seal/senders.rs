@@ -7,8 +7,8 @@ use ring::aead::{Aad, LessSafeKey, Nonce};
 use ring::error::Unspecified;
 
 use super::cipher::SealKey;
-use super::window::ReplayWindow;
 use super::{MemberStart, SealStats};
+use tidings_core::identity::replay_window::ReplayWindow;
 use tidings_core::membership::NodeId;
 
 /// Limit on senders whose key and window of counters are remembered. It is above the largest number of members in a

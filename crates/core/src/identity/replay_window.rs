@@ -10,25 +10,26 @@ const WORDS: usize = (WINDOW / 64) as usize + 1;
 /// Which counters were received already. This is a ring of 64-bit words, one more than the window needs, so that it
 /// moves by whole words (RFC 6479).
 #[derive(Clone, Debug)]
-pub(super) struct ReplayWindow {
+pub struct ReplayWindow {
     newest: u64,
     words: [u64; WORDS],
 }
 
 impl ReplayWindow {
-    pub(super) fn new(first: u64) -> Self {
+    /// A window in which only `first` was received.
+    pub fn new(first: u64) -> Self {
         let mut window = Self { newest: first, words: [0; WORDS] };
         window.note(first);
         window
     }
 
     /// The newest counter that was received.
-    pub(super) const fn newest(&self) -> u64 {
+    pub const fn newest(&self) -> u64 {
         self.newest
     }
 
     /// A window in which every counter up to `newest` counts as received.
-    pub(super) const fn full(newest: u64) -> Self {
+    pub const fn full(newest: u64) -> Self {
         let mut words = [u64::MAX; WORDS];
         // The word that holds `newest` also has bits for later counters. Those were not received.
         words[Self::place(newest).0] = u64::MAX >> (63 - newest % 64);
@@ -39,7 +40,8 @@ impl ReplayWindow {
         ((counter / 64) as usize % WORDS, 1 << (counter % 64))
     }
 
-    pub(super) fn is_new(&self, counter: u64) -> bool {
+    /// Whether a counter is neither repeated nor too old.
+    pub fn is_new(&self, counter: u64) -> bool {
         if counter > self.newest {
             return true;
         }
@@ -47,7 +49,8 @@ impl ReplayWindow {
         self.newest - counter < WINDOW && self.words[word] & bit == 0
     }
 
-    pub(super) fn note(&mut self, counter: u64) {
+    /// Notes that a counter was received.
+    pub fn note(&mut self, counter: u64) {
         if counter > self.newest {
             let passed = (counter / 64 - self.newest / 64).min(WORDS as u64);
             for step in 0..passed {
