@@ -140,6 +140,7 @@
 //! | call near instances, or one version | [`ServiceClient::prefer_own_zone`], [`ServiceClient::with_selector`] |
 //! | list a service's instances, or follow them | [`Registry::lookup`], [`Registry::watch`] |
 //! | take no calls while a database is down | [`Registration::set_check`] |
+//! | keep other services from speaking for this one | [`Builder::identity`] |
 //! | serve metrics | [`Registry::metrics`] |
 //! | test with crashes, pauses and partitions | [`test_cluster`], with the feature `test-cluster` |
 //! | find members through SRV records | [`Builder::join`], with the feature `srv` |
@@ -162,6 +163,7 @@ pub mod driver;
 pub mod guide;
 #[doc(hidden)]
 pub mod host;
+pub mod identity;
 #[doc(hidden)]
 pub mod metrics;
 #[doc(hidden)]

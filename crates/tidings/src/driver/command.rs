@@ -14,10 +14,13 @@ use super::watchdog::RuntimeProgress;
 use crate::driver::explanation::{Explanation, MissingStory};
 use crate::driver::operator::{ChangedInstance, OperatorChange, OwnerRefusal};
 use crate::driver::stats::Stats;
+use crate::identity::IdentityError;
+use crate::identity::renewal::Renewal;
 use crate::registry::{ChangeTagsError, TagEdit};
 use crate::trust::rotate::{KeyChange, KeysError, KeysStatus};
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, Input, InputError, StreamFailure};
+use tidings_core::identity::{RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::node::Agreement;
 use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
@@ -66,6 +69,12 @@ pub(crate) enum DriverCommand {
     /// Make a change to the keyring, if one is given. Then send the keyring to all members and report which member has
     /// which keys.
     Keys(Option<KeyChange>, oneshot::Sender<Result<KeysStatus, KeysError>>),
+    /// Use the new files of the identity.
+    RenewIdentity(Box<Renewal>, oneshot::Sender<Result<(), IdentityError>>),
+    /// Take the rules of an operator, and report whether they are news.
+    ApplyRules(SignedRules, oneshot::Sender<Result<bool, RulesError>>),
+    /// Report when the rules are in the data directory, if there is one.
+    ConfirmRules(oneshot::Sender<Result<(), String>>),
     /// Change the tags of this member, and report all its tags.
     Tags(TagEdit, oneshot::Sender<Result<MemberTags, ChangeTagsError>>),
     /// Publish where this member stands in a planned restart.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::{oneshot, watch};
 use tokio::task::JoinHandle;
 
 use super::effect_runner::EffectRunner;
@@ -21,6 +21,7 @@ use crate::store::saved_keyring::KeyringChoice;
 use crate::store::saved_view::SavedView;
 use crate::trust::keys::Keyring;
 use crate::trust::rotate::Trust;
+use tidings_core::identity::{RuleBook, SignedRules};
 use tidings_core::membership::{Epoch, NodeId, Peer};
 use tidings_core::node::Config;
 use tidings_core::time::Time;
@@ -36,10 +37,15 @@ const LEAVE_SAVE_MAX: Duration = Duration::from_millis(500);
 /// How long a member that has stopped waits for a write in progress, to unlock the data directory.
 const UNLOCK_WAIT_MAX: Duration = Duration::from_secs(2);
 
+/// How long an operator waits until new rules are saved.
+const RULES_SAVE_MAX: Duration = Duration::from_secs(3);
+
 /// What the data directory should contain.
 #[derive(Clone, Debug)]
 struct DataDirState {
     id: NodeId,
+    /// The id to save. A member with an identity derives its real id from it.
+    drawn_id: NodeId,
     epoch: Epoch,
     /// The address that this member advertises.
     address: Option<SocketAddr>,
@@ -48,6 +54,9 @@ struct DataDirState {
     ring: Option<Keyring>,
     /// Incremented whenever the view should be saved again.
     view: u64,
+    rules: Arc<[SignedRules]>,
+    /// Incremented whenever the rules should be saved again.
+    rules_version: u64,
 }
 
 /// Saves the member's state in the data directory. It writes outside the driver's thread, because a slow disk must not
@@ -70,6 +79,8 @@ struct DataDirWriterStats {
     left_out: AtomicU64,
     /// Whether the last write failed.
     is_failing: AtomicBool,
+    /// The version of the rules in the last attempt to write them, and its error.
+    rules_written: watch::Sender<(u64, Option<String>)>,
 }
 
 impl DataDirWriter {
@@ -96,11 +107,22 @@ impl DataDirWriter {
             tracing::warn!(target: NODE_LOG, "{error}; it is not used");
             None
         });
+        let rules = if trust.identity.is_some() { dir.rules(now)? } else { Vec::new() };
         let lost = dir.lost();
         let dir = Arc::new(Mutex::new(dir));
         let SavedStart { id, epoch, address, peers: members, unwritten } = start;
         let unmet = UnmetMembers::new(members.clone());
-        let (tell, told) = watch::channel(DataDirState { id, epoch, address, members, ring: None, view: 0 });
+        let (tell, told) = watch::channel(DataDirState {
+            id: trust.member_id(id),
+            drawn_id: id,
+            epoch,
+            address,
+            members,
+            ring: None,
+            view: 0,
+            rules: rules.into(),
+            rules_version: 0,
+        });
         let figures = Arc::new(DataDirWriterStats::default());
         figures.is_failing.store(unwritten.is_some(), Ordering::Relaxed);
         let view = ViewSaver { view, figures: Arc::clone(&figures) };
@@ -135,14 +157,44 @@ impl DataDirWriter {
         self.state.send_modify(|known| known.ring = Some(ring));
     }
 
+    /// The rules that an earlier start has saved, until they are updated.
+    pub(super) fn rules(&self) -> Vec<SignedRules> {
+        self.state.borrow().rules.to_vec()
+    }
+
+    pub(super) fn update_rules(&self, rules: &RuleBook) {
+        self.state.send_modify(|known| {
+            known.rules = rules.signed().cloned().collect();
+            known.rules_version += 1;
+        });
+    }
+
+    /// Tells `done` when the latest rules are written, or why they are not.
+    pub(super) fn confirm_rules(&self, done: oneshot::Sender<Result<(), String>>) {
+        let version = self.state.borrow().rules_version;
+        let mut written = self.figures.rules_written.subscribe();
+        tokio::spawn(async move {
+            let attempt = written.wait_for(|(attempted, _)| *attempted >= version);
+            let result = match tokio::time::timeout(RULES_SAVE_MAX, attempt).await {
+                Ok(Ok(attempt)) => attempt.1.clone().map_or(Ok(()), Err),
+                _ => Err(format!("the data directory was not written within {RULES_SAVE_MAX:?}; check its disk")),
+            };
+            // Sending fails only if the caller no longer waits.
+            let _ = done.send(result);
+        });
+    }
+
     /// The address that this member advertised last, in this start or in an earlier one.
     pub(super) fn last_address(&self) -> Option<SocketAddr> {
         self.state.borrow().address
     }
 
     /// Saves this member's id, epoch and address, if one of them has changed.
-    pub(super) fn save_identity(&self, peer: &Peer) {
+    pub(super) fn save_identity(&self, peer: &Peer, id_salt: Option<u32>) {
         self.state.send_if_modified(|known| {
+            if known.id != peer.id {
+                known.drawn_id = id_salt.map_or(peer.id, |salt| NodeId(salt.into()));
+            }
             let now = (peer.id, peer.epoch(), Some(peer.addr));
             let is_new = (known.id, known.epoch, known.address) != now;
             (known.id, known.epoch, known.address) = now;
@@ -241,6 +293,7 @@ async fn save_changes(
     let mut has_failed = figures.is_failing.load(Ordering::Relaxed);
     let mut ring_kept = None;
     let mut view_kept = 0;
+    let mut rules_kept = 0;
     loop {
         let more = tokio::select! {
             changed = told.changed() => changed.is_ok(),
@@ -249,21 +302,25 @@ async fn save_changes(
         if !more {
             return;
         }
-        let DataDirState { id, epoch, address, members, ring, view: view_now } = told.borrow_and_update().clone();
+        let DataDirState { id, drawn_id, epoch, address, members, ring, view: view_now, rules, rules_version } =
+            told.borrow_and_update().clone();
         let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
         let dir = Arc::clone(&dir);
         let new_view = (view_now != view_kept).then(|| view.clone());
+        let rules_written = figures.rules_written.clone();
         let save = move || {
             let mut dir = dir.lock().unwrap_or_else(PoisonError::into_inner);
+            let rules = if rules_version == rules_kept { Ok(()) } else { dir.save_rules(&rules) };
+            rules_written.send_replace((rules_version, rules.as_ref().err().map(ToString::to_string)));
             let ring = new_ring.map_or(Ok(()), |(ring, configured)| dir.save_ring(&ring, &configured));
             let view = new_view.map_or(Ok(()), |view| view.save(&dir, id));
-            dir.save(id, epoch, address, &members).and(ring).and(view)
+            dir.save(drawn_id, epoch, address, &members).and(rules).and(ring).and(view)
         };
         let saved = tokio::task::spawn_blocking(save).await;
         has_failed = !matches!(saved, Ok(Ok(())));
         figures.is_failing.store(has_failed, Ordering::Relaxed);
         match saved {
-            Ok(Ok(())) => (ring_kept, view_kept) = (ring, view_now),
+            Ok(Ok(())) => (ring_kept, view_kept, rules_kept) = (ring, view_now, rules_version),
             Ok(Err(error)) => {
                 tracing::warn!(target: NODE_LOG, "{error}; trying again in {} s", SAVE_EVERY.as_secs());
             }

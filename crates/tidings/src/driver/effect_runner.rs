@@ -12,6 +12,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::event_publisher::EventPublisher;
 use super::host_connects::HostConnects;
+use super::identity_keeper::IdentityKeeper;
 use super::key_exchange::KeyExchange;
 use super::saved_members::MemberAddresses;
 use super::shared_state::SharedDriverState;
@@ -22,6 +23,8 @@ use crate::driver::operator;
 use crate::driver::stats::{DriverStats, HealthStats, Stats, WorkStats};
 use crate::host::clock::unix_ms;
 use crate::host::random::salt;
+use crate::identity::renewal::Renewal;
+use crate::identity::{IdentityError, not_accepted};
 use crate::net::icmp::DatagramError;
 use crate::net::seeds::ResolvedSeeds;
 use crate::net::sent_datagrams::SentDatagrams;
@@ -38,6 +41,7 @@ use tidings_core::effect::{
     DeliveryResult, Event, Input, InputError, KeyProblem, Outbox, Report, StreamFailure, StreamReply, StreamRequest,
     Warning,
 };
+use tidings_core::identity::{Certified, RuleBook, RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::node::{Agreement, Node};
 use tidings_core::rate_limit::WarningLimiter;
@@ -60,8 +64,8 @@ const LOG_EVERY: Duration = Duration::from_secs(1);
 pub(super) enum StreamResponse {
     /// The response to a request of the node.
     Node { token: u64, result: Result<Bytes, StreamFailure> },
-    /// The keyring of another member.
-    Keys(Keyring),
+    /// The keyring of another member, and the identity that this member has proved.
+    Keys(Keyring, Option<Certified>),
 }
 
 /// What an [`EffectRunner`] is made of.
@@ -69,7 +73,7 @@ pub(super) struct EffectRunnerParts {
     pub(super) node: Node,
     pub(super) recorder: Option<Recorder>,
     pub(super) socket: Arc<Socket>,
-    pub(super) streams: Streams,
+    pub(super) streams: Arc<Streams>,
     pub(super) view: View,
     pub(super) shared: Arc<SharedDriverState>,
     /// Gets the responses to this member's requests. Pass them to [`EffectRunner::receive_response`].
@@ -90,6 +94,7 @@ pub(super) struct EffectRunner {
     shared: Arc<SharedDriverState>,
     events: EventPublisher,
     keys: KeyExchange,
+    identity: Option<IdentityKeeper>,
     seal: Seal,
     sent: SentDatagrams,
     hosts: Option<HostConnects>,
@@ -110,8 +115,8 @@ pub(super) struct EffectRunner {
 impl EffectRunner {
     pub(super) fn new(parts: EffectRunnerParts) -> Self {
         let EffectRunnerParts { node, recorder, socket, streams, view, shared, answers, seal, rotation, hosts } = parts;
-        let streams = Arc::new(streams);
         Self {
+            identity: shared.identity.clone().map(IdentityKeeper::new),
             old_members: OldMembers::new(Arc::clone(node.cluster())),
             node,
             recorder,
@@ -177,7 +182,7 @@ impl EffectRunner {
             recorder.before(now, &input);
         }
         let mut reports = Vec::new();
-        let result = self.node.handle_packed(now, input, &mut self.outbox, &mut reports);
+        let result = self.pass_to_node(now, input, &mut reports);
         if let Some(recorder) = &mut self.recorder {
             self.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
             recorder.after(&result, &self.outbox);
@@ -195,6 +200,39 @@ impl EffectRunner {
             self.log_refused(now, error);
         }
         result
+    }
+
+    fn pass_to_node(&mut self, now: Time, input: Input<'_>, reports: &mut Vec<Report>) -> Result<(), InputError> {
+        let Some(identity) = &mut self.identity else {
+            return self.node.handle_packed(now, input, &mut self.outbox, reports);
+        };
+        identity.copy_if_due(now, &mut self.node, &self.shared.reader);
+        let instance = if let Input::Register(instance) = &input { Some(Arc::clone(instance)) } else { None };
+        let result = self.node.handle_packed(now, input, &mut self.outbox, reports);
+        identity.follow(&mut self.node, reports, &self.shared.stories.journal);
+        if let (Err(InputError::NotAccepted(_)), Some(instance)) = (&result, instance) {
+            // The node's error does not name the rule that is missing.
+            self.node.check_own_instance(&instance).map_err(|why| not_accepted(&why))?;
+        }
+        result
+    }
+
+    pub(super) fn renew_identity(&mut self, renewal: Renewal) -> Result<(), IdentityError> {
+        self.identity.as_ref().ok_or(IdentityError::Missing)?.renew(&mut self.node, renewal)?;
+        let _ = self.handle_input(Input::Wake);
+        Ok(())
+    }
+
+    pub(super) fn apply_rules(&mut self, rules: SignedRules) -> Result<bool, RulesError> {
+        let is_news = self.node.apply_rules(rules)?;
+        let _ = self.handle_input(Input::Wake);
+        Ok(is_news)
+    }
+
+    /// Returns the rules, if they have changed since the last call.
+    pub(super) fn take_rules(&mut self) -> Option<&RuleBook> {
+        let has_changed = self.identity.as_mut()?.take_rules_changed();
+        self.node.rules().filter(|_| has_changed)
     }
 
     /// Opens a datagram and passes it to the node. A datagram that does not open is only counted. If the reason is that
@@ -369,17 +407,17 @@ impl EffectRunner {
     pub(super) fn receive_response(&mut self, answer: StreamResponse) {
         let (token, result) = match answer {
             StreamResponse::Node { token, result } => (token, result),
-            StreamResponse::Keys(ring) => return self.keys.consider(&ring, &mut self.seal),
+            StreamResponse::Keys(ring, from) => return self.keys.consider(&ring, from.as_ref(), &mut self.seal),
         };
         self.requests_open -= 1;
         // The error is ignored, because the node counts the inputs that it refuses, and `handle_input` logs them.
         let _ = self.handle_input(Input::Response { token, result });
     }
 
-    pub(super) fn receive_request(&mut self, InboundRequest { from, request, answer }: InboundRequest) {
+    pub(super) fn receive_request(&mut self, InboundRequest { from, identity, request, answer }: InboundRequest) {
         if is_about_keys(&request) {
             // Sending fails only if the requester no longer waits.
-            let _ = answer.send(self.keys.answer(&request, &mut self.seal));
+            let _ = answer.send(self.keys.answer(&request, identity.as_ref(), &mut self.seal));
             return;
         }
         if let Some(subject) = StorySubject::decode(&request) {
@@ -613,14 +651,14 @@ impl EffectRunner {
 
 /// Limits a log to one line in each [`LOG_EVERY`], and counts the lines that are left out.
 #[derive(Default, Debug)]
-struct Throttle {
+pub(super) struct Throttle {
     logged_at: Option<Time>,
     suppressed: u64,
 }
 
 impl Throttle {
     /// Whether to log a line now. If so, returns how many lines were left out since the last one.
-    fn allows_at(&mut self, now: Time) -> Option<u64> {
+    pub(super) fn allows_at(&mut self, now: Time) -> Option<u64> {
         if self.logged_at.is_some_and(|said| now.since(said) < LOG_EVERY) {
             self.suppressed += 1;
             return None;

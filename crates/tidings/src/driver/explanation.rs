@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::Semaphore;
 
+use super::operator::ChangeJournal;
 use crate::net::streams::Streams;
 use tidings_core::detector::Rtt;
 use tidings_core::effect::StreamFailure;
@@ -67,17 +68,23 @@ impl Explanation {
             let known = find(id).or_else(|| departed.iter().find(|member| member.peer.id == id));
             known.map_or_else(|| id.to_string(), |member| member.name.to_string())
         };
+        let author = |id: NodeId| match node.certificate_of(id) {
+            Some(certified) => format!("{} ({})", name(id), certified.identity),
+            // A report without a valid signature has this author.
+            None if id == NodeId(0) => "an unknown member".to_owned(),
+            None => name(id),
+        };
         let (member, me) = (Arc::clone(find(id)?), node.peer().id);
         let (standing, rtt) =
             node.reachability(id).map_or((node.own_status(), None), |known| (known.status, known.rtt));
         let (history, told_by): (Vec<_>, _) = (node.history(id).copied().collect(), name(me));
         let step = |event: &HistoryEvent| StoryStep {
             ago_ms: now.since(event.at).as_millis() as u64,
-            what: event.observation.describe(&told_by, name),
+            what: event.observation.describe(&told_by, author),
         };
         let report = standing.finding.is_failure().then(|| first_report(standing, &history, me));
         let reason = match (report, member.state) {
-            (Some(report), _) => Some(report.finding.describe(&name(report.by), report.confirmations)),
+            (Some(report), _) => Some(report.finding.describe(&author(report.by), report.confirmations)),
             (None, MemberState::Reachable) => None,
             (None, MemberState::Left) => Some("it has left the cluster".to_owned()),
             (None, _) => Some(format!("{told_by} gets no answer from it; no other member has confirmed that")),
@@ -177,15 +184,23 @@ pub(crate) struct Stories {
     permits: Semaphore,
     /// Set by an agent, which knows the checks of its instances.
     pub(crate) of_instances: OnceLock<Box<InstanceStory>>,
+    pub(crate) journal: ChangeJournal,
 }
 
 impl Stories {
     pub(crate) fn new() -> Self {
-        Self { permits: Semaphore::new(STORIES_AT_ONCE), of_instances: OnceLock::new() }
+        Self {
+            permits: Semaphore::new(STORIES_AT_ONCE),
+            of_instances: OnceLock::new(),
+            journal: ChangeJournal::default(),
+        }
     }
 
     pub(crate) fn of_instance(&self, id: &str) -> Story {
-        self.of_instances.get().map(|tell| tell(id)).unwrap_or_default()
+        let mut story = self.of_instances.get().map(|tell| tell(id)).unwrap_or_default();
+        story.steps.extend(self.journal.steps_of(id));
+        story.steps.sort_by_key(|step| std::cmp::Reverse(step.ago_ms));
+        story
     }
 
     pub(crate) async fn fetch(

@@ -5,6 +5,7 @@ use std::net::{SocketAddr, UdpSocket};
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -13,9 +14,10 @@ use tokio::time::{sleep, timeout};
 use super::SharedDriverState;
 use crate::NODE_LOG;
 use crate::net::hello_probe::{HelloProbe, HelloSize};
-use crate::net::streams::expired_peers::HAS_EXPIRED;
+use crate::net::streams::{HandshakeRefusal, Streams};
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
+use tidings_core::effect::Warning;
 use tidings_core::view::Status;
 
 /// How long a member is joining before its seeds are first examined. The wait doubles for each further time.
@@ -33,6 +35,25 @@ const ANSWERS_WITHIN: Duration = Duration::from_millis(400);
 /// How long to wait for a TCP connection.
 const CONNECTS_WITHIN: Duration = Duration::from_secs(1);
 
+/// What keeps a member from joining.
+#[derive(PartialEq, Eq, Debug)]
+pub(crate) struct JoinDiagnosis {
+    /// A sentence for each seed.
+    pub(crate) text: String,
+    /// Whether an identity is missing or refused. That explains more than a refusal of the cluster key does.
+    pub(crate) is_about_identity: bool,
+}
+
+impl JoinDiagnosis {
+    fn of(obstacles: &[(SocketAddr, Obstacle)]) -> Option<Self> {
+        let mut sentences: Vec<_> = obstacles.iter().map(|(seed, obstacle)| format!("{seed} {obstacle}")).collect();
+        sentences.sort();
+        let is_about_identity =
+            obstacles.iter().any(|(_, one)| matches!(one, Obstacle::Handshake(why) if why.is_about_identity()));
+        (!sentences.is_empty()).then(|| Self { text: sentences.join(". "), is_about_identity })
+    }
+}
+
 /// What stands between this member and one seed.
 #[derive(Debug, thiserror::Error)]
 enum Obstacle {
@@ -43,8 +64,8 @@ enum Obstacle {
     OwnLoopback(SocketAddr),
     #[error("cannot accept this member's certificate, which expired at {0}; renew it and restart this member")]
     OwnCertificateExpired(CertificateEnd),
-    #[error("{}", HAS_EXPIRED)]
-    CertificateExpired,
+    #[error(transparent)]
+    Handshake(HandshakeRefusal),
     #[error(
         "answers small UDP datagrams, but not large ones; the path needs an MTU of at least 1,228 bytes (1,248 with \
          IPv6)"
@@ -70,12 +91,13 @@ enum Obstacle {
 pub(super) async fn diagnose_while_joining(
     shared: Arc<SharedDriverState>,
     trust: Trust,
+    streams: Arc<Streams>,
     seeds: watch::Receiver<Vec<SocketAddr>>,
 ) {
     let is_joining = || shared.reader.status() == Status::Joining;
     // This obstacle is certain without a probe, so it is told at once.
     let remote = seeds.borrow().iter().copied().find(|seed| is_beyond_loopback(shared.local, *seed));
-    publish(&shared, remote.map(|seed| format!("{seed} {}", Obstacle::OwnLoopback(shared.local))));
+    publish(&shared, remote.and_then(|seed| JoinDiagnosis::of(&[(seed, Obstacle::OwnLoopback(shared.local))])));
     let mut wait = EXAMINE_AFTER_MIN;
     loop {
         sleep(wait).await;
@@ -83,37 +105,48 @@ pub(super) async fn diagnose_while_joining(
         if !is_joining() {
             return;
         }
-        // A seed that refuses this member has said why.
-        if shared.refusal().is_some() {
-            continue;
-        }
+
         let addrs = seeds.borrow().clone();
-        publish(&shared, diagnose(&shared, &trust, addrs).await.filter(|_| is_joining()));
+        publish(&shared, diagnose(&shared, &trust, &streams, addrs).await.filter(|_| is_joining()));
     }
 }
 
-fn publish(shared: &SharedDriverState, found: Option<String>) {
+fn publish(shared: &SharedDriverState, found: Option<JoinDiagnosis>) {
     let found = found.map(Arc::new);
     let before = shared.join_diagnosis.swap(found.clone());
     if let Some(found) = found.filter(|found| before.as_ref() != Some(found)) {
-        tracing::warn!(target: NODE_LOG, "not joined yet: {found}");
+        tracing::warn!(target: NODE_LOG, "not joined yet: {}", found.text);
     }
 }
 
 /// Returns a sentence for each seed; `None` if there is no seed but this member itself.
-async fn diagnose(shared: &Arc<SharedDriverState>, trust: &Trust, seeds: Vec<SocketAddr>) -> Option<String> {
+async fn diagnose(
+    shared: &Arc<SharedDriverState>,
+    trust: &Trust,
+    streams: &Arc<Streams>,
+    seeds: Vec<SocketAddr>,
+) -> Option<JoinDiagnosis> {
     let mut under_way = JoinSet::new();
     for seed in seeds.into_iter().take(EXAMINED_MAX) {
-        let (shared, trust) = (Arc::clone(shared), trust.clone());
-        under_way.spawn(async move { Some(format!("{seed} {}", examine(&shared, &trust, seed).await?)) });
+        let (shared, trust, streams) = (Arc::clone(shared), trust.clone(), Arc::clone(streams));
+        under_way.spawn(async move { Some((seed, examine(&shared, &trust, &streams, seed).await?)) });
     }
-    let mut sentences: Vec<String> = under_way.join_all().await.into_iter().flatten().collect();
-    sentences.sort();
-    (!sentences.is_empty()).then(|| sentences.join(". "))
+    JoinDiagnosis::of(&under_way.join_all().await.into_iter().flatten().collect::<Vec<_>>())
 }
 
 /// Returns `None` if the seed is this member itself, or cannot be examined.
-async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) -> Option<Obstacle> {
+async fn examine(
+    shared: &SharedDriverState,
+    trust: &Trust,
+    streams: &Arc<Streams>,
+    seed: SocketAddr,
+) -> Option<Obstacle> {
+    match shared.refusal().as_deref() {
+        Some(Warning::Key { .. }) => return examine_key_refusal(streams, seed).await,
+        // A seed that refuses this member has said why.
+        Some(_) => return None,
+        None => {}
+    }
     #[cfg(feature = "test-cluster")]
     if shared.faults.is_cut(seed) {
         return Some(Obstacle::Silent);
@@ -124,8 +157,8 @@ async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) ->
     if let Some(end) = shared.certificate_end.filter(|end| end.has_passed()) {
         return Some(Obstacle::OwnCertificateExpired(end));
     }
-    if shared.expired_peers.contains(seed) {
-        return Some(Obstacle::CertificateExpired);
+    if let Some(refusal) = streams.refusal_of(seed) {
+        return Some(Obstacle::Handshake(refusal));
     }
     let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), seed).ok()?;
     Some(match probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await {
@@ -137,6 +170,13 @@ async fn examine(shared: &SharedDriverState, trust: &Trust, seed: SocketAddr) ->
         Err(error) if error.kind() == ErrorKind::TimedOut => Obstacle::Silent,
         Err(error) => Obstacle::Unreachable(error),
     })
+}
+
+/// If one side needs an identity that the other lacks, datagrams look as if a key were wrong. A handshake shows more.
+async fn examine_key_refusal(streams: &Streams, seed: SocketAddr) -> Option<Obstacle> {
+    let _ = timeout(CONNECTS_WITHIN, streams.ask(seed, Bytes::new())).await;
+    let causes = [HandshakeRefusal::OwnIdentityMissing, HandshakeRefusal::PeerWithoutIdentity];
+    streams.refusal_of(seed).filter(|refusal| causes.contains(refusal)).map(Obstacle::Handshake)
 }
 
 /// Whether `local` is on loopback and `seed` on another machine. Loopback does reach the other addresses of its own

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::task::JoinSet;
 
-use super::effect_runner::StreamResponse;
+use super::effect_runner::{StreamResponse, Throttle};
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use crate::net::streams::Streams;
@@ -17,6 +17,7 @@ use crate::trust::rotate::{KEY_ASKS_AT_ONCE, KeyChange, KeysError, KeysStatus, M
 use crate::trust::seal::Seal;
 use crate::trust::tls::ClusterTls;
 use tidings_core::effect::StreamFailure;
+use tidings_core::identity::{Certified, IdentityRight};
 use tidings_core::time::Time;
 
 /// How long connections with old certificates stay open after the keyring has changed, so that responses in progress
@@ -34,6 +35,7 @@ pub(super) struct KeyExchange {
     /// How many keyrings of other members were refused because their revision is too far above that of this member's
     /// keyring.
     refused: u64,
+    forbidden_log: Throttle,
 }
 
 impl KeyExchange {
@@ -44,7 +46,7 @@ impl KeyExchange {
         shared: Arc<SharedDriverState>,
         answers: mpsc::UnboundedSender<StreamResponse>,
     ) -> Self {
-        Self { rotation, streams, shared, answers, changed: None, refused: 0 }
+        Self { rotation, streams, shared, answers, changed: None, refused: 0, forbidden_log: Throttle::default() }
     }
 
     pub(super) fn ring(&self) -> Option<&Keyring> {
@@ -68,22 +70,32 @@ impl KeyExchange {
     }
 
     /// Takes over the requester's keyring if it is newer, and returns this member's.
-    pub(super) fn answer(&mut self, request: &[u8], seal: &mut Seal) -> Option<Bytes> {
+    pub(super) fn answer(&mut self, request: &[u8], from: Option<&Certified>, seal: &mut Seal) -> Option<Bytes> {
+        if let Some(peer) = from.filter(|peer| !may_have_keys(&self.shared, peer)) {
+            self.note_forbidden(peer);
+            return None;
+        }
         // This is checked first, because a requester that may not get this member's keyring may not change it either.
         self.rotation.encoded_ring()?;
-        self.consider(&read_ring(request).ok()?, seal);
+        self.consider(&read_ring(request).ok()?, from, seal);
         self.rotation.encoded_ring()
+    }
+
+    fn note_forbidden(&mut self, peer: &Certified) {
+        if self.forbidden_log.allows_at(self.shared.clock.now()).is_some() {
+            tracing::warn!(target: NODE_LOG, "refused to exchange keys with {}, which lacks that right", peer.identity);
+        }
     }
 
     /// Takes over the keyring of another member if it is newer. Refuses a keyring whose revision is so high that it
     /// must be forged.
-    pub(super) fn consider(&mut self, theirs: &Keyring, seal: &mut Seal) {
+    pub(super) fn consider(&mut self, theirs: &Keyring, from: Option<&Certified>, seal: &mut Seal) {
         if self.rotation.ring().is_some_and(|ours| theirs.is_too_far_ahead_of(ours)) {
             self.refused += 1;
             return;
         }
         if let Some((ring, tls)) = self.rotation.newer(theirs) {
-            self.install(ring, &tls, seal);
+            self.install(ring, &tls, from, seal);
         }
     }
 
@@ -108,12 +120,13 @@ impl KeyExchange {
     fn change(&mut self, change: &KeyChange, seal: &mut Seal) -> Result<(), KeysError> {
         let (ring, tls) = self.rotation.plan(change)?;
         if !matches!(change, KeyChange::DryRun(_)) {
-            self.install(ring, &tls, seal);
+            let own = self.shared.identity.as_ref().map(|identity| identity.state().own.clone());
+            self.install(ring, &tls, own.as_ref(), seal);
         }
         Ok(())
     }
 
-    fn install(&mut self, ring: Keyring, tls: &ClusterTls, seal: &mut Seal) {
+    fn install(&mut self, ring: Keyring, tls: &ClusterTls, by: Option<&Certified>, seal: &mut Seal) {
         if let Err(error) = self.streams.renew(tls, Some(OLD_CONNECTIONS_END_AFTER)) {
             tracing::error!(target: NODE_LOG, %error, "streams cannot use the new keys; the old ones stay in use");
             return;
@@ -121,7 +134,7 @@ impl KeyExchange {
         seal.set_keys(&ring);
         let keys: Vec<String> = ring.list().iter().map(ToString::to_string).collect();
         tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(), ?keys,
-            "the cluster keys have changed");
+            by = by.map(|by| by.identity.as_str()), "the cluster keys have changed");
         self.shared.keyring.send_replace(Some(ring.clone()));
         self.changed = Some(ring.clone());
         self.rotation.take(ring, self.shared.clock.now());
@@ -134,29 +147,19 @@ impl KeyExchange {
         let others = members.iter().filter(|member| member.state.is_present() && member.peer.id != me);
         let asks: Vec<_> = others
             .map(|member| {
-                let ask = self.rotation.encoded_ring().map(|ring| self.streams.ask(member.peer.addr, ring));
+                let ask = self.exchange(member.peer.addr);
                 (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
             })
             .collect();
-        let answers = self.answers.clone();
         tokio::spawn(self.shared.panics.clone().contained("asks members for their keys", async move {
             let permits = Arc::new(Semaphore::new(KEY_ASKS_AT_ONCE));
             let mut tasks = JoinSet::new();
             for (id, name, addr, ask) in asks {
-                let (permits, answers) = (Arc::clone(&permits), answers.clone());
+                let permits = Arc::clone(&permits);
                 tasks.spawn(async move {
                     // This never fails, because the semaphore is never closed.
                     let _permit = permits.acquire().await;
-                    let keys = match ask {
-                        Some(ask) => ask.await.and_then(|bytes| read_ring(&bytes).map_err(|_| StreamFailure::Refused)),
-                        None => Err(StreamFailure::Refused),
-                    };
-                    let told = keys.as_ref().map(Keyring::list).map_err(|failure| *failure);
-                    if let Ok(ring) = keys {
-                        // Sending fails only if the driver has ended.
-                        let _ = answers.send(StreamResponse::Keys(ring));
-                    }
-                    MemberKeys { id, name, addr, keys: told }
+                    MemberKeys { id, name, addr, keys: ask.await }
                 });
             }
             let mut members = tasks.join_all().await;
@@ -172,12 +175,27 @@ impl KeyExchange {
         if !self.rotation.should_exchange(to, now) {
             return;
         }
-        let Some(ring) = self.rotation.encoded_ring() else { return };
-        let (ask, answers) = (self.streams.ask(to, ring), self.answers.clone());
-        tokio::spawn(self.shared.panics.clone().contained("exchanges keys", async move {
-            if let Some(ring) = ask.await.ok().and_then(|bytes| read_ring(&bytes).ok()) {
-                let _ = answers.send(StreamResponse::Keys(ring));
-            }
-        }));
+        tokio::spawn(self.shared.panics.clone().contained("exchanges keys", self.exchange(to)));
     }
+
+    /// Sends this member's keyring to `to`, and passes the answer to the driver. Returns the keys of that member.
+    fn exchange(&self, to: SocketAddr) -> impl Future<Output = Result<Vec<KeyInfo>, StreamFailure>> + use<> {
+        let (shared, answers) = (Arc::clone(&self.shared), self.answers.clone());
+        let is_entitled = move |peer: &Certified| may_have_keys(&shared, peer);
+        let ask = self.rotation.encoded_ring().map(|ring| self.streams.ask_if(to, ring, is_entitled));
+        async move {
+            let (answer, from) = ask.ok_or(StreamFailure::Refused)?.await?;
+            let ring = read_ring(&answer).map_err(|_| StreamFailure::Refused)?;
+            let keys = ring.list();
+            // Sending fails only if the driver has ended.
+            let _ = answers.send(StreamResponse::Keys(ring, from));
+            Ok(keys)
+        }
+    }
+}
+
+/// A peer that has proved an identity has not proved a key. So it needs the right, whatever this member's mode is.
+fn may_have_keys(shared: &SharedDriverState, peer: &Certified) -> bool {
+    let state = shared.identity.as_ref().map(|own| own.state());
+    state.is_some_and(|state| state.rules.access().check_right(&peer.identity, IdentityRight::Keys).is_ok())
 }

@@ -13,8 +13,9 @@ pub mod gate;
 mod handle;
 mod host_connects;
 pub(crate) mod hub;
+mod identity_keeper;
 mod instance_owners;
-mod join_diagnosis;
+pub(crate) mod join_diagnosis;
 mod key_exchange;
 mod measurer;
 pub mod name_counters;
@@ -72,6 +73,7 @@ use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request}
 pub use crate::host::clock::{MemberClock, unix_ms};
 use crate::host::panics::Panics;
 use crate::host::random::{NoRandomBytes, random};
+use crate::identity::IdentityError;
 use crate::net::advertise::{Advertise, AdvertiseError};
 use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
@@ -82,7 +84,6 @@ use crate::store::data_dir::DataDirError;
 use crate::store::recorder::{RecordError, RecordPlan, Recorder};
 use crate::trust::expiry::warn_of_expiry;
 use crate::trust::rotate::{Rotation, Trust, TrustError};
-use crate::trust::seal::Seal;
 use tidings_core::effect::{DeliveryResult, Input};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::{Config, Node, Tuning};
@@ -186,6 +187,12 @@ impl From<NoRandomBytes> for DriverStartError {
     }
 }
 
+impl From<IdentityError> for DriverStartError {
+    fn from(error: IdentityError) -> Self {
+        Self::Trust(error.into())
+    }
+}
+
 /// What ended a wait of the driver's loop.
 enum DriverEvent {
     Readable(io::Result<()>),
@@ -272,6 +279,7 @@ impl Driver {
         }
         let (queue, inbound) = mpsc::channel(INBOUND_QUEUE_MAX);
         let streams = Streams::start(Arc::clone(&socket), &tls, StreamLimits::default(), queue, panics.clone())?;
+        let streams = Arc::new(streams);
 
         let seeds_found = seeds::resolve_first(&plan.join).await;
         (config.seeds, config.must_join) = (seeds_found.addrs.clone(), !seeds_found.are_all);
@@ -280,9 +288,19 @@ impl Driver {
         let now = clock.now();
         let recording = plan.record.map(|plan| Recorder::begin(&plan, &config, now, panics.clone())).transpose()?;
         let (recorder, recorded) = recording.unzip();
-        let node = Node::new(config.clone(), now);
+        let node = match &plan.trust.identity {
+            Some(identity) => {
+                let rules = data_dir.as_ref().map(DataDirWriter::rules).unwrap_or_default();
+                let (node, renewer) =
+                    identity_keeper::start_node(identity, config.clone(), rules, now, to_ourselves.clone())?;
+                tokio::spawn(panics.clone().fatal("follows the files of the identity", renewer.run()));
+                node
+            }
+            None => Node::new(config.clone(), now),
+        };
+        config.id = node.peer().id;
         let trust = &plan.trust;
-        let seal = Seal::new(&config.cluster, &node.peer(), trust.ring.as_ref(), trust.plaintext, now);
+        let seal = trust.seal(&config.cluster, &node.peer(), now);
         let rotation = Rotation::new(trust.clone(), tag, now);
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
@@ -305,6 +323,7 @@ impl Driver {
             survey_answered: Notify::new(),
             keyring: watch::Sender::new(plan.trust.ring.clone()),
             is_insecure: match &plan.trust.ring {
+                _ if plan.trust.needs_identities() => false,
                 Some(_) => plan.trust.plaintext.is_accepted(),
                 None => !local.ip().to_canonical().is_loopback(),
             },
@@ -312,7 +331,7 @@ impl Driver {
             refusal: ArcSwapOption::empty(),
             join_diagnosis: ArcSwapOption::empty(),
             certificate_end,
-            expired_peers: streams.expired_peers(),
+            identity: plan.trust.identity.clone(),
             status: watch::Sender::new(Status::Joining),
             serials: AtomicU64::new(0),
             service_counters: ServiceCounters::default(),
@@ -324,7 +343,7 @@ impl Driver {
         });
         if !plan.join.is_empty() {
             let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
-            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), addrs);
+            let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), Arc::clone(&streams), addrs);
             tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
             let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs);
             tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
@@ -531,7 +550,10 @@ impl Driver {
         if let Some(data_dir) = &mut self.data_dir {
             // The identity is saved at once. Without the saved id, the next start would be another member. With an old
             // epoch, it would seem to be an earlier start.
-            data_dir.save_identity(&self.shared.peer());
+            data_dir.save_identity(&self.shared.peer(), self.effects.node().id_salt());
+            if let Some(rules) = self.effects.take_rules() {
+                data_dir.update_rules(rules);
+            }
             if self.effects.members_changed() || self.effects.services_changed() {
                 data_dir.save_if_due(now, &mut self.effects);
             }
@@ -601,6 +623,12 @@ impl Driver {
                 self.leaves_at.get_or_insert(self.shared.clock.now() + LEAVE_LINGER);
             }
             DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
+            DriverCommand::RenewIdentity(renewal, done) => drop(done.send(self.effects.renew_identity(*renewal))),
+            DriverCommand::ApplyRules(rules, done) => drop(done.send(self.effects.apply_rules(rules))),
+            DriverCommand::ConfirmRules(done) => match &self.data_dir {
+                Some(data_dir) => data_dir.confirm_rules(done),
+                None => drop(done.send(Ok(()))),
+            },
             DriverCommand::Tags(edit, done) => drop(done.send(self.effects.edit_tags(edit))),
             DriverCommand::Import(inputs, done) => drop(done.send(self.effects.import(inputs))),
             DriverCommand::SetRestart(phase) => drop(self.effects.handle_input(Input::SetRestart(phase))),

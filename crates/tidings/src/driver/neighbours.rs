@@ -178,9 +178,9 @@ async fn introduce(
     let mut is_host_probe = false;
     let introduced = timeout(INTRODUCED_WITHIN, async {
         is_host_probe = !matches!(stream.peek(&mut [0]).await, Ok(1));
-        let (ring, me) = (shared.keyring.borrow().clone(), shared.peer());
+        let (ring, me) = (ring_for_sending(&shared), shared.peer());
         let theirs = Introduction::read(&mut stream).await?;
-        let sender = theirs.verified_sender(cluster, ring.as_ref(), &me)?;
+        let sender = theirs.sender(cluster, &shared)?;
         let answer = Introduction::new(cluster, ring.as_ref(), &me, sender.1);
         stream.write_all(&answer.0).await.ok()?;
         Some(sender.0)
@@ -208,11 +208,11 @@ async fn connect(peer: Peer, shared: Arc<SharedDriverState>, cluster: u32, is_un
     let is_unneeded = shared.faults.wait_until(peer.addr, true, is_unneeded);
     let introduced = timeout(INTRODUCED_WITHIN, async {
         let mut stream = TcpStream::connect(peer.addr).await.ok()?;
-        let (ring, me) = (shared.keyring.borrow().clone(), shared.peer());
+        let (ring, me) = (ring_for_sending(&shared), shared.peer());
         let introduction = Introduction::new(cluster, ring.as_ref(), &me, peer.nonce);
         stream.write_all(&introduction.0).await.ok()?;
         let theirs = Introduction::read(&mut stream).await?;
-        (theirs.verified_sender(cluster, ring.as_ref(), &me)? == (peer.id, peer.nonce)).then_some(stream)
+        (theirs.sender(cluster, &shared)? == (peer.id, peer.nonce)).then_some(stream)
     });
     let Ok(Some(mut stream)) = introduced.await else {
         // Either result means that this attempt is over.
@@ -223,6 +223,11 @@ async fn connect(peer: Peer, shared: Arc<SharedDriverState>, cluster: u32, is_un
     let end = hold(&mut stream, is_unneeded).await;
     shared.neighbours.open.fetch_sub(1, Ordering::Relaxed);
     end
+}
+
+/// In the mode `refuse` a member uses no key, because its neighbour may have none.
+fn ring_for_sending(shared: &SharedDriverState) -> Option<Keyring> {
+    shared.keyring.borrow().clone().filter(|_| !shared.identity.as_ref().is_some_and(|own| own.is_strict()))
 }
 
 /// Waits until the connection ends, or closes it when `is_unneeded` completes.
@@ -271,6 +276,12 @@ impl Introduction {
     async fn read(stream: &mut TcpStream) -> Option<Self> {
         let mut bytes = [0; INTRODUCTION_BYTES];
         stream.read_exact(&mut bytes).await.ok().map(|_| Self(bytes))
+    }
+
+    /// Like [`verified_sender`](Self::verified_sender), but a member with an identity demands no key.
+    fn sender(&self, cluster: u32, shared: &SharedDriverState) -> Option<(NodeId, u64)> {
+        let needs_key = shared.identity.is_none() || self.0[1] != 0;
+        self.verified_sender(cluster, shared.keyring.borrow().as_ref().filter(|_| needs_key), &shared.peer())
     }
 
     /// Returns the id and the nonce of the sender. `None` if the introduction is not for `me`, or its sender has no key

@@ -10,6 +10,7 @@ use arc_swap::{ArcSwap, ArcSwapOption};
 use tokio::sync::{Notify, watch};
 
 use super::drain_delay::DrainDelay;
+use super::join_diagnosis::JoinDiagnosis;
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
 use super::shared_ledger::SharedLedger;
@@ -20,7 +21,7 @@ use crate::driver::name_counters::ServiceCounters;
 use crate::driver::operator::OperatorDesk;
 use crate::host::clock::MemberClock;
 use crate::host::panics::Panics;
-use crate::net::streams::expired_peers::ExpiredPeers;
+use crate::identity::MemberIdentity;
 use crate::store::saved_view::SavedView;
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
@@ -70,10 +71,10 @@ pub(crate) struct SharedDriverState {
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
-    pub(crate) join_diagnosis: ArcSwapOption<String>,
+    pub(crate) join_diagnosis: ArcSwapOption<JoinDiagnosis>,
     /// When this member's certificate expires; `None` unless it is from files.
     pub(crate) certificate_end: Option<CertificateEnd>,
-    pub(super) expired_peers: ExpiredPeers,
+    pub(crate) identity: Option<Arc<MemberIdentity>>,
     pub(super) peer: ArcSwap<Peer>,
     /// The last warning about a process that has another cluster, wire version or key.
     pub(super) refusal: ArcSwapOption<Warning>,

@@ -39,6 +39,11 @@ pub fn unix_ms() -> u64 {
     unix_us() / 1_000
 }
 
+/// The same in seconds.
+pub(crate) fn unix_s() -> u64 {
+    unix_ms() / 1_000
+}
+
 #[expect(clippy::disallowed_methods, reason = "for epochs, ranks and saved timestamps, not for the time of the node")]
 fn unix_us() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_micros()).unwrap_or(u64::MAX))

@@ -11,9 +11,14 @@ pub(crate) struct NoRandomBytes;
 
 /// Returns 64 random bits.
 pub(crate) fn random() -> Result<u64, NoRandomBytes> {
-    let mut bytes = [0; 8];
+    random_bytes().map(u64::from_le_bytes)
+}
+
+/// Returns random bytes that are fit for a secret key.
+pub(crate) fn random_bytes<const N: usize>() -> Result<[u8; N], NoRandomBytes> {
+    let mut bytes = [0; N];
     SystemRandom::new().fill(&mut bytes).map_err(|_| NoRandomBytes)?;
-    Ok(u64::from_le_bytes(bytes))
+    Ok(bytes)
 }
 
 /// Returns random bits for the nonce of a sealed datagram. They must not repeat when a virtual machine is restored from

@@ -1,6 +1,7 @@
 //! The metrics of a member as text for Prometheus. The agent writes its own metrics with the same parts.
 
 mod displayed;
+mod identity;
 mod member;
 mod services;
 mod table;

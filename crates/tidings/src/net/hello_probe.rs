@@ -41,7 +41,7 @@ impl<'a> HelloProbe<'a> {
     /// [`NoRandomBytes`].
     pub(crate) fn new(cluster: &'a str, trust: &Trust, now: Time, to: SocketAddr) -> Result<Self, NoRandomBytes> {
         let me = Peer { id: NodeId(random()?), addr: to, generation: Generation::first(0), nonce: random()? };
-        let seal = Seal::new(cluster, &me, trust.ring.as_ref(), trust.plaintext, now);
+        let seal = trust.seal(cluster, &me, now);
         Ok(Self { cluster, me, to, seal, sent: 0 })
     }
 

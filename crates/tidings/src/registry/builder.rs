@@ -10,6 +10,7 @@ use super::protocol::ProtocolChoice;
 use super::{DiagnosedStartError, Registry};
 use crate::NODE_LOG;
 use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
+use crate::identity::{IdentityChoice, IdentityError};
 use crate::net::advertise::Advertise;
 use crate::net::target::{Target, TargetError};
 use crate::store::recorder::RecordPlan;
@@ -66,6 +67,7 @@ impl Default for JoinPolicy {
 pub struct Builder {
     pub(super) plan: DriverConfig,
     pub(super) protocol: ProtocolChoice,
+    pub(super) identity: IdentityChoice,
     join: Vec<String>,
     policy: Option<JoinPolicy>,
     /// A member to look for if there is no join target, and for how long.
@@ -103,6 +105,7 @@ impl Builder {
         Self {
             plan,
             protocol: ProtocolChoice::default(),
+            identity: IdentityChoice::default(),
             join: Vec::new(),
             policy: None,
             default_seed: None,
@@ -215,7 +218,7 @@ impl Builder {
 
     /// Seals (encrypts and authenticates) all messages with this cluster key, and accepts only messages that are sealed
     /// with it. If several keys are given, all are accepted and the first one seals; see also
-    /// [`keyring`](Self::keyring). Without a key only loopback addresses can be used.
+    /// [`keyring`](Self::keyring). Without a key or an [identity](Self::identity), only loopback can be used.
     pub fn key(mut self, key: ClusterKey) -> Self {
         self.keys.push(key);
         self
@@ -256,7 +259,7 @@ impl Builder {
     /// # Errors
     /// See [`StartError`]; nothing is left running.
     pub async fn start(self) -> Result<Registry, StartError> {
-        self.start_diagnosed().await.map_err(|failure| failure.error)
+        self.start_diagnosed().await.map_err(DiagnosedStartError::into_start_error)
     }
 
     /// Like [`start`](Self::start), but the error also says what kept the member from joining, such as blocked UDP or a
@@ -289,9 +292,10 @@ impl Builder {
                     drop(registry);
                     shared.stop_reason().await;
                     let refusal = shared.refusal().map(|warning| Warning::clone(&warning));
-                    let diagnosis = shared.join_diagnosis.load().as_deref().filter(|_| refusal.is_none()).cloned();
+                    let found = shared.join_diagnosis.load_full();
+                    let found = found.filter(|found| refusal.is_none() || found.is_about_identity);
                     let error = StartError::NotJoined { join, waited: wait, refusal };
-                    return Err(DiagnosedStartError { error, diagnosis });
+                    return Err(DiagnosedStartError::new(error, found.as_deref()));
                 }
                 tracing::warn!(target: NODE_LOG, ?join,
                     "no join target has answered within {wait:?}; starting alone, and still trying to join");
@@ -332,8 +336,12 @@ impl Builder {
                 none => *none = Some(Keyring::new(key)?),
             }
         }
+        if self.identity.dir.is_some() && self.plan.record.is_some() {
+            return Err(StartError::Drive(IdentityError::Recording.into()));
+        }
+        self.plan.trust.identity = self.identity.open(&self.plan.cluster).map_err(DriverStartError::from)?;
         if self.chooses_bind {
-            let may_reach_out = self.plan.trust.ring.is_some() || self.is_insecure;
+            let may_reach_out = self.plan.trust.has_secret() || self.is_insecure;
             self.plan.bind = choose_bind(&self.plan.advertise, join, may_reach_out)?;
         }
         self.plan.bind = self.plan.advertise.listen_addr(self.plan.bind);
@@ -354,7 +362,7 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
     plan.failover.iter().try_for_each(|region| check_name("failover region", region))?;
     // Without a key, every process that can reach the port can join. So only loopback addresses are allowed, unless the
     // operator has set `insecure`.
-    let is_open = plan.trust.ring.is_some() || is_insecure;
+    let is_open = plan.trust.has_secret() || is_insecure;
     let check_reach = |what, addr: SocketAddr| match is_open || addr.ip().to_canonical().is_loopback() {
         true => Ok(()),
         false => Err(StartError::NotLoopback { what, addr }),
@@ -368,6 +376,9 @@ fn validate(plan: &DriverConfig, join: &[String], is_insecure: bool) -> Result<V
 }
 
 fn warn_if_insecure(plan: &DriverConfig) {
+    if plan.trust.needs_identities() {
+        return;
+    }
     let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
     if plan.trust.ring.is_none() && !is_loopback(plan.bind) {
         tracing::warn!(target: NODE_LOG, bind = %plan.bind,

@@ -5,6 +5,7 @@ use tokio::sync::watch;
 use super::{ClusterKey, KeyId, Keyring, KeysError, KeysStatus, Registry};
 use crate::driver::DriverCommand;
 use crate::trust::rotate::KeyChange;
+use tidings_core::identity::IdentityRight;
 
 /// # For operators: cluster keys
 impl Registry {
@@ -53,6 +54,9 @@ impl Registry {
     }
 
     pub(super) async fn request_keys(&self, change: Option<KeyChange>) -> Result<KeysStatus, KeysError> {
+        if change.is_some() {
+            self.check_own_right(IdentityRight::Keys).map_err(|why| KeysError::Tls(why.to_string().into()))?;
+        }
         self.driver().request(|done| DriverCommand::Keys(change, done)).await.map_err(KeysError::Stopped)?
     }
 }

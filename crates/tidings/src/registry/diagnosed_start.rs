@@ -3,21 +3,39 @@
 use std::fmt;
 
 use super::StartError;
+use crate::driver::join_diagnosis::JoinDiagnosis;
+use crate::identity::IdentityError;
 
 /// Why [`Builder::start_diagnosed`](super::Builder::start_diagnosed) failed. Nothing is left running.
 #[non_exhaustive]
 pub struct DiagnosedStartError {
-    /// The error that [`Builder::start`](super::Builder::start) returns.
+    /// The error that [`Builder::start`](super::Builder::start) returns, unless an identity was refused.
     pub error: StartError,
     /// For people: what kept the member from joining, such as blocked UDP or a small MTU. `None` if the start failed
     /// for another reason, if a seed refused the member, or if the start waited less than five seconds and the
     /// examination of the seeds had not ended.
     pub diagnosis: Option<String>,
+    is_about_identity: bool,
+}
+
+impl DiagnosedStartError {
+    pub(super) fn new(error: StartError, found: Option<&JoinDiagnosis>) -> Self {
+        let is_about_identity = found.is_some_and(|found| found.is_about_identity);
+        Self { error, diagnosis: found.map(|found| found.text.clone()), is_about_identity }
+    }
+
+    /// [`StartError::NotJoined`] has no room for a refused identity, and would blame the network or the key.
+    pub(super) fn into_start_error(self) -> StartError {
+        match self.is_about_identity {
+            true => StartError::Drive(IdentityError::NotJoined(self.to_string()).into()),
+            false => self.error,
+        }
+    }
 }
 
 impl<E: Into<StartError>> From<E> for DiagnosedStartError {
     fn from(error: E) -> Self {
-        Self { error: error.into(), diagnosis: None }
+        Self::new(error.into(), None)
     }
 }
 

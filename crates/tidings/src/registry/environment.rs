@@ -40,6 +40,7 @@ impl Builder {
     /// | `TIDINGS_CLUSTER` | `dev`, the cluster of `tidings dev` |
     /// | `TIDINGS_NAME` | the names of the program and the machine, and a random number |
     /// | `TIDINGS_KEY_FILE`, `TIDINGS_KEY` | no key, so only members on this machine |
+    /// | `TIDINGS_IDENTITY` | no [identity](Self::identity); one takes the place of a key |
     /// | `TIDINGS_BIND` | a free port: on loopback without a key, and on all addresses with one |
     /// | `TIDINGS_JOIN` | the member at `127.0.0.1:7900`, unless `TIDINGS_BIND` is set |
     ///
@@ -49,7 +50,8 @@ impl Builder {
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
-    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `TAGS` and `FAILOVER`.
+    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `TAGS`, `FAILOVER`, `IDENTITY_MODE` and
+    /// `IDENTITY_OPERATORS`.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read. A misspelt variable gets a warning.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
@@ -116,6 +118,7 @@ impl Variables<'_> {
         ];
         let record = self.path("TIDINGS_RECORD");
         let record_max_bytes = record.as_ref().map(|_| self.parsed("TIDINGS_RECORD_MAX_BYTES", "a number"));
+        let operators: Option<String> = self.parsed("TIDINGS_IDENTITY_OPERATORS", "a list of patterns")?;
         Ok(MemberOptions {
             bind: self.read("TIDINGS_BIND", |text| parse_socket_addr(text, Some(DEFAULT_GOSSIP.port())))?,
             advertise: self.read("TIDINGS_ADVERTISE", str::parse)?,
@@ -126,6 +129,9 @@ impl Variables<'_> {
             tags: self.read("TIDINGS_TAGS", str::parse)?,
             failover: self.read("TIDINGS_FAILOVER", |text| parse_failover_order(split_list(text)))?,
             data_dir: self.path("TIDINGS_DATA_DIR"),
+            identity: self.path("TIDINGS_IDENTITY"),
+            identity_mode: self.read("TIDINGS_IDENTITY_MODE", |text| text.trim().to_ascii_lowercase().parse())?,
+            identity_operators: operators.map(|text| split_list(&text).map(str::to_owned).collect()),
             canary_every: self.read("TIDINGS_CANARY_EVERY", parse_span)?,
             neighbour_connections: self.read("TIDINGS_NEIGHBOUR_CONNECTIONS", parse_bool)?,
             remote_changes: self.read("TIDINGS_REMOTE_CHANGES", parse_bool)?,

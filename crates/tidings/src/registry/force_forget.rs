@@ -2,6 +2,8 @@
 
 use super::{ForgetError, Registry};
 use crate::driver::DriverCommand;
+use crate::identity::not_accepted;
+use tidings_core::identity::IdentityRight;
 use tidings_core::membership::NodeId;
 
 /// # For operators: forgetting a member
@@ -14,6 +16,7 @@ impl Registry {
     /// # Errors
     /// See [`ForgetError`]; the member stays as it was.
     pub async fn forget(&self, id: NodeId) -> Result<(), ForgetError> {
+        self.check_may_forget()?;
         let result = self.driver().request(|done| DriverCommand::Forget(id, done)).await;
         result.map_err(ForgetError::Stopped)?.map_err(ForgetError::Refused)
     }
@@ -24,7 +27,12 @@ impl Registry {
     /// # Errors
     /// See [`ForgetError`]. A member that answers this one is not removed.
     pub async fn force_forget(&self, id: NodeId) -> Result<(), ForgetError> {
+        self.check_may_forget()?;
         let result = self.driver().request(|done| DriverCommand::ForceForget(id, done)).await;
         result.map_err(ForgetError::Stopped)?.map_err(ForgetError::Refused)
+    }
+
+    fn check_may_forget(&self) -> Result<(), ForgetError> {
+        self.check_own_right(IdentityRight::Change).map_err(|why| ForgetError::Refused(not_accepted(&why)))
     }
 }

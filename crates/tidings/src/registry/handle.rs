@@ -590,7 +590,7 @@ pub type IdReader = Box<dyn Fn() -> NodeId + Send + Sync>;
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ForgetError {
     /// The member is alive or is gone already, or too few other members could check whether it is alive; see
-    /// [`ForgetRefusal`](tidings_core::effect::ForgetRefusal).
+    /// [`ForgetRefusal`](tidings_core::effect::ForgetRefusal). Or this member's identity lacks the right `change`.
     #[error(transparent)]
     Refused(InputError),
     /// This member stopped.

@@ -20,6 +20,7 @@ mod explain;
 pub(crate) mod fixture;
 mod force_forget;
 mod health;
+mod identity;
 mod key_confirmation;
 mod measure;
 mod metrics;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{ALONE_AFTER, Advertise, Builder, JOIN_WAIT, JoinPolicy, RECORDING_BYTES_MAX, RecordPlan};
+use crate::identity::IdentityMode;
 use tidings_core::records::MemberTags;
 
 /// The values of the `TIDINGS_` variables of the same names, or of their flags. `None` keeps the builder's default.
@@ -23,6 +24,9 @@ pub struct MemberOptions {
     pub tags: Option<MemberTags>,
     pub failover: Option<Vec<Arc<str>>>,
     pub data_dir: Option<PathBuf>,
+    pub identity: Option<PathBuf>,
+    pub identity_mode: Option<IdentityMode>,
+    pub identity_operators: Option<Vec<String>>,
     pub canary_every: Option<Duration>,
     pub neighbour_connections: Option<bool>,
     pub remote_changes: Option<bool>,
@@ -55,6 +59,9 @@ impl MemberOptions {
             .with(self.tags, Builder::tags)
             .with(self.failover, Builder::failover)
             .with(self.data_dir, Builder::data_dir)
+            .with(self.identity, Builder::identity)
+            .with(self.identity_mode, Builder::identity_mode)
+            .with(self.identity_operators, Builder::identity_operators)
             .with(self.canary_every, Builder::canary_every)
             .with(self.neighbour_connections, Builder::neighbour_connections)
             .with(self.remote_changes, Builder::remote_changes)

@@ -190,7 +190,8 @@ pub enum RegisterError {
         /// The id that is in use.
         id: Key,
     },
-    /// The records of this member would exceed a limit, or the member is draining or has left.
+    /// The records of this member would exceed a limit, the member is draining or has left, or the policy forbids
+    /// its identity this instance.
     #[error(transparent)]
     Refused(InputError),
     /// The member stopped.
@@ -214,7 +215,7 @@ pub enum UpdateError {
         /// The id after the change.
         after: Key,
     },
-    /// The records of this member would exceed a limit, or the member has left.
+    /// The records of this member would exceed a limit, the member has left, or the policy forbids the instance.
     #[error(transparent)]
     Refused(InputError),
     /// The member stopped.

@@ -27,11 +27,12 @@ pub(crate) async fn replace_copied_id(
     clock: MemberClock,
 ) -> Result<(), NoRandomBytes> {
     let mut probe = HelloProbe::new(&config.cluster, trust, clock.now(), last)?;
-    if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok_and(|id| id == config.id) {
-        let copied = std::mem::replace(&mut config.id, NodeId(random()?));
+    let copied = trust.member_id(config.id);
+    if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok_and(|id| id == copied) {
+        config.id = NodeId(random()?);
         config.epoch = unix_ms() / 1_000;
         tracing::warn!(target: NODE_LOG, "the member {copied} of this data directory still runs at {last}: the \
-            directory is a copy. This member takes the new id {} and keeps its own services", config.id);
+            directory is a copy. This member takes the new id {} and keeps its own services", trust.member_id(config.id));
     }
     Ok(())
 }

@@ -6,5 +6,6 @@ pub(crate) mod disk_watch;
 pub mod journal;
 pub mod recorder;
 pub mod saved_keyring;
+mod saved_rules;
 pub mod saved_view;
 pub mod state_file;

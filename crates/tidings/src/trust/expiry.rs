@@ -8,6 +8,7 @@ use rcgen::date_time_ymd;
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 use crate::NODE_LOG;
+use tidings_core::identity::Certified;
 
 /// Remaining validity below which a certificate from files causes a warning.
 pub const EXPIRES_SOON: Duration = Duration::from_secs(7 * DAY_SECONDS);
@@ -25,6 +26,10 @@ impl CertificateEnd {
     /// The earliest end among these certificates. `None` if none of them can be read.
     pub fn of_chain(chain: &[CertificateDer<'_>]) -> Option<Self> {
         chain.iter().filter_map(Self::of).min()
+    }
+
+    pub(crate) const fn of_identity(certified: &Certified) -> Self {
+        Self(certified.not_after)
     }
 
     /// Reads `notAfter` (RFC 5280, section 4.1), which rustls does not give out.

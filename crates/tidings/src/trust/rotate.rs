@@ -12,11 +12,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::keys::{ClusterKey, KeyId, KeyInfo, Keyring, KeyringError};
-use super::seal::Plaintext;
+use super::seal::{Plaintext, Seal};
 pub use super::tls::PemFiles;
 use super::tls::{ClusterTls, DEVELOPMENT_KEY, PemError, TlsError};
+use crate::identity::{IdentityError, MemberIdentity};
 use tidings_core::effect::StreamFailure;
-use tidings_core::membership::NodeId;
+use tidings_core::membership::{NodeId, Peer};
 use tidings_core::time::Time;
 use tidings_core::wire::{KeyringMessage, WireError, decode_ring, encode_ring};
 
@@ -40,11 +41,38 @@ pub(crate) struct Trust {
     pub(crate) ring: Option<Keyring>,
     pub(crate) plaintext: Plaintext,
     pub(crate) pem: Option<PemFiles>,
+    pub(crate) identity: Option<Arc<MemberIdentity>>,
 }
 
 impl Trust {
+    /// Whether only members with an identity are accepted.
+    pub(crate) fn needs_identities(&self) -> bool {
+        self.identity.as_ref().is_some_and(|identity| identity.is_strict())
+    }
+
+    /// Whether there is a secret that other members must prove.
+    pub(crate) fn has_secret(&self) -> bool {
+        self.ring.is_some() || self.needs_identities()
+    }
+
+    /// The id of a member that has drawn or saved `drawn`.
+    pub(crate) fn member_id(&self, drawn: NodeId) -> NodeId {
+        self.identity.as_ref().map_or(drawn, |identity| identity.state().own.identity.member_id(drawn.0 as u32))
+    }
+
+    pub(crate) fn seal(&self, cluster: &str, me: &Peer, now: Time) -> Seal {
+        let mode = self.identity.as_ref().map(|identity| identity.state().mode);
+        Seal::new(cluster, me, self.ring.as_ref(), self.plaintext, now).with_identity_mode(mode)
+    }
+
     /// Makes the TLS configuration for streams.
     pub(crate) fn tls(&self, cluster_tag: u32) -> Result<ClusterTls, TrustError> {
+        let Some(identity) = &self.identity else { return self.tls_without_identity(cluster_tag) };
+        let of_key = (!identity.is_strict()).then(|| self.tls_without_identity(cluster_tag)).transpose()?;
+        Ok(ClusterTls::of_identity(identity, of_key, cluster_tag)?)
+    }
+
+    fn tls_without_identity(&self, cluster_tag: u32) -> Result<ClusterTls, TrustError> {
         if let Some(files) = &self.pem {
             return Ok(ClusterTls::from_pem(files, cluster_tag)?);
         }
@@ -72,6 +100,9 @@ pub enum TrustError {
     /// The given certificates cannot be used.
     #[error(transparent)]
     Pem(#[from] PemError),
+    /// The identity cannot be used.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
 }
 
 /// A change of the keyring.
@@ -99,8 +130,9 @@ pub enum KeysError {
     /// The keyring does not allow the change.
     #[error(transparent)]
     Ring(#[from] KeyringError),
-    /// No certificate could be made from the new keyring. The old keyring stays in use.
-    #[error("cannot make certificates: {0}")]
+    /// No certificate could be made from the new keyring, or the certificate of this member's identity gives no right
+    /// to change keys. The old keyring stays in use.
+    #[error("{0}")]
     Tls(Arc<str>),
     /// The member has stopped.
     #[error("the member has stopped: {0}")]
@@ -191,7 +223,7 @@ impl Rotation {
 
     fn tls_for(&self, ring: &Keyring) -> Result<ClusterTls, KeysError> {
         let trust = Trust { ring: Some(ring.clone()), ..self.trust.clone() };
-        trust.tls(self.cluster_tag).map_err(|error| KeysError::Tls(error.to_string().into()))
+        trust.tls(self.cluster_tag).map_err(|error| KeysError::Tls(format!("cannot make certificates: {error}").into()))
     }
 
     pub(crate) fn take(&mut self, ring: Keyring, now: Time) {

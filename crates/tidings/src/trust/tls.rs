@@ -32,8 +32,10 @@ use zeroize::Zeroizing;
 
 use super::expiry::CertificateEnd;
 pub use super::expiry::EXPIRES_SOON;
+use super::identity_tls::IdentityTls;
 use super::keys::ClusterKey;
 pub use super::keys::DEVELOPMENT_KEY;
+use crate::identity::MemberIdentity;
 use tidings_core::text_file::read_text_bytes;
 
 /// Files with the certificates for streams. Without them, certificates are derived from the cluster key.
@@ -93,6 +95,19 @@ pub struct ClusterTls {
     name: String,
     reset: hkdf::Prk,
     end: Option<CertificateEnd>,
+    parts: HandshakeParts,
+    identity: Option<Arc<IdentityTls>>,
+}
+
+/// What a member offers and checks in a handshake.
+#[derive(Clone, Debug)]
+pub(super) struct HandshakeParts {
+    /// The preferred one comes first.
+    pub(super) protocols: Vec<Vec<u8>>,
+    pub(super) server_certificate: Arc<dyn ResolvesServerCert>,
+    pub(super) client_certificate: Arc<dyn ResolvesClientCert>,
+    pub(super) server_verifier: Arc<dyn ServerCertVerifier>,
+    pub(super) client_verifier: Arc<dyn ClientCertVerifier>,
 }
 
 impl ClusterTls {
@@ -129,7 +144,7 @@ impl ClusterTls {
                 certified: Arc::new(certified),
             });
         }
-        let reset = derive(in_use, b"stateless reset")?;
+        let reset = reset_secret(in_use)?;
         Self::assemble(roots, LeafCertificates(leaves), key_name(in_use), reset, provider, cluster_tag)
     }
 
@@ -146,7 +161,7 @@ impl ClusterTls {
         let chain = certificates(&files.certificate, "certificate")?;
         let end = CertificateEnd::of_chain(&chain);
         let key = private_key(&files.key)?;
-        let reset = derive_from(key.secret_der(), b"stateless reset")?;
+        let reset = reset_secret(key.secret_der())?;
         let certified = CertifiedKey::from_der(chain.clone(), key, &provider)
             .map_err(|error| file_error(&files.key, "private key")(&error))?;
 
@@ -169,6 +184,26 @@ impl ClusterTls {
         Ok(Self { end, ..tls })
     }
 
+    /// Uses an identity, and `of_key` with the peers that offer that too.
+    pub(super) fn of_identity(
+        identity: &Arc<MemberIdentity>,
+        of_key: Option<Self>,
+        cluster_tag: u32,
+    ) -> Result<Self, TlsError> {
+        let (parts, name, reset, end) = match of_key {
+            Some(Self { parts, name, reset, end, .. }) => (Some(parts), name, reset, end),
+            None => (None, MEMBER_NAME.to_owned(), identity.files().reset_secret(), None),
+        };
+        let identity = IdentityTls::new(Arc::clone(identity), parts, cluster_tag);
+        let tls = Self::from_parts(identity.parts(), name, reset, Arc::new(provider()))?;
+        Ok(Self { end, identity: Some(identity), ..tls })
+    }
+
+    /// `None` if the member has no identity.
+    pub(crate) fn identity(&self) -> Option<Arc<IdentityTls>> {
+        self.identity.clone()
+    }
+
     fn assemble(
         roots: RootCertStore,
         leaves: LeafCertificates,
@@ -177,14 +212,29 @@ impl ClusterTls {
         provider: Arc<CryptoProvider>,
         cluster_tag: u32,
     ) -> Result<Self, TlsError> {
-        let (roots, leaves, alpn) = (Arc::new(roots), Arc::new(leaves), vec![alpn(cluster_tag)]);
+        let (roots, leaves) = (Arc::new(roots), Arc::new(leaves));
         let chain = WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), Arc::clone(&provider)).build()?;
-        let verifier = Arc::new(MemberVerifier { chain });
+        let parts = HandshakeParts {
+            protocols: vec![alpn(cluster_tag)],
+            server_certificate: leaves.clone(),
+            client_certificate: leaves,
+            server_verifier: WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider)).build()?,
+            client_verifier: Arc::new(MemberVerifier { chain }),
+        };
+        Self::from_parts(parts, name, reset, provider)
+    }
+
+    fn from_parts(
+        parts: HandshakeParts,
+        name: String,
+        reset: hkdf::Prk,
+        provider: Arc<CryptoProvider>,
+    ) -> Result<Self, TlsError> {
         let mut server = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
             .with_protocol_versions(&[&rustls::version::TLS13])?
-            .with_client_cert_verifier(verifier)
-            .with_cert_resolver(Arc::clone(&leaves) as Arc<_>);
-        server.alpn_protocols.clone_from(&alpn);
+            .with_client_cert_verifier(Arc::clone(&parts.client_verifier))
+            .with_cert_resolver(Arc::clone(&parts.server_certificate));
+        server.alpn_protocols.clone_from(&parts.protocols);
         // Sessions are never resumed, because connections stay open for a while. So tickets would only cost memory and
         // packets.
         server.send_tls13_tickets = 0;
@@ -192,12 +242,21 @@ impl ClusterTls {
 
         let mut client = rustls::ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])?
-            .with_root_certificates(roots)
-            .with_client_cert_resolver(leaves);
-        client.alpn_protocols = alpn;
+            .dangerous()
+            .with_custom_certificate_verifier(Arc::clone(&parts.server_verifier))
+            .with_client_cert_resolver(Arc::clone(&parts.client_certificate));
+        client.alpn_protocols.clone_from(&parts.protocols);
         client.resumption = Resumption::disabled();
 
-        Ok(Self { server: Arc::new(server.try_into()?), client: Arc::new(client.try_into()?), name, reset, end: None })
+        Ok(Self {
+            server: Arc::new(server.try_into()?),
+            client: Arc::new(client.try_into()?),
+            name,
+            reset,
+            end: None,
+            parts,
+            identity: None,
+        })
     }
 
     /// Whether a certificate from files is valid for less than [`EXPIRES_SOON`].
@@ -469,13 +528,13 @@ impl fmt::Debug for ClusterTls {
 
 /// The protocol name that both sides must offer in a handshake. It contains the cluster's tag and the version of the
 /// stream protocol, so that members of other clusters cannot connect.
-fn alpn(cluster_tag: u32) -> Vec<u8> {
+pub(super) fn alpn(cluster_tag: u32) -> Vec<u8> {
     format!("tidings/1/{cluster_tag:08x}").into_bytes()
 }
 
 /// The few algorithms that members use. A short list keeps the first packet short, and leaves no weaker algorithm to
 /// negotiate.
-fn provider() -> CryptoProvider {
+pub(super) fn provider() -> CryptoProvider {
     CryptoProvider {
         cipher_suites: vec![
             ring_provider::cipher_suite::TLS13_AES_128_GCM_SHA256,
@@ -533,6 +592,11 @@ fn ed25519(seed: &[u8; 32]) -> Result<KeyPair, TlsError> {
 /// key.
 fn derive(key: &[u8; 32], purpose: &[u8]) -> Result<hkdf::Prk, TlsError> {
     derive_from(key, purpose)
+}
+
+/// The secret for [`ClusterTls::reset_key`], from a cluster key or a private key.
+pub(crate) fn reset_secret(key: &[u8]) -> Result<hkdf::Prk, TlsError> {
+    derive_from(key, b"stateless reset")
 }
 
 fn derive_from(key: &[u8], purpose: &[u8]) -> Result<hkdf::Prk, TlsError> {

@@ -1,6 +1,7 @@
 //! The library through its public API, with real members on loopback.
 
 mod clients;
+mod identities;
 mod keys;
 mod old_rust_names;
 mod pauses;

@@ -9,3 +9,4 @@ pub(super) const CANCELLED: VarInt = VarInt::from_u32(4);
 pub(super) const EVICTED: VarInt = VarInt::from_u32(5);
 pub(super) const TAKEN_FOR_DEAD: VarInt = VarInt::from_u32(6);
 pub(super) const RENEWED: VarInt = VarInt::from_u32(7);
+pub(super) const REVOKED: VarInt = VarInt::from_u32(8);

@@ -11,7 +11,9 @@ use ring::rand::{SecureRandom, SystemRandom};
 
 use super::StreamsStartError;
 use crate::net::socket::QUIC_DATAGRAM_BYTES_MAX;
+use crate::trust::identity_tls::IdentityTls;
 use crate::trust::tls::ClusterTls;
+use tidings_core::identity::CHAIN_BYTES_MAX;
 
 /// Flow-control window of one stream: how many received bytes may wait to be read.
 const STREAM_WINDOW_BYTES: u32 = 256 << 10;
@@ -25,7 +27,7 @@ const CONNECTION_WINDOW_BYTES: u32 = 512 << 10;
 const INITIAL_RTT: Duration = Duration::from_millis(100);
 
 /// Limit on handshake bytes that arrived out of order and wait for the missing ones. A member sends less than 2 KiB in
-/// a handshake.
+/// a handshake, beside the certificates of its identity.
 const HANDSHAKE_BYTES_MAX: usize = 8 << 10;
 
 /// Limits on the buffered bytes of connection attempts that are not accepted yet: for one attempt, and for all
@@ -110,7 +112,7 @@ impl Default for StreamLimits {
 impl StreamLimits {
     /// The configuration for connections that other members open.
     pub(super) fn server_config(&self, tls: &ClusterTls) -> Result<ServerConfig, StreamsStartError> {
-        let mut transport = self.transport()?;
+        let mut transport = self.transport(tls)?;
         transport.max_concurrent_bidi_streams(self.streams_per_connection_max.into());
         let mut config = tls.server_config();
         config
@@ -124,14 +126,14 @@ impl StreamLimits {
 
     /// The configuration for connections that this member opens.
     pub(super) fn handshake_config(&self, tls: &ClusterTls) -> Result<HandshakeConfig, StreamsStartError> {
-        let mut transport = self.transport()?;
+        let mut transport = self.transport(tls)?;
         transport.max_concurrent_bidi_streams(0u32.into());
         let mut client = tls.client_config();
         client.transport_config(Arc::new(transport)).token_store(Arc::new(NoneTokenStore));
-        Ok(HandshakeConfig { client, server_name: tls.name().into() })
+        Ok(HandshakeConfig { client, server_name: tls.name().into(), identity: tls.identity() })
     }
 
-    fn transport(&self) -> Result<TransportConfig, StreamsStartError> {
+    fn transport(&self, tls: &ClusterTls) -> Result<TransportConfig, StreamsStartError> {
         let idle = self.idle_timeout.try_into().map_err(|_| StreamsStartError::IdleTimeout(self.idle_timeout))?;
         let mut config = TransportConfig::default();
         config
@@ -143,7 +145,7 @@ impl StreamLimits {
             .initial_rtt(INITIAL_RTT)
             .initial_mtu(QUIC_DATAGRAM_BYTES_MAX)
             .mtu_discovery_config(None)
-            .crypto_buffer_size(HANDSHAKE_BYTES_MAX)
+            .crypto_buffer_size(HANDSHAKE_BYTES_MAX + tls.identity().map_or(0, |_| CHAIN_BYTES_MAX))
             .allow_spin(false)
             .datagram_receive_buffer_size(None);
         Ok(config)
@@ -156,6 +158,7 @@ pub(super) struct HandshakeConfig {
     pub(super) client: ClientConfig,
     /// The server name to request.
     pub(super) server_name: Arc<str>,
+    pub(super) identity: Option<Arc<IdentityTls>>,
 }
 
 /// The configuration of the port for QUIC. `reset_key` signs stateless resets.

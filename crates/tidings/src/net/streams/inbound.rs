@@ -5,23 +5,29 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use bytes::Bytes;
 use quinn::{Connection, Endpoint, Incoming, ReadToEndError, RecvStream, VarInt};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use super::config::StreamLimits;
+use super::proved_connection::ProvedConnection;
 use super::send_stream::ResetOnDropStream;
 use super::tasks::StreamTasks;
 use super::{StreamStats, code};
 use crate::counter::AtomicCounter;
 use crate::net::socket::canonical;
+use crate::trust::identity_tls::IdentityTls;
+use tidings_core::identity::Certified;
 
 /// A request from another member.
 #[derive(Debug)]
 pub struct InboundRequest {
     /// The address of the sender's one UDP port.
     pub from: SocketAddr,
+    /// The identity that the sender has proved; `None` if it has proved only the cluster key.
+    pub identity: Option<Certified>,
     /// The complete request.
     pub request: Bytes,
     /// Takes the response. Sending `None` or dropping this sender refuses the request.
@@ -32,6 +38,7 @@ pub struct InboundRequest {
 #[derive(Debug)]
 pub(super) struct InboundConnections {
     endpoint: Endpoint,
+    identity: ArcSwapOption<IdentityTls>,
     limits: StreamLimits,
     queue: mpsc::Sender<InboundRequest>,
     tasks: Arc<StreamTasks>,
@@ -54,12 +61,14 @@ struct InboundCounters {
 impl InboundConnections {
     pub(super) fn new(
         endpoint: Endpoint,
+        identity: Option<Arc<IdentityTls>>,
         limits: StreamLimits,
         queue: mpsc::Sender<InboundRequest>,
         tasks: Arc<StreamTasks>,
     ) -> Self {
         Self {
             endpoint,
+            identity: ArcSwapOption::new(identity),
             requests: Semaphore::new(limits.requests_open_max),
             limits,
             queue,
@@ -67,6 +76,10 @@ impl InboundConnections {
             table: Mutex::default(),
             counters: InboundCounters::default(),
         }
+    }
+
+    pub(super) fn set_identity(&self, identity: Option<Arc<IdentityTls>>) {
+        self.identity.store(identity);
     }
 
     /// Accepts connection attempts until the endpoint ends.
@@ -89,13 +102,27 @@ impl InboundConnections {
 
     /// Serves one connection that another member opens, until it is closed.
     async fn serve(self: Arc<Self>, incoming: Incoming, handshake: InboundHandshakeGuard) {
-        let from = canonical(incoming.remote_address());
         let Some(connection) = handshake.finish(incoming).await else { return };
-        let Some(entry) = self.add(&connection) else {
-            return connection.close(code::REFUSED, &[]);
+        let Some(connection) = ProvedConnection::new(connection, self.identity.load_full().as_deref()) else {
+            return self.counters.failed.add(1);
         };
-        while let Ok((send, receive)) = connection.accept_bi().await {
-            let request = InboundRequestHandler::begin(&self, from, entry.id);
+        let Some(entry) = self.add(&connection.quic) else {
+            return connection.quic.close(code::REFUSED, &[]);
+        };
+        tokio::select! {
+            biased;
+            () = connection.close_when_revoked() => {}
+            () = self.serve_requests(&connection, entry.id) => {}
+        }
+    }
+
+    async fn serve_requests(self: &Arc<Self>, connection: &ProvedConnection, id: u64) {
+        while let Ok((send, receive)) = connection.quic.accept_bi().await {
+            if connection.has_peer_expired() {
+                // The peer sends its request again on a new connection, with its present certificate.
+                return connection.quic.close(code::RENEWED, &[]);
+            }
+            let request = InboundRequestHandler::begin(self, connection, id);
             let serve = request.serve(ResetOnDropStream::new(send, code::TIMEOUT), receive);
             self.tasks.spawn_contained("answers another member", serve);
         }
@@ -310,13 +337,15 @@ enum ConnectionRejection {
 struct InboundRequestHandler {
     owner: Arc<InboundConnections>,
     from: SocketAddr,
+    identity: Option<Certified>,
     connection_id: u64,
 }
 
 impl InboundRequestHandler {
-    fn begin(owner: &Arc<InboundConnections>, from: SocketAddr, connection_id: u64) -> Self {
+    fn begin(owner: &Arc<InboundConnections>, connection: &ProvedConnection, connection_id: u64) -> Self {
         owner.note_use(connection_id, |busy| busy + 1);
-        Self { owner: Arc::clone(owner), from, connection_id }
+        let from = canonical(connection.quic.remote_address());
+        Self { owner: Arc::clone(owner), from, identity: connection.peer().cloned(), connection_id }
     }
 
     async fn serve(self, mut send: ResetOnDropStream, mut receive: RecvStream) {
@@ -342,7 +371,8 @@ impl InboundRequestHandler {
             Err(ReadToEndError::Read(_)) => return Err(code::CANCELLED),
         };
         let (answer, answered) = oneshot::channel();
-        queue.try_send(InboundRequest { from: self.from, request, answer }).map_err(|_| code::REFUSED)?;
+        let request = InboundRequest { from: self.from, identity: self.identity.clone(), request, answer };
+        queue.try_send(request).map_err(|_| code::REFUSED)?;
         counters.requests.add(1);
         let answer = tokio::select! {
             answer = answered => answer.ok().flatten().ok_or(code::REFUSED)?,

@@ -17,9 +17,10 @@
 
 mod code;
 mod config;
-pub(crate) mod expired_peers;
 mod inbound;
 mod outbound;
+mod proved_connection;
+mod refused_handshakes;
 mod request_attempt;
 mod send_stream;
 mod tasks;
@@ -39,12 +40,14 @@ pub use self::config::StreamLimits;
 use self::config::endpoint_config;
 use self::inbound::InboundConnections;
 pub use self::inbound::InboundRequest;
-use self::outbound::OutboundConnections;
+use self::outbound::{OutboundConnections, ProvedAnswer};
+pub(crate) use self::refused_handshakes::HandshakeRefusal;
 use self::tasks::StreamTasks;
 use super::socket::{Socket, canonical};
 use crate::host::panics::Panics;
 use crate::trust::tls::{ClusterTls, TlsError};
 use tidings_core::effect::StreamFailure;
+use tidings_core::identity::Certified;
 
 /// Why streams could not be started. Nothing is left running.
 #[derive(Debug, thiserror::Error)]
@@ -137,8 +140,20 @@ impl Streams {
         to: SocketAddr,
         request: Bytes,
     ) -> impl Future<Output = Result<Bytes, StreamFailure>> + Send + 'static + use<> {
+        let ask = self.ask_if(to, request, |_| true);
+        async move { ask.await.map(|(answer, _)| answer) }
+    }
+
+    /// Like [`ask`](Self::ask), but a peer that proves an identity gets the request only if it `is_entitled`. Also
+    /// returns that identity.
+    pub(crate) fn ask_if<F: Fn(&Certified) -> bool + Send + Sync + 'static>(
+        &self,
+        to: SocketAddr,
+        request: Bytes,
+        is_entitled: F,
+    ) -> impl Future<Output = Result<ProvedAnswer, StreamFailure>> + Send + 'static + use<F> {
         let outbound = Arc::clone(&self.outbound);
-        async move { outbound.ask(canonical(to), request).await }
+        async move { outbound.ask(canonical(to), request, &is_entitled).await }
     }
 
     /// Uses other certificates from now on. With `ends_after`, connections that were opened with the old certificates
@@ -151,6 +166,7 @@ impl Streams {
         let handshake = self.limits.handshake_config(tls)?;
         self.endpoint.set_server_config(Some(server));
         self.outbound.set_handshake(handshake);
+        self.inbound.set_identity(tls.identity());
         let Some(ends_after) = ends_after else { return Ok(()) };
         let (outbound, inbound) = (self.outbound.take_all(), self.inbound.connections());
         self.tasks.spawn_contained("closes connections of old keys", async move {
@@ -161,8 +177,9 @@ impl Streams {
         Ok(())
     }
 
-    pub(crate) fn expired_peers(&self) -> expired_peers::ExpiredPeers {
-        self.outbound.expired_peers()
+    /// Why the last connection to this address was refused, if a certificate was the reason.
+    pub(crate) fn refusal_of(&self, peer: SocketAddr) -> Option<HandshakeRefusal> {
+        self.outbound.refusal_of(canonical(peer))
     }
 
     /// Returns the counters and the number of open connections.
@@ -200,7 +217,8 @@ impl Streams {
             tasks.clone(),
         )?;
         let outbound = OutboundConnections::new(endpoint.clone(), handshake, limits.clone(), Arc::clone(&tasks));
-        let inbound = InboundConnections::new(endpoint.clone(), limits.clone(), inbound, Arc::clone(&tasks));
+        let inbound =
+            InboundConnections::new(endpoint.clone(), tls.identity(), limits.clone(), inbound, Arc::clone(&tasks));
         let (outbound, inbound) = (Arc::new(outbound), Arc::new(inbound));
         tasks.spawn_fatal("accepts connections of other members", Arc::clone(&inbound).accept());
         Ok(Self { endpoint, limits, outbound, inbound, tasks })

@@ -5,17 +5,25 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use quinn::{Connection, Endpoint, VarInt};
+use quinn::{Endpoint, VarInt};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use super::config::{HandshakeConfig, StreamLimits};
-use super::expired_peers::ExpiredPeers;
+use super::proved_connection::ProvedConnection;
+use super::refused_handshakes::{HandshakeRefusal, RefusedHandshakes};
 use super::request_attempt::{RequestAttemptError, exchange, failure_of};
 use super::tasks::StreamTasks;
 use super::{StreamStats, code};
 use crate::counter::AtomicCounter;
 use tidings_core::effect::StreamFailure;
+use tidings_core::identity::Certified;
+
+/// A response, and the identity that its sender has proved.
+pub(crate) type ProvedAnswer = (Bytes, Option<Certified>);
+
+/// Decides whether a peer with this identity may get a request.
+type Entitlement = dyn Fn(&Certified) -> bool + Sync;
 
 /// Sends requests to other members. Each request uses the open connection to its address, or opens a new one.
 #[derive(Debug)]
@@ -28,7 +36,7 @@ pub(super) struct OutboundConnections {
     /// One permit for each further request that may be open.
     requests: Semaphore,
     counters: OutboundCounters,
-    expired: ExpiredPeers,
+    refused: RefusedHandshakes,
 }
 
 /// The fields of [`StreamStats`] describe the meaning of these counters.
@@ -51,22 +59,27 @@ impl OutboundConnections {
     ) -> Self {
         Self {
             endpoint,
+            refused: RefusedHandshakes::new(handshake.identity.is_some()),
             handshake: Mutex::new(handshake),
             requests: Semaphore::new(limits.asks_open_max),
             limits,
             tasks,
             table: Mutex::default(),
             counters: OutboundCounters::default(),
-            expired: ExpiredPeers::default(),
         }
     }
 
-    pub(super) async fn ask(self: &Arc<Self>, to: SocketAddr, request: Bytes) -> Result<Bytes, StreamFailure> {
+    pub(super) async fn ask(
+        self: &Arc<Self>,
+        to: SocketAddr,
+        request: Bytes,
+        is_entitled: &Entitlement,
+    ) -> Result<ProvedAnswer, StreamFailure> {
         self.counters.asks.add(1);
         let answer = tokio::select! {
             biased;
             () = self.tasks.stopped() => Err(StreamFailure::Connection),
-            answer = timeout(self.limits.ask_timeout, self.ask_with_retry(to, request)) => {
+            answer = timeout(self.limits.ask_timeout, self.ask_with_retry(to, request, is_entitled)) => {
                 answer.unwrap_or(Err(StreamFailure::Timeout))
             }
         };
@@ -76,20 +89,25 @@ impl OutboundConnections {
         answer
     }
 
-    async fn ask_with_retry(self: &Arc<Self>, to: SocketAddr, request: Bytes) -> Result<Bytes, StreamFailure> {
+    async fn ask_with_retry(
+        self: &Arc<Self>,
+        to: SocketAddr,
+        request: Bytes,
+        is_entitled: &Entitlement,
+    ) -> Result<ProvedAnswer, StreamFailure> {
         let _open = self.requests.try_acquire().map_err(|_| StreamFailure::Refused)?;
         if request.len() > self.limits.request_bytes_max {
             return Err(StreamFailure::Refused);
         }
         let lease = self.lease(to)?;
-        let first = self.exchange(&lease, request.clone()).await;
+        let first = self.exchange(&lease, request.clone(), is_entitled).await;
         match first {
             Err(RequestAttemptError::Dead(_)) if lease.is_reused => {
                 tracing::debug!(%to, "a reused connection was dead; sending the request again on a new one");
                 self.counters.asks_repeated.add(1);
                 drop(lease);
                 let fresh = self.lease(to)?;
-                self.exchange(&fresh, request).await.map_err(RequestAttemptError::failure)
+                self.exchange(&fresh, request, is_entitled).await.map_err(RequestAttemptError::failure)
             }
             outcome => outcome.map_err(RequestAttemptError::failure),
         }
@@ -97,14 +115,27 @@ impl OutboundConnections {
 
     /// Sends the request once, on the connection of `lease`. If that connection is dead, closes it and removes it for
     /// all other requests too.
-    async fn exchange(&self, lease: &Lease, request: Bytes) -> Result<Bytes, RequestAttemptError> {
+    async fn exchange(
+        &self,
+        lease: &Lease,
+        request: Bytes,
+        is_entitled: &Entitlement,
+    ) -> Result<ProvedAnswer, RequestAttemptError> {
         let connection = lease.connection().await.map_err(RequestAttemptError::Failed)?;
-        let outcome = exchange(&connection, request, &self.limits, lease.is_reused).await;
+        if !connection.peer().is_none_or(is_entitled) {
+            return Err(RequestAttemptError::Failed(StreamFailure::Refused));
+        }
+        let outcome = exchange(&connection.quic, request, &self.limits, lease.is_reused).await;
         if matches!(outcome, Err(RequestAttemptError::Dead(_))) {
             self.table().forget(lease.to, lease.id);
-            connection.close(code::TAKEN_FOR_DEAD, &[]);
+            if let Some(error) = connection.quic.close_reason() {
+                self.refused.note_end(lease.to, &error);
+            }
+            connection.quic.close(code::TAKEN_FOR_DEAD, &[]);
         }
-        outcome
+        let answer = outcome?;
+        self.refused.note_answer(lease.to);
+        Ok((answer, connection.peer().cloned()))
     }
 
     /// Returns a share in the connection to `to`. Opens the connection if none is open or being opened.
@@ -157,28 +188,31 @@ impl OutboundConnections {
         }
         tell.send_replace(Some(result));
         if let Some(connection) = connection {
-            connection.closed().await;
+            tokio::select! {
+                error = connection.quic.closed() => self.refused.note_end(to, &error),
+                () = connection.close_when_revoked() => {}
+            }
             self.table().forget(to, id);
         }
     }
 
-    async fn connect(&self, to: SocketAddr) -> Result<Connection, StreamFailure> {
-        let HandshakeConfig { client, server_name } =
+    async fn connect(&self, to: SocketAddr) -> Result<ProvedConnection, StreamFailure> {
+        let HandshakeConfig { client, server_name, identity } =
             self.handshake.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let connecting = self.endpoint.connect_with(client, to, &server_name).map_err(|error| {
             tracing::debug!(%to, %error, "cannot connect");
             StreamFailure::Connection
         })?;
-        let connected = connecting.await;
-        self.expired.note_handshake(to, connected.as_ref().err());
-        connected.map_err(|error| {
+        let connection = connecting.await.map_err(|error| {
+            self.refused.note_end(to, &error);
             tracing::debug!(%to, %error, "handshake failed");
             failure_of(&error)
-        })
+        })?;
+        ProvedConnection::new(connection, identity.as_deref()).ok_or(StreamFailure::Refused)
     }
 
-    pub(super) fn expired_peers(&self) -> ExpiredPeers {
-        self.expired.clone()
+    pub(super) fn refusal_of(&self, peer: SocketAddr) -> Option<HandshakeRefusal> {
+        self.refused.of(peer)
     }
 
     /// Uses this configuration for further handshakes.
@@ -256,7 +290,7 @@ impl OutboundTable {
 }
 
 /// The result of a handshake; `None` while it runs.
-type HandshakeResult = Option<Result<Connection, StreamFailure>>;
+type HandshakeResult = Option<Result<ProvedConnection, StreamFailure>>;
 
 /// A connection that this member opened, or is opening.
 #[derive(Debug)]
@@ -269,19 +303,19 @@ pub(super) struct OutboundConnection {
 }
 
 impl OutboundConnection {
-    /// Whether the connection failed or was closed. Its task may not have removed it from the table yet.
+    /// Whether the connection failed, was closed, or has outlived the peer's certificate.
     fn is_broken(&self) -> bool {
         match &*self.handshake.borrow() {
             None => false,
             Some(Err(_)) => true,
-            Some(Ok(connection)) => connection.close_reason().is_some(),
+            Some(Ok(connection)) => connection.quic.close_reason().is_some() || connection.has_peer_expired(),
         }
     }
 
     /// Closes the connection, if it is open.
     pub(super) fn close(&self, code: VarInt) {
         if let Some(Ok(connection)) = &*self.handshake.borrow() {
-            connection.close(code, &[]);
+            connection.quic.close(code, &[]);
         }
     }
 }
@@ -299,7 +333,7 @@ struct Lease {
 }
 
 impl Lease {
-    async fn connection(&self) -> Result<Connection, StreamFailure> {
+    async fn connection(&self) -> Result<ProvedConnection, StreamFailure> {
         let mut handshake = self.handshake.clone();
         match handshake.wait_for(Option::is_some).await.as_deref() {
             Ok(Some(result)) => result.clone(),

@@ -40,6 +40,7 @@ pub use self::stats::SealStats;
 use super::keys::Keyring;
 use tidings_core::effect::KeyProblem;
 pub use tidings_core::identity::replay_window::WINDOW;
+use tidings_core::identity::{IdentityMode, is_private_datagram};
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::rate_limit::TokenBucket;
 use tidings_core::time::Time;
@@ -132,6 +133,7 @@ pub struct Seal {
     me: MemberStart,
     keys: Option<SealKeys>,
     plaintext: Plaintext,
+    identity_mode: Option<IdentityMode>,
     senders: Senders,
     aad: AssociatedData,
     last_counter: u64,
@@ -147,6 +149,7 @@ impl Seal {
             me: MemberStart::of(me),
             keys: None,
             plaintext,
+            identity_mode: None,
             senders: Senders::default(),
             aad: AssociatedData::new(cluster),
             last_counter: 0,
@@ -157,6 +160,12 @@ impl Seal {
             seal.set_keys(ring);
         }
         seal
+    }
+
+    /// A member with an identity also takes Hellos and their answers in clear. In the mode `refuse` it seals nothing,
+    /// because its node encrypts all gossip, and other members may have no key.
+    pub(crate) fn with_identity_mode(self, identity_mode: Option<IdentityMode>) -> Self {
+        Self { identity_mode, ..self }
     }
 
     /// Replaces the keyring. The windows of counters stay, because a datagram can also be repeated after a change of
@@ -179,7 +188,7 @@ impl Seal {
     /// # Errors
     /// See [`SealError`]. Each of them is a bug, and the datagram must not be sent.
     pub fn seal(&mut self, nonce: Option<u64>, salt: u32, datagram: &mut Vec<u8>) -> Result<(), SealError> {
-        if self.keys.is_none() {
+        if self.keys.is_none() || self.identity_mode == Some(IdentityMode::Refuse) || is_private_datagram(datagram) {
             return Ok(());
         }
         let header = Header::read(datagram).map(|(header, _)| header);
@@ -233,7 +242,7 @@ impl Seal {
         let clear = |bytes| Ok(Opened { bytes, is_other_key: false });
         let header = match Header::read(datagram) {
             Ok((header, _)) if header.kind != DatagramKind::Refusal => header,
-            // The node itself counts datagrams that it cannot read. Refusals are always in clear.
+            // The node opens private datagrams, and counts those that it cannot read. Refusals are always in clear.
             _ => return clear(datagram),
         };
         if header.cluster != self.cluster || !header.is_spoken(tidings_core::wire::WIRE_NEWEST) {
@@ -281,8 +290,14 @@ impl Seal {
         stats
     }
 
+    fn is_hello_of_identity(&self, header: &Header) -> bool {
+        // Only in the mode `refuse` does the node demand proof from a process that claims this member's id.
+        let is_harmless = |mode| mode == IdentityMode::Refuse || header.sender != self.me.id;
+        header.kind != DatagramKind::Gossip && self.identity_mode.is_some_and(is_harmless)
+    }
+
     fn accept_clear(&mut self, header: &Header) -> Result<(), OpenError> {
-        if self.keys.is_none() {
+        if self.keys.is_none() || self.is_hello_of_identity(header) {
             return Ok(());
         }
         if self.plaintext.is_accepted() {

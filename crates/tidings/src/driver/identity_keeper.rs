@@ -1,0 +1,146 @@
+//! Starts a node with an identity, renews that identity, and tells the log and the handles what the node finds.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::mpsc;
+
+use super::operator::ChangeJournal;
+use super::{DriverCommand, DriverStartError};
+use crate::NODE_LOG;
+use crate::host::clock::unix_s;
+use crate::host::random::random_bytes;
+use crate::identity::renewal::{IdentityRenewer, Renewal};
+use crate::identity::{IdentityError, IdentityFiles, MemberIdentity};
+use crate::trust::expiry::CertificateEnd;
+use tidings_core::effect::{Event, Report};
+use tidings_core::identity::{IdentityNotice, RuleBook, SignedRules, StartKeys};
+use tidings_core::node::{Config, IdentityConfig, Node};
+use tidings_core::time::Time;
+use tidings_core::view::ViewReader;
+
+/// How often the node gets the wall clock, and the handles get its figures and all certificates.
+const COPY_EVERY: Duration = Duration::from_secs(1);
+
+/// Keeps a [`MemberIdentity`] and its node in step.
+pub(super) struct IdentityKeeper {
+    identity: Arc<MemberIdentity>,
+    copy_at: Time,
+    /// The fingerprints of records and members when all certificates were last copied.
+    copied: Option<(u64, u64)>,
+    has_unsaved_rules: bool,
+}
+
+/// Draws the keys of this start, and makes a node with them. The renewer must run beside it.
+pub(super) fn start_node(
+    identity: &Arc<MemberIdentity>,
+    config: Config,
+    saved_rules: Vec<SignedRules>,
+    now: Time,
+    driver: mpsc::WeakUnboundedSender<DriverCommand>,
+) -> Result<(Node, IdentityRenewer), DriverStartError> {
+    let (files, state) = (identity.files(), identity.state());
+    let keys = StartKeys::new(&random_bytes()?, random_bytes()?);
+    let message = keys.message_to_attest(&config.cluster);
+    let of_node = IdentityConfig {
+        mode: state.mode,
+        keys,
+        attestation: files.attest(&message)?,
+        authorities: files.authorities().clone(),
+        rules: with_saved(state.rules.clone(), saved_rules),
+        unix_s: unix_s(),
+    };
+    let node = Node::with_identity(config, of_node, now).map_err(|error| files.invalid(error))?;
+    identity.copy_state(&node);
+    check_not_revoked(identity, &files)?;
+    log_certificate(identity);
+    Ok((node, IdentityRenewer::new(Arc::clone(identity), message, driver)))
+}
+
+impl IdentityKeeper {
+    pub(super) const fn new(identity: Arc<MemberIdentity>) -> Self {
+        Self { identity, copy_at: Time::ZERO, copied: None, has_unsaved_rules: false }
+    }
+
+    /// Call this before each input of the node.
+    pub(super) fn copy_if_due(&mut self, now: Time, node: &mut Node, view: &ViewReader) {
+        if now < self.copy_at {
+            return;
+        }
+        self.copy_at = now + COPY_EVERY;
+        node.set_wall_clock(now, unix_s());
+        self.identity.copy_state(node);
+        let digest = node.digest();
+        if self.copied.replace((digest.records, digest.members)) != self.copied {
+            self.identity.remove_forgotten_certificates(node);
+            view.members().iter().for_each(|member| self.identity.copy_certificate(node, member.peer.id));
+        }
+    }
+
+    /// Call this after each input, before its reports are published: a member in the view then has its identity.
+    pub(super) fn follow(&mut self, node: &mut Node, reports: &[Report], journal: &ChangeJournal) {
+        for report in reports {
+            if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = report {
+                self.identity.copy_certificate(node, member.peer.id);
+            }
+        }
+        for notice in node.take_identity_notices() {
+            match notice {
+                IdentityNotice::Refused(_, text) => tracing::warn!(target: NODE_LOG, "{text}"),
+                IdentityNotice::RulesChanged(operator) => {
+                    let old = self.identity.state();
+                    self.has_unsaved_rules = true;
+                    self.identity.copy_state(node);
+                    let what = describe_change(&old.rules, &self.identity.state().rules);
+                    journal.note_rules(&format!("{operator} has signed {what}"));
+                }
+            }
+        }
+    }
+
+    pub(super) fn renew(&self, node: &mut Node, Renewal { files, attestation }: Renewal) -> Result<(), IdentityError> {
+        check_not_revoked(&self.identity, &files)?;
+        node.renew_identity(attestation, files.authorities().clone()).map_err(|error| files.invalid(error))?;
+        let is_new = files.tls_key().cert != self.identity.files().tls_key().cert;
+        self.identity.set_files(files);
+        self.identity.copy_state(node);
+        if is_new {
+            log_certificate(&self.identity);
+        }
+        Ok(())
+    }
+
+    /// Whether the rules have changed since the last call.
+    pub(super) fn take_rules_changed(&mut self) -> bool {
+        std::mem::take(&mut self.has_unsaved_rules)
+    }
+}
+
+fn describe_change(old: &RuleBook, new: &RuleBook) -> String {
+    let (old, new) = (old.access().rules(), new.access().rules());
+    let policy = (old.policy != new.policy).then(|| "a new policy".to_owned());
+    let revoked = new.revoked.iter().filter(|(identity, until)| old.revoked.get(identity) != Some(until));
+    let revoked = revoked.map(|(identity, _)| format!("the revocation of {identity}"));
+    let changes: Vec<_> = policy.into_iter().chain(revoked).collect();
+    if changes.is_empty() { "the same policy and revocations again".to_owned() } else { changes.join(", ") }
+}
+
+fn with_saved(mut rules: RuleBook, saved: Vec<SignedRules>) -> RuleBook {
+    for error in saved.into_iter().filter_map(|signed| rules.add_saved(signed).err()) {
+        tracing::warn!(target: NODE_LOG, "saved rules are not used, and are fetched from other members: {error}");
+    }
+    rules
+}
+
+fn check_not_revoked(identity: &MemberIdentity, files: &IdentityFiles) -> Result<(), IdentityError> {
+    match identity.is_strict() && identity.is_revoked(files.certified()) {
+        true => Err(files.invalid("an operator has revoked the certificate; issue a new one")),
+        false => Ok(()),
+    }
+}
+
+fn log_certificate(identity: &MemberIdentity) {
+    let state = identity.state();
+    tracing::info!(target: NODE_LOG, mode = %state.mode, "using a certificate for {}, which is valid until {}",
+        state.own.identity, CertificateEnd::of_identity(&state.own));
+}

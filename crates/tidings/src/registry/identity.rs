@@ -1,0 +1,105 @@
+//! Gives a member an identity, and reads the identities and rights of members.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use super::{Builder, Registry, Status};
+use crate::driver::DriverCommand;
+use crate::identity::{ApplyRulesError, IdentityMode, IdentityState, MemberIdentity};
+use tidings_core::identity::{Certified, Forbidden, IdentityRight, SignedRules};
+use tidings_core::membership::NodeId;
+use tidings_core::records::Instance;
+
+impl Builder {
+    /// Gives the member the identity in this folder, which has `tls.crt`, `tls.key` and `ca.crt`, as `tidings ca issue`
+    /// and cert-manager write them. The member then needs no cluster key, and can register only what the policy allows
+    /// its identity. It takes renewed files within about a second.
+    pub fn identity(mut self, dir: impl Into<PathBuf>) -> Self {
+        self.identity.dir = Some(dir.into());
+        self
+    }
+
+    /// What a member with an [identity](Self::identity) does about members without one; default
+    /// [`IdentityMode::Refuse`]. The other modes turn identities on in a running cluster, and still need its key.
+    pub fn identity_mode(mut self, mode: IdentityMode) -> Self {
+        self.identity.mode = Some(mode);
+        self
+    }
+
+    /// The identities that may do everything, also apply a policy and revoke; default `operator/*`. All members need
+    /// the same patterns.
+    pub fn identity_operators(mut self, patterns: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.identity.operators = Some(patterns.into_iter().map(Into::into).collect());
+        self
+    }
+}
+
+/// # Identities
+impl Registry {
+    /// The identity that a member has proved, such as `service/web`; also that of this member. `None` if either of the
+    /// two has no [identity](Builder::identity).
+    pub fn identity_of(&self, member: NodeId) -> Option<String> {
+        self.certificate_of(member).map(|certified| certified.identity.to_string())
+    }
+}
+
+/// For the agent. Unless the member is in the mode `refuse`, each check passes.
+#[doc(hidden)]
+impl Registry {
+    /// `None` if this member has no identity.
+    pub fn identity_state(&self) -> Option<Arc<IdentityState>> {
+        self.identity().map(MemberIdentity::state)
+    }
+
+    /// The certificate of a member. The renewal of another member shows here after about a second.
+    pub fn certificate_of(&self, member: NodeId) -> Option<Certified> {
+        let identity = self.identity()?;
+        if member == self.id() { Some(identity.state().own.clone()) } else { identity.certificate_of(member) }
+    }
+
+    /// Whether what a member does with this right takes effect here.
+    pub fn has_right(&self, member: NodeId, right: IdentityRight) -> bool {
+        let Some(own) = self.identity().filter(|own| own.is_strict()) else { return true };
+        let certified = self.certificate_of(member).filter(|certified| !own.is_revoked(certified));
+        certified.is_some_and(|certified| own.check_right(&certified.identity, right).is_ok())
+    }
+
+    /// Checks that this member has a right.
+    ///
+    /// # Errors
+    /// The error names the rule that is missing.
+    pub fn check_own_right(&self, right: IdentityRight) -> Result<(), Forbidden> {
+        self.identity().map_or(Ok(()), |own| own.check_right(&own.state().own.identity, right))
+    }
+
+    /// Checks that this member may publish an instance. Before its join it may not know the policy, and takes all.
+    ///
+    /// # Errors
+    /// The error names the rule that is missing.
+    pub fn check_instance(&self, instance: &Arc<Instance>) -> Result<(), Forbidden> {
+        let has_joined = || self.status() == Status::Ready && !self.reader().is_alone();
+        let state = self.identity().filter(|own| own.is_strict() && has_joined()).map(MemberIdentity::state);
+        state.map_or(Ok(()), |state| state.rules.access().check_instance(&state.own.identity, instance))
+    }
+
+    /// Takes rules that an operator has signed, spreads them, and saves them if there is a data directory. Returns
+    /// whether they were news.
+    ///
+    /// # Errors
+    /// See [`ApplyRulesError`].
+    pub async fn apply_rules(&self, rules: SignedRules) -> Result<bool, ApplyRulesError> {
+        self.identity().ok_or(ApplyRulesError::NoIdentity)?;
+        let is_news = self.driver().request(|done| DriverCommand::ApplyRules(rules, done)).await??;
+        self.driver().request(DriverCommand::ConfirmRules).await?.map_err(ApplyRulesError::NotSaved)?;
+        Ok(is_news)
+    }
+
+    /// Checks the identity that a stream has proved. In the mode `refuse`, every stream proves one.
+    pub(crate) fn check_peer_right(&self, peer: Option<&Certified>, right: IdentityRight) -> Result<(), Forbidden> {
+        self.identity().zip(peer).map_or(Ok(()), |(own, peer)| own.check_right(&peer.identity, right))
+    }
+
+    fn identity(&self) -> Option<&MemberIdentity> {
+        self.driver().shared().identity.as_deref()
+    }
+}

@@ -1,0 +1,6 @@
+//! Members with identities.
+
+mod certificates;
+mod fixture;
+mod modes;
+mod rules;
