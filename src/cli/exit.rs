@@ -19,6 +19,7 @@ Exit codes:
   7  refused, because
      - another live member of the cluster has the same name,
      - there is no cluster key and the address is not a loopback address,
+     - an identity is missing, or the policy does not allow the action,
      - other users can read the key file or the token file, or
      - the agent does not allow the request: the token is missing or has too
        few rights, or the request conflicts with the current state

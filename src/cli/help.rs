@@ -14,7 +14,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         &["get", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
     ),
     ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain"]),
-    ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys"]),
+    ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys", "policy", "revoke"]),
     (
         "Commands to find a problem",
         &["doctor", "explain", "history", "rtt", "stats", "settings", "diff", "scenario", "debug"],

@@ -1,5 +1,6 @@
 //! The command line of tidings: its commands and global options, the log, and the exit code.
 
+mod ca;
 mod client;
 mod exit;
 mod help;
@@ -94,6 +95,7 @@ enum CliCommand {
     Config(config::ConfigArgs),
     Import(import::ImportArgs),
     Keygen(keys::KeygenArgs),
+    Ca(ca::CaArgs),
     /// Print the completion script for a shell
     ///
     /// For bash: tidings completions bash > /etc/bash_completion.d/tidings
@@ -264,6 +266,10 @@ fn run_in_runtime(cli: Cli, settings: MemberSettings) -> Result<Exit, CliFailure
                 Err(failure) => Err(failure),
             },
             CliCommand::Keygen(args) => keys::generate(&args, &output).await,
+            CliCommand::Ca(args) => match ca::run(&args) {
+                Ok(line) => output.line(line).await.or(Ok(())),
+                Err(failure) => Err(failure),
+            },
             CliCommand::Completions { shell } => {
                 let mut script = Vec::new();
                 clap_complete::generate(shell, &mut Cli::command(), "tidings", &mut script);

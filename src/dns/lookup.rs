@@ -192,7 +192,8 @@ impl QueryContext<'_> {
 
     fn node(&self, lower: &str) -> LookupResult {
         let people = self.zone.members();
-        let present: Vec<_> = people.named(lower).filter(|member| member.state.is_present()).collect();
+        let present = people.named(lower).filter(|member| member.state.is_present());
+        let present: Vec<_> = present.filter(|member| !self.zone.yields_name(member, self.now)).collect();
         if !present.is_empty() {
             if self.question.kind() == RecordType::TXT && self.zone.config.has_txt_records {
                 let texts = present.iter().map(|member| self.record(self.node_ttl(), member_text(member)));

@@ -130,6 +130,7 @@ impl DnsServer {
         let events = registry.events();
         let mut zone = DnsZone::new(config, registry.reader(), registry.id_reader(), unix_seconds(), counts.clone());
         zone.pulse = Some(registry.pulse().clone());
+        zone.rights = registry.identity_state().map(|_| registry.downgrade());
         let zone = Arc::new(zone);
         let measured = zone.config.orders_by_distance.then(|| registry.downgrade());
         let panics = registry.panics();

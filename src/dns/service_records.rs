@@ -132,7 +132,11 @@ impl<'a> AnswerInstances<'a> {
     fn target(&self, ip: IpAddr, offered: &ServiceInstance, people: &MembersByName) -> Option<Name> {
         let member = &offered.member;
         let is_members = member.peer.addr.ip().to_canonical() == ip;
-        if is_members && is_plain_label(&member.name) && people.has_unique_name(member) {
+        if is_members
+            && is_plain_label(&member.name)
+            && people.has_unique_name(member)
+            && !self.query.zone.yields_name(member, self.query.now)
+        {
             return prepend_label(&member.name, &self.query.domain.node);
         }
         let hex = match ip {

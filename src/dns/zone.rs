@@ -23,7 +23,8 @@ use crate::catalog::regions::{UnknownRegion, region_named};
 use crate::catalog::summaries::ServiceSummaries;
 use crate::services::ExternalNode;
 use tidings::driver::LoopPulse;
-use tidings::registry::IdReader;
+use tidings::registry::{IdReader, WeakRegistry};
+use tidings_core::identity::IdentityRight;
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Host;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
@@ -209,6 +210,8 @@ pub(super) struct DnsZone {
     pub(super) began: u32,
     /// Tells whether the member that keeps the view stands still.
     pub(super) pulse: Option<LoopPulse>,
+    /// Knows the rights of members; `None` without identities.
+    pub(super) rights: Option<WeakRegistry>,
     pub(super) selections: SelectionCache,
     pub(super) recursors: Recursors,
     abroad: SpellingsAbroad,
@@ -253,6 +256,7 @@ impl DnsZone {
             limiter: NetworkRateLimiter::new(config.rate),
             began,
             pulse: None,
+            rights: None,
             selections: SelectionCache::default(),
             abroad: SpellingsAbroad::default(),
             own,
@@ -267,6 +271,14 @@ impl DnsZone {
         zone.counts.0.heard.set(zone.heard.load().len() as u64);
         zone.rank_zones(&BTreeMap::new());
         zone
+    }
+
+    /// Whether the name of a member stands for an external node instead. Any member can choose its name, so it comes
+    /// first only if it has the right to change that node anyway.
+    pub(super) fn yields_name(&self, member: &Member, now: u64) -> bool {
+        let Some(rights) = &self.rights else { return false };
+        !rights.upgrade().is_some_and(|registry| registry.has_right(member.peer.id, IdentityRight::Change))
+            && self.address_tables(now).external(&member.name.to_ascii_lowercase()).is_some()
     }
 
     /// Remembers the names in `news` that are not remembered yet.

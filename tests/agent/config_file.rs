@@ -132,7 +132,7 @@ fn every_empty_or_blank_variable_is_not_set() {
         assert_eq!(shown("zone = 'z'", &variables, &[]), shown("zone = 'z'", &[], &[]));
         let mut check = tidings(&["config", "check", "--config", "/dev/null"]);
         let (code, _, error) = output(check.envs(variables));
-        assert_eq!((code, error.lines().count(), error.matches("so it protects nothing").count()), (Some(0), 6, 6));
+        assert_eq!((code, error.lines().count(), error.matches("so it protects nothing").count()), (Some(0), 7, 7));
     }
 }
 

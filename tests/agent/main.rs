@@ -12,6 +12,7 @@ mod config_file;
 mod dns;
 mod hanging;
 mod http;
+mod identities;
 mod joining;
 mod key_confirmation;
 mod known_deaths;

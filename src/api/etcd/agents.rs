@@ -18,6 +18,7 @@ use crate::api::state::HttpState;
 use crate::connections::ClientOrigin;
 use tidings::driver::operator::{MemberSettings, ShownSetting, TokenRule};
 use tidings_core::collect::CollectTree as _;
+use tidings_core::identity::IdentityRight;
 use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 
 /// Maximum number of agents in a list, and of members that are asked at once. A client connects to each agent.
@@ -145,6 +146,8 @@ struct AskedMember {
 fn others_by_preference(http: &HttpState, client: &EtcdClient) -> Vec<Arc<Member>> {
     let me = client.agent.id;
     let mut others: Vec<_> = http.registry.members().iter().filter(|one| one.peer.id != me).cloned().collect();
+    // A client sends its password to each endpoint, and believes its answers about all services.
+    others.retain(|one| http.registry.has_right(one.peer.id, IdentityRight::Change));
     others.sort_by_key(|one| (!client.shares_machine_with(&one.peer), one.peer.id.0 ^ me.0));
     others
 }

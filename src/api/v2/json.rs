@@ -39,6 +39,7 @@ impl MemberJson {
         Self {
             member: Arc::clone(&member.name),
             member_id: member.peer.id.to_string(),
+            identity: http.registry.identity_of(member.peer.id),
             addr: member.peer.addr,
             zone: Arc::clone(&member.zone),
             state: member.state,

@@ -5,6 +5,7 @@ mod events;
 mod explain;
 mod forget;
 mod history;
+mod identity;
 mod json;
 mod measure;
 mod openapi;

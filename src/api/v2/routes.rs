@@ -7,7 +7,7 @@ use axum::http::Method;
 use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
-use super::{events, explain, forget, history, livez, measure, openapi, read, readyz, sources, tags, write};
+use super::{events, explain, forget, history, identity, livez, measure, openapi, read, readyz, sources, tags, write};
 
 /// The operations with one tag of the OpenAPI document.
 pub(super) struct OperationGroup {
@@ -60,6 +60,11 @@ fn of_agent() -> Vec<Operation> {
         Operation::new(Method::GET, "/v2/agent", read::agent)
             .about("agent", "The agent and its member.")
             .answers::<AgentJson>(),
+        Operation::new(Method::GET, "/v2/identity", identity::show)
+            .about("identity", "The identities of the agent and the other members, the policy, and the revocations.")
+            .details("The status is 409 if the agent has no identity.")
+            .answers::<IdentityJson>()
+            .fails(&[409]),
         Operation::new(Method::GET, "/v2/config", read::config)
             .about("config", "The effective configuration, without secrets.")
             .with(&[ASKED_MEMBER])
@@ -293,6 +298,15 @@ fn member_writes() -> Vec<Operation> {
             .takes::<JoinRequestJson>()
             .answers::<JoinedJson>()
             .fails(&[409]),
+        Operation::new(Method::POST, "/v2/identity/rules", identity::apply_rules)
+            .about("apply_rules", "Give all members a policy and revocations that an operator has signed.")
+            .details(
+                "`tidings policy` and `tidings revoke` make the body. The status is 409 if the agent does not trust \
+                 the signature, or has these or later rules.",
+            )
+            .takes::<SignedRulesJson>()
+            .answers::<DoneJson>()
+            .fails(&[409, 500]),
         Operation::new(Method::GET, "/v2/keys", write::keys)
             .about("keys", "The cluster keys of this member and of all others, which are asked for them.")
             .details("Needs the scope `write`. The response never contains secrets.")

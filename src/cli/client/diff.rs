@@ -101,6 +101,8 @@ fn by_place(view: &Value, path: &str) -> BTreeMap<(String, String), Value> {
         let mut lasting = row.clone();
         if let Some(fields) = lasting.as_object_mut() {
             fields.remove("evidence_ms");
+            // An agent without an identity shows none.
+            fields.remove("identity");
             // Each agent has its own time since which an import is stale.
             fields.remove("origin");
             fields.remove("is_self");

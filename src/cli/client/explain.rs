@@ -51,6 +51,9 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     let title = format!("{} at {} is {}", member.member, member.addr, member_state(member));
     show(&screen, title, &answer, &answer.cause).await?;
     if screen.is_table() {
+        if let Some(identity) = &member.identity {
+            screen.line(format!("Identity: {}", table::printable(identity))).await;
+        }
         let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
         if allowed > 0 {
             let waited = format!("its machine may stand still for {allowed} ms, and its process for process_pause");

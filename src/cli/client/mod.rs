@@ -13,6 +13,7 @@ mod keys;
 mod outages;
 mod read;
 mod registration_body;
+mod rules;
 mod scenario;
 mod settings;
 mod show;
@@ -62,6 +63,8 @@ pub(super) enum ClientCommand {
     Leave(write::LeaveArgs),
     Forget(write::ForgetArgs),
     Keys(keys::KeysArgs),
+    Policy(rules::policy::PolicyArgs),
+    Revoke(rules::revoke::RevokeArgs),
     #[cfg(unix)]
     Template(template::TemplateArgs),
     Rtt(read::RttArgs),
@@ -101,6 +104,8 @@ pub(super) async fn run(command: ClientCommand, output: &Output) -> Result<(), C
         ClientCommand::Leave(args) => write::leave(args, output).await,
         ClientCommand::Forget(args) => write::forget(args, output).await,
         ClientCommand::Keys(args) => keys::run(args, output).await,
+        ClientCommand::Policy(args) => rules::policy::run(args, output).await,
+        ClientCommand::Revoke(args) => rules::revoke::run(args, output).await,
         ClientCommand::Diff(args) => diff::run(args, output).await,
         ClientCommand::Top(args) => top::run(args).await,
         #[cfg(unix)]

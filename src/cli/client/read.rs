@@ -161,6 +161,7 @@ pub(super) const MEMBERS: &[Column<MemberJson>] = &[
     column("STATE", |row| state(member_state(row))),
     column("HEARD", |row| if row.is_self { plain("self") } else { age_if_lost(row.state, row.evidence_ms) }),
     column("ADDRESS", |row| plain(row.addr)),
+    column("IDENTITY", |row| optional(row.identity.as_ref())),
     column("ZONE", |row| plain(&row.zone)),
     column("TAGS", |row| plain(&row.tags)),
     wide("ID", |row| dim(&row.member_id)),

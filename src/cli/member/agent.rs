@@ -100,6 +100,18 @@ impl Agent {
         self.registry.operator_desk().end_start();
         Ok(())
     }
+
+    /// Leaves the cluster and fails if the policy forbids a service of the settings.
+    #[cfg(unix)]
+    pub(crate) async fn check_policy(&self, args: &NodeArgs) -> Result<(), CliFailure> {
+        for definition in &args.service {
+            if let Err(forbidden) = self.registry.check_instance(&Arc::new(definition.instance.clone())) {
+                leave_without_drain(&self.registry).await;
+                return Err(CliFailure::caused(Exit::Refused, &forbidden));
+            }
+        }
+        Ok(())
+    }
 }
 
 /// The running HTTP and DNS servers, and the sources.

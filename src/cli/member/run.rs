@@ -46,8 +46,8 @@ Examples:
       --check 'http://127.0.0.1:8080/health interval=2s' -- ./shop --port 8080
 
 If an agent of this machine serves other machines, the member takes the cluster, the key and the seeds from its \
-configuration file, unless --cluster or --join is given. Otherwise, without --join and --bind, it joins the member at \
-127.0.0.1:7900 if there is one.
+configuration file, unless --cluster or --join is given. It never takes the identity of the agent. Without such an \
+agent, --join and --bind, it joins the member at 127.0.0.1:7900 if there is one.
 
 The command starts after the member has joined the cluster. If the member stops, the command gets SIGTERM, and SIGKILL \
 10 s later. Lines on standard error say when an instance becomes unhealthy, and why.
@@ -178,6 +178,7 @@ pub(crate) async fn run(
         signal = signals.end() => return Ok(Exit::Child(128 + code_of(signal))),
     };
     drop(claim);
+    agent.check_policy(&args.node).await?;
     // The command starts anew, so what its checks found before says nothing about it.
     agent.services.discard_saved_levels();
     if !args.no_check {

@@ -112,3 +112,9 @@ impl Output {
         }
     }
 }
+
+/// A time in seconds since 1970, in the form of RFC 3339.
+pub(crate) fn utc_time(unix_s: u64) -> String {
+    let time = i64::try_from(unix_s).ok().and_then(|seconds| jiff::Timestamp::from_second(seconds).ok());
+    time.unwrap_or(jiff::Timestamp::MAX).to_string()
+}

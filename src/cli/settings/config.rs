@@ -165,7 +165,7 @@ fn file_of(given: &MergedArguments, settings: &[Arg]) -> Result<Option<ConfigFil
         "node" if named.is_none() => read(find()?),
         "node" | "dev" => read(named),
         #[cfg(unix)]
-        "run" => Ok(super::machine_agent::file_of_run(given, read(named)?, settings)),
+        "run" => super::machine_agent::file_of_run(given, read(named)?, settings),
         _ => Ok(None),
     }
 }

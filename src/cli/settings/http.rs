@@ -42,6 +42,7 @@ pub(crate) struct HttpArgs {
 
     /// A file with the tokens for HTTP clients, one per line: TOKEN read, write or export; # begins a comment
     ///
+    /// The line `TOKEN register services=web,web-* name=shop` lets a token write only these services.
     /// The line `anonymous read` lets clients without a token read.
     /// Other users must not be able to read the file. If it belongs to another user, its group may read it.
     /// SIGHUP reads it again.

@@ -1,19 +1,22 @@
 //! Lets `tidings run` join the agent of its machine, with the settings in the agent's configuration file.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Arg;
 use tidings::host::machine::DEFAULT_GOSSIP;
+use tidings::identity::IdentityFiles;
 use tidings_core::grammar::parse_socket_addr;
 
 use super::merge::MergedArguments;
 use super::node_args::{is_in_use, parse_bind};
+use crate::cli::exit::{CliFailure, Exit};
+use crate::cli::output::print_to_stderr;
 use crate::cli::settings::config_file::ConfigFile;
 use crate::cli::settings::config_location::find;
 
 /// The settings that all members of a machine share. The others, such as the name and the ports, are the agent's own.
-const SHARED: [&str; 18] = [
+const SHARED: [&str; 20] = [
     "cluster",
     "join",
     "advertise",
@@ -31,6 +34,8 @@ const SHARED: [&str; 18] = [
     "tls_ca",
     "tls_cert",
     "tls_key",
+    "identity_mode",
+    "identity_operators",
     "bind",
 ];
 
@@ -41,13 +46,17 @@ const HTTP_SECURITY: [&str; 5] = ["http_tokens", "allow_readable_token_file", "h
 const SECOND_LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
 
 /// The file that applies to `tidings run`, which may differ from the `named` one if an agent runs on this machine.
-pub(crate) fn file_of_run(run: &MergedArguments, named: Option<ConfigFile>, settings: &[Arg]) -> Option<ConfigFile> {
-    named.map(|file| named_file(run, file)).or_else(|| unnamed_file(run, settings))
+pub(crate) fn file_of_run(
+    run: &MergedArguments,
+    named: Option<ConfigFile>,
+    settings: &[Arg],
+) -> Result<Option<ConfigFile>, CliFailure> {
+    named.map(|file| named_file(run, file)).or_else(|| unnamed_file(run, settings)).transpose()
 }
 
 /// The shared settings of the file at a default location, if its agent runs and serves other machines, and the user has
 /// chosen no cluster. `tidings dev` listens only on loopback, so it is never taken for that agent.
-fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<ConfigFile> {
+fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<Result<ConfigFile, CliFailure>> {
     if run.is_given("cluster") || run.is_given("join") {
         return None;
     }
@@ -61,22 +70,55 @@ fn unnamed_file(run: &MergedArguments, settings: &[Arg]) -> Option<ConfigFile> {
 
 /// The file that the user has named. If an agent runs with it, and `run` has a service of its own, only the shared
 /// settings are left.
-fn named_file(run: &MergedArguments, file: ConfigFile) -> ConfigFile {
+fn named_file(run: &MergedArguments, file: ConfigFile) -> Result<ConfigFile, CliFailure> {
     let has_own_service = run.is_given("service_port") || run.is_given("service");
     match bind_of(&file) {
         Some(bind) if has_own_service && is_in_use(UdpSocket::bind(bind)) && !run.is_given("bind") => {
             beside(run, file, bind)
         }
-        _ => file,
+        Some(bind) if file.values.contains_key("identity") && is_in_use(UdpSocket::bind(bind)) => {
+            without_identity(run, file)
+        }
+        _ if has_identity_of_agent(run, &file) => without_identity(run, file),
+        _ => Ok(file),
     }
 }
 
+/// Recognises the file of an agent that does not run at the moment.
+fn has_identity_of_agent(run: &MergedArguments, file: &ConfigFile) -> bool {
+    let cluster = run.first("cluster").and_then(|name| name.to_str()).or_else(|| value_of(file, "cluster"));
+    let (Some(dir), Some(cluster)) = (value_of(file, "identity"), cluster) else { return false };
+    IdentityFiles::read(Path::new(dir), cluster)
+        .is_ok_and(|files| files.certified().identity.as_str().starts_with("agent/"))
+}
+
+/// Takes the agent's identity out of its file, because a program with that identity could register any service.
+fn without_identity(run: &MergedArguments, mut file: ConfigFile) -> Result<ConfigFile, CliFailure> {
+    if file.values.remove("identity").is_none() || run.is_given("identity") {
+        return Ok(file);
+    }
+    let next = "make one with tidings ca issue service/NAME, and add --identity DIR";
+    let text = format!("the agent of {:?} has an identity, and tidings run needs its own; {next}", file.path);
+    if !matches!(value_of(&file, "identity_mode"), Some("sign" | "report")) {
+        return Err(CliFailure::new(Exit::Refused, text));
+    }
+    // The cluster key still works, and programs must be able to restart while identities are turned on.
+    print_to_stderr(&format!("warning: {text} before the mode refuse\n"));
+    file.values.retain(|id, _| !id.starts_with("identity_"));
+    Ok(file)
+}
+
+fn value_of<'a>(file: &'a ConfigFile, id: &str) -> Option<&'a str> {
+    Some(file.values.get(id)?.0.first()?)
+}
+
 fn bind_of(file: &ConfigFile) -> Option<SocketAddr> {
-    parse_bind(file.values.get("bind")?.0.first()?).ok()
+    parse_bind(value_of(file, "bind")?).ok()
 }
 
 /// The settings of a second member beside the agent that is bound to `agent`: it joins from a free port.
-fn beside(run: &MergedArguments, mut file: ConfigFile, agent: SocketAddr) -> ConfigFile {
+fn beside(run: &MergedArguments, file: ConfigFile, agent: SocketAddr) -> Result<ConfigFile, CliFailure> {
+    let mut file = without_identity(run, file)?;
     let is_kept = |id: &str| SHARED.contains(&id) || (HTTP_SECURITY.contains(&id) && run.is_given("http"));
     file.values.retain(|id, _| is_kept(id));
     let line = file.values.get("bind").map_or(1, |(_, line)| *line);
@@ -94,5 +136,5 @@ fn beside(run: &MergedArguments, mut file: ConfigFile, agent: SocketAddr) -> Con
             *advertised = address.ip().to_string();
         }
     }
-    file
+    Ok(file)
 }

@@ -6,6 +6,7 @@ pub(super) mod config_file;
 pub(super) mod config_location;
 pub(super) mod dns;
 pub(super) mod http;
+mod identity;
 pub(super) mod isolation;
 pub(super) mod kubernetes;
 pub(super) mod log_level;

@@ -19,6 +19,7 @@ use tidings_core::settings::profile::Profile;
 
 use super::dns::DnsArgs;
 use super::http::HttpArgs;
+use super::identity::IdentityArgs;
 use super::isolation::IsolationArgs;
 use super::kubernetes::KubernetesArgs;
 use super::other_registries::OtherRegistryArgs;
@@ -101,7 +102,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_CLUSTER", value_parser = |name: &str| checked("cluster name", name))]
     pub(crate) cluster: String,
 
-    /// The UDP address to listen on; without a cluster key it must be a loopback address
+    /// The UDP address to listen on; without a cluster key or an identity it must be a loopback address
     #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP, value_parser = parse_bind)]
     pub(crate) bind: SocketAddr,
 
@@ -244,6 +245,9 @@ pub(crate) struct NodeArgs {
     pub(super) keys: KeyArgs,
 
     #[command(flatten)]
+    identity: IdentityArgs,
+
+    #[command(flatten)]
     pub(crate) http: HttpArgs,
 
     #[command(flatten)]
@@ -287,6 +291,9 @@ impl NodeArgs {
             remote_changes: Some(self.remote_changes),
             record: self.record.clone(),
             record_max_bytes: Some(self.record_max_bytes),
+            identity: self.identity.identity.clone(),
+            identity_mode: self.identity.identity_mode,
+            identity_operators: self.identity.identity_operators.clone(),
         };
         Ok((options.apply(Registry::builder(&self.cluster, &self.name)).tuning(tuning), estimate))
     }

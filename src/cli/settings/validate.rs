@@ -29,6 +29,8 @@ const NEEDS: &[(&str, &[&str])] = &[
     ("tls_ca", &["tls_cert", "tls_key"]),
     ("tls_cert", &["tls_ca", "tls_key"]),
     ("tls_key", &["tls_ca", "tls_cert"]),
+    ("identity_mode", &["identity"]),
+    ("identity_operators", &["identity"]),
     ("etcd", &["http"]),
     ("eureka", &["http"]),
     ("xds", &["http"]),
@@ -66,7 +68,7 @@ const HAS_EFFECT_WITH: [(&str, &[&str]); 10] = [
 ];
 
 /// Settings whose empty variable gets a warning: a script that fails to fill one in leaves the agent open.
-const PROTECTIONS: [&str; 6] = ["key", "key_file", "http_tokens", "http_cert", "xds_client_ca", "tls_cert"];
+const PROTECTIONS: [&str; 7] = ["key", "key_file", "identity", "http_tokens", "http_cert", "xds_client_ca", "tls_cert"];
 
 /// A member that is ready to start.
 #[derive(Debug)]
@@ -112,7 +114,7 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     let dns = args.dns.config(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;
     let builder = args.keys.apply(builder).map_err(blame(shown, &["key_file", "accept_plaintext"]))?;
-    let of_member = ["bind", "advertise", "join", "tls_ca", "tls_cert", "tls_key"];
+    let of_member = ["bind", "advertise", "join", "tls_ca", "tls_cert", "tls_key", "identity", "identity_mode"];
     builder.check().map_err(CliFailure::from).map_err(blame(shown, &of_member))?;
     check_addresses(args).map_err(blame(shown, &["bind", "http", "dns"]))?;
     check_directories(args).map_err(blame(shown, &["data_dir", "record"]))?;

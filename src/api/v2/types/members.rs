@@ -19,6 +19,9 @@ pub struct MemberJson {
     /// The permanent id of the member, 16 hexadecimal digits.
     #[schemars(pattern(HEX_16))]
     pub member_id: String,
+    /// The identity of the member, such as `service/web`; absent if the member or this agent has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity: Option<String>,
     /// The address at which other members reach it, as `IP:PORT`.
     pub addr: SocketAddr,
     /// The zone of the member; empty if it has none.

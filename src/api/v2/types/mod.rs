@@ -8,6 +8,7 @@
 mod agent;
 mod events;
 mod explanation;
+mod identity;
 mod instances;
 mod keys;
 mod measurement;
@@ -19,6 +20,7 @@ mod sources;
 pub use self::agent::*;
 pub use self::events::*;
 pub use self::explanation::*;
+pub use self::identity::*;
 pub use self::instances::*;
 pub use self::keys::*;
 pub use self::measurement::*;

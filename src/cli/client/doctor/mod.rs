@@ -1,6 +1,7 @@
 //! `tidings doctor` reports problems that one agent can see.
 
 mod counters;
+mod identities;
 mod members;
 mod restart;
 mod services;
@@ -13,10 +14,12 @@ use hyper::Method;
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use tidings_agent::v2::AgentJson;
+use tidings_agent::v2::{AgentJson, IdentityJson};
+use tidings_core::identity::IdentityMode;
 use tokio::time::Instant;
 
 use self::counters::{about_certificates, about_stats};
+use self::identities::about_identities;
 use self::members::{
     about_agreement, about_keys, about_members, about_names, about_rtt, about_settings, about_versions,
 };
@@ -81,6 +84,8 @@ pub(super) struct DoctorReport {
     /// Whether the agent is the only reachable member.
     is_only_member: bool,
     has_data_dir: bool,
+    /// Whether the agent is in the mode `refuse`, in which cluster keys do not matter.
+    needs_identities: bool,
 }
 
 impl DoctorReport {
@@ -162,6 +167,11 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
             "tidings join HOST:PORT, or look at its log for refusals",
         ),
     }
+    // An agent without an identity refuses this.
+    if let Ok(told) = api.read::<IdentityJson>("/v2/identity").await {
+        report.needs_identities = told.mode == IdentityMode::Refuse;
+        about_identities(&mut report, &told);
+    }
     examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
     examine(&mut report, api, "members", "/v2/members", &[about_members, about_names, about_versions]).await?;
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
@@ -175,7 +185,9 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
     examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart]).await?;
-    examine(&mut report, api, "keys", "/v2/keys", &[about_keys]).await?;
+    if !report.needs_identities {
+        examine(&mut report, api, "keys", "/v2/keys", &[about_keys]).await?;
+    }
     if let Ok(members) = api.read("/v2/members").await {
         about_settings(&mut report, &protocol_of_all(api, &members).await);
     }
@@ -219,7 +231,7 @@ fn clock(report: &mut DoctorReport, date: Option<&str>, now: Timestamp) {
     let found = format!("the agent's clock and this machine's are {} s apart", apart.abs());
     match apart.abs() {
         0..=CLOCK_SECONDS_MAX => report.ok("clock", found),
-        _ => report.say(Grade::Warn, "clock", found, "this affects only times in logs; is NTP running?"),
+        _ => report.say(Grade::Warn, "clock", found, "this affects times in logs, and certificates; is NTP running?"),
     }
 }
 
@@ -256,6 +268,7 @@ fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
     }
     let addr = agent.member.addr;
     match agent.insecure {
+        _ if report.needs_identities => report.ok("security", "members need an identity"),
         _ if addr.ip().is_loopback() => report.ok("security", "a loopback address: only this machine reaches it"),
         true => report.say(
             Grade::Wrong,

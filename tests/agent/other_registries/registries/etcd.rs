@@ -564,6 +564,25 @@ async fn the_member_list_has_the_living_agents_that_the_client_can_use() {
     eventually("c is left out", async || member_list(&a, &b.http.url()).await == all[..2]).await;
 }
 
+#[tokio::test]
+async fn the_member_list_leaves_out_a_member_that_may_register_only_its_service() {
+    use tidings::identity::authority;
+    let dir = tempfile::tempdir().unwrap();
+    authority::init(cluster(), dir.path()).unwrap();
+    let start = async |kind: &str, name: &str, join: &[&Registry]| {
+        let folder = dir.path().join(name);
+        authority::issue(&format!("{kind}/{name}"), dir.path(), &folder, std::time::Duration::from_secs(600)).unwrap();
+        let registry = soon(builder(name, join).identity(folder).start()).await.unwrap();
+        open(LocalServices::start(registry, None).await.unwrap(), |_| {}).await
+    };
+    let a = start("agent", "a", &[]).await;
+    let _web = start("service", "web", &[&a.registry]).await;
+    let b = start("agent", "b", &[&a.registry]).await;
+    eventually("all have joined", async || a.registry.members().len() == 3).await;
+    let agents = [("a", &a), ("b", &b)].map(|(name, agent)| format!("{name}={}", agent.http.url()));
+    eventually("only agents are listed", async || member_list(&a, &a.http.url()).await == agents).await;
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn health_and_version_need_no_token() {
     let mut a = agent_with(|config| config.tokens = Tokens::parse("reader-0123456789 read").ok()).await;

@@ -1,0 +1,72 @@
+//! `/v2/identity`: the identities of the members, and the rules that operators sign.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+
+use super::json::ok;
+use super::types::{IdentityJson, MemberCertificateJson, SignedRulesJson};
+use super::write::{done, read};
+use crate::api::state::HttpState;
+use crate::http::error_response::ErrorResponse;
+use crate::http::request_json::RequestJson;
+use tidings::identity::ApplyRulesError;
+use tidings_core::identity::{Certified, RulesError, SignedRules};
+
+pub(super) async fn show(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {
+    let registry = &http.registry;
+    let state = registry.identity_state().ok_or_else(no_identity)?;
+    let (mut members, mut without_identity) = (Vec::new(), Vec::new());
+    for member in registry.members().iter().filter(|member| member.state.is_present()) {
+        match registry.certificate_of(member.peer.id) {
+            Some(certified) => members.push(certificate(&member.name, &certified)),
+            None => without_identity.push(Arc::clone(&member.name)),
+        }
+    }
+    Ok(ok(&IdentityJson {
+        cluster: http.cluster.to_string(),
+        own: certificate(registry.name(), &state.own),
+        mode: state.mode,
+        operators: state.operators.clone(),
+        members,
+        without_identity,
+        offending_members: state.figures.offending_members,
+        rules: state.rules.access().rules().clone(),
+        signed_rules: state.rules.signed().map(SignedRulesJson::from).collect(),
+    }))
+}
+
+pub(super) async fn apply_rules(
+    State(http): State<Arc<HttpState>>,
+    RequestJson(body): RequestJson,
+) -> Result<Response, ErrorResponse> {
+    let signed = SignedRules::try_from(&read::<SignedRulesJson>(body)?)
+        .map_err(|error| ErrorResponse::bad_request(format!("chain and signature must be Base64: {error}")))?;
+    if !http.registry.apply_rules(signed).await.map_err(refusal)? {
+        let text = "the agent has these or later rules already; read them, and repeat the change";
+        return Err(ErrorResponse::new(StatusCode::CONFLICT, text));
+    }
+    Ok(done("the rules are in force"))
+}
+
+fn certificate(member: &str, certified: &Certified) -> MemberCertificateJson {
+    let &Certified { ref identity, not_before, not_after } = certified;
+    MemberCertificateJson { member: member.into(), identity: identity.to_string(), not_before, not_after }
+}
+
+fn no_identity() -> ErrorResponse {
+    ErrorResponse::new(StatusCode::CONFLICT, "this agent has no identity; ask one that runs with --identity")
+}
+
+fn refusal(error: ApplyRulesError) -> ErrorResponse {
+    let status = match error {
+        ApplyRulesError::NoIdentity => return no_identity(),
+        ApplyRulesError::Stopped(reason) => return reason.into(),
+        ApplyRulesError::Rules(RulesError::Malformed(_) | RulesError::TooLarge(_)) => StatusCode::BAD_REQUEST,
+        ApplyRulesError::Rules(_) => StatusCode::CONFLICT,
+        _ => StatusCode::INTERNAL_SERVER_ERROR,
+    };
+    ErrorResponse::new(status, error.to_string())
+}
