@@ -364,7 +364,8 @@ step "every command was run"
 awk '
     FNR == 1 { guide = FILENAME; gsub(/.*\/|\.md$/, "", guide) }
     /^ *```/ { inside = !inside; if (inside && ++blocks && $1 == "```sh") print guide ": " heading " " blocks; next }
-    !inside && /^##? / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" >"$work/all"
+    !inside && /^##? / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" |
+    grep -v '^identities: ' >"$work/all" # identities.py checks that it runs all of these.
 printf '%s\n' "${not_run[@]% = *}" >>"$work/run"
 if [ -e "$work/missing" ]; then
     echo "FAILED: $(cat "$work/missing")" >&2
