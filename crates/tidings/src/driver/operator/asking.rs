@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use super::message::{OperatorRequest, WIRE_WITH_OPERATOR, decode, encode};
+use super::{AskingClient, NotedChange, OwnerError, OwnerRefusal, OwnerRefusalKind};
 use super::{ChangedInstance, MemberSettings, OperatorAnswer, OperatorChange, OperatorDesk, OperatorSubject};
-use super::{OwnerError, OwnerRefusal, OwnerRefusalKind};
 use crate::driver::DriverCommand;
 use crate::host::random::salt;
 use crate::net::streams::Streams;
@@ -50,12 +50,12 @@ impl Registry {
         owner: NodeId,
         id: &Key,
         change: OperatorChange,
-        has_token: bool,
+        client: impl Into<AskingClient>,
     ) -> Result<ChangedInstance, OwnerError> {
         let is_drain = matches!(change, OperatorChange::Drain { .. });
         let subject = OperatorSubject::Change { id: id.clone(), change };
         let changed = |answer| if let OperatorAnswer::Changed(changed) = answer { Some(*changed) } else { None };
-        let changed = self.ask_member(owner, subject, has_token, changed).await?;
+        let changed = self.ask_member(owner, subject, client.into(), changed).await?;
         self.wait_until_seen(owner, &changed, OWN_VIEW_WAIT).await;
         if is_drain && !changed.is_withdrawn {
             let withdrawn = ChangedInstance::withdrawn(changed.record.clone(), None);
@@ -72,7 +72,7 @@ impl Registry {
     /// See [`OwnerError`].
     pub async fn stats_of(&self, member: NodeId, has_token: bool) -> Result<BTreeMap<String, u64>, OwnerError> {
         let stats = |answer| if let OperatorAnswer::Stats(stats) = answer { Some(stats) } else { None };
-        self.ask_member(member, OperatorSubject::Stats, has_token, stats).await
+        self.ask_member(member, OperatorSubject::Stats, has_token.into(), stats).await
     }
 
     /// The settings of another member.
@@ -81,14 +81,28 @@ impl Registry {
     /// See [`OwnerError`].
     pub async fn settings_of(&self, member: NodeId, has_token: bool) -> Result<MemberSettings, OwnerError> {
         let settings = |answer| if let OperatorAnswer::Settings(settings) = answer { Some(settings) } else { None };
-        self.ask_member(member, OperatorSubject::Settings, has_token, settings).await
+        self.ask_member(member, OperatorSubject::Settings, has_token.into(), settings).await
+    }
+
+    /// Tells the holder of a shared instance which client has changed it.
+    ///
+    /// # Errors
+    /// See [`OwnerError`].
+    pub async fn note_change_at(
+        &self,
+        holder: NodeId,
+        change: NotedChange,
+        client: AskingClient,
+    ) -> Result<(), OwnerError> {
+        let noted = |answer| (answer == OperatorAnswer::Noted).then_some(());
+        self.ask_member(holder, OperatorSubject::Note(change), client, noted).await
     }
 
     async fn ask_member<T>(
         &self,
         id: NodeId,
         subject: OperatorSubject,
-        has_token: bool,
+        client: AskingClient,
         expected: impl FnOnce(OperatorAnswer) -> Option<T>,
     ) -> Result<T, OwnerError> {
         let member = self.members().iter().find(|member| member.peer.id == id).cloned();
@@ -96,7 +110,7 @@ impl Registry {
         check_can_answer(&member)?;
         let name = Arc::clone(&member.name);
         let serial = u64::from(salt()) << 32 | u64::from(salt());
-        let request = encode(&OperatorRequest { from: self.id(), to: member.peer.nonce, serial, has_token, subject });
+        let request = encode(&OperatorRequest { from: self.id(), to: member.peer.nonce, serial, client, subject });
         let answer = self.driver().request(|done| DriverCommand::AskMember(member.peer.addr, request, done)).await?;
         let unreadable = || OwnerRefusal::new(OwnerRefusalKind::Failed, "the answer cannot be read");
         let refusal = match answer.map(|bytes| decode(&bytes)) {

@@ -139,7 +139,7 @@ impl OperatorDesk {
 
     pub(super) fn check_rights(&self, subject: &OperatorSubject, has_token: bool) -> Result<(), OwnerRefusal> {
         let forbidden = |text| Err(OwnerRefusal::new(OwnerRefusalKind::Forbidden, text));
-        let is_change = matches!(subject, OperatorSubject::Change { .. });
+        let is_change = subject.needs_right_to_change();
         if is_change && !self.accepts_changes {
             return forbidden("this member takes no changes from other members: its setting remote_changes is false");
         }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::OwnerRefusal;
+use super::{NotedChange, OwnerRefusal};
 use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
@@ -47,6 +47,39 @@ pub enum OperatorChange {
     WithdrawCopy(CopyWithdrawal),
     /// Change what the registration states.
     Edit(Box<InstanceEdit>),
+}
+
+impl OperatorChange {
+    /// What has happened to an instance after this change, such as "was drained".
+    pub fn in_words(&self) -> String {
+        match self {
+            Self::Weight(weight) => format!("was given the weight {weight}"),
+            Self::Maintenance { .. } => "was put into maintenance".to_owned(),
+            Self::EndMaintenance => "was taken out of maintenance".to_owned(),
+            Self::Drain { .. } => "was drained".to_owned(),
+            Self::Deregister | Self::WithdrawCopy(_) => "was deregistered".to_owned(),
+            Self::Edit(_) => "was edited".to_owned(),
+        }
+    }
+}
+
+/// What the asking member says about its client.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct AskingClient {
+    /// Whether the client had to show a token for this request.
+    pub has_token: bool,
+    /// The name of the token, never its secret.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub token_name: Option<Arc<str>>,
+    /// The token is for single services, so the instance must still be of this one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_service: Option<Arc<str>>,
+}
+
+impl From<bool> for AskingClient {
+    fn from(has_token: bool) -> Self {
+        Self { has_token, ..Self::default() }
+    }
 }
 
 /// Which copy is to be withdrawn, and what ends with it.
@@ -160,17 +193,28 @@ pub(super) struct OperatorRequest {
     pub(super) to: u64,
     /// A random number, by which the owner knows a request that arrives twice.
     pub(super) serial: u64,
-    /// Whether the member that asks has checked a token.
-    pub(super) has_token: bool,
+    #[serde(flatten)]
+    pub(super) client: AskingClient,
     pub(super) subject: OperatorSubject,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum OperatorSubject {
-    Change { id: Key, change: OperatorChange },
+    Change {
+        id: Key,
+        change: OperatorChange,
+    },
     Stats,
     Settings,
+    /// The asking member has changed a shared instance by a statement, which names no author.
+    Note(NotedChange),
+}
+
+impl OperatorSubject {
+    pub(super) const fn needs_right_to_change(&self) -> bool {
+        matches!(self, Self::Change { .. } | Self::Note(_))
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -179,6 +223,7 @@ pub(crate) enum OperatorAnswer {
     Changed(Box<ChangedInstance>),
     Stats(BTreeMap<String, u64>),
     Settings(MemberSettings),
+    Noted,
     Refused(OwnerRefusal),
 }
 

@@ -8,12 +8,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use tokio::sync::OnceCell;
 
-use super::message::{OperatorRequest, decode, encode};
+use super::journal::{ChangeAuthor, NotedChange};
+use super::message::{AskingClient, OperatorRequest, decode, encode};
 use super::{ChangedInstance, OperatorAnswer, OperatorChange, OperatorSubject, OwnerRefusal, OwnerRefusalKind};
 use crate::NODE_LOG;
 use crate::driver::{DriverCommand, WeakDriverHandle};
 use crate::net::streams::InboundRequest;
 use crate::registry::Registry;
+use tidings_core::identity::{Certified, IdentityRight};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 use tidings_core::view::scope::LookupScope;
@@ -58,7 +60,7 @@ impl OperatorServer {
         }
     }
 
-    pub(crate) fn receive(&mut self, InboundRequest { from, request, answer }: InboundRequest) {
+    pub(crate) fn receive(&mut self, InboundRequest { from, request, answer, identity }: InboundRequest) {
         let Some(registry) = self.driver.upgrade().map(Registry::new) else { return };
         let request = match self.admit(&registry, &request) {
             Ok(request) => request,
@@ -72,7 +74,7 @@ impl OperatorServer {
         let open = Arc::clone(&self.open);
         tokio::spawn(registry.panics().clone().contained("serves an operator's request", async move {
             let _open = open;
-            let serve = async || count_and_encode(&registry, serve(&registry, from, request).await);
+            let serve = async || count_and_encode(&registry, serve(&registry, from, identity.as_ref(), request).await);
             let _ = answer.send(Some(kept.get_or_init(serve).await.clone()));
         }));
     }
@@ -120,17 +122,26 @@ fn count_and_encode(registry: &Registry, answer: Result<OperatorAnswer, OwnerRef
 async fn serve(
     registry: &Registry,
     addr: SocketAddr,
+    proved: Option<&Certified>,
     request: OperatorRequest,
 ) -> Result<OperatorAnswer, OwnerRefusal> {
-    let OperatorRequest { from, has_token, subject, .. } = request;
-    let answer = answer(registry, &subject, has_token).await;
+    let OperatorRequest { from, client, subject, .. } = request;
+    let has_token = client.has_token;
+    let answer = answer(registry, &subject, &client, proved).await;
     let known = registry.members().iter().find(|member| member.peer.id == from).map(|member| member.name.to_string());
-    let asked_by = known.unwrap_or_else(|| from.to_string());
+    let identity = proved.map(|certified| certified.identity.as_str());
+    // The request only claims its sender, so the name of another identity's member is not used.
+    let is_believed = identity.is_none() || registry.identity_of(from).as_deref() == identity;
+    let asked_by = if is_believed { known.unwrap_or_else(|| from.to_string()) } else { addr.to_string() };
+    let author = ChangeAuthor { token: client.token_name.as_deref(), member: &asked_by, identity };
+    if let Some(change) = answer.as_ref().ok().and_then(|answer| change_made(&subject, answer)) {
+        registry.journal().note(&change, None, &author);
+    }
     match (&answer, &subject) {
         (Ok(_), OperatorSubject::Change { id, change }) => tracing::info!(target: NODE_LOG, %asked_by, %addr,
             has_token, instance = %id, ?change, "an instance was changed for another member"),
         (Err(refusal), OperatorSubject::Change { id, .. }) => tracing::warn!(target: NODE_LOG, %asked_by, %addr,
-            has_token, instance = ?id.as_str(), "a change for another member was refused: {}", refusal.text),
+            has_token, identity, instance = ?id.as_str(), "a change for another member was refused: {}", refusal.text),
         (answer, _) => tracing::debug!(target: NODE_LOG, %asked_by, %addr, has_token, ?subject,
             is_refused = answer.is_err(), "another member has asked"),
     }
@@ -140,17 +151,45 @@ async fn serve(
 async fn answer(
     registry: &Registry,
     subject: &OperatorSubject,
-    has_token: bool,
+    client: &AskingClient,
+    proved: Option<&Certified>,
 ) -> Result<OperatorAnswer, OwnerRefusal> {
     let desk = registry.operator_desk();
-    desk.check_rights(subject, has_token)?;
+    if subject.needs_right_to_change() {
+        let allowed = registry.check_peer_right(proved, IdentityRight::Change);
+        allowed.map_err(|error| OwnerRefusal::new(OwnerRefusalKind::Forbidden, error))?;
+    }
+    desk.check_rights(subject, client.has_token)?;
     Ok(match subject {
         OperatorSubject::Change { id, change } => {
+            check_service(registry, id, client)?;
             OperatorAnswer::Changed(apply_in_time(registry, id, change).await?.into())
         }
         OperatorSubject::Stats => OperatorAnswer::Stats(desk.with_added_stats(registry.stats().await?.each())),
         OperatorSubject::Settings => OperatorAnswer::Settings(desk.settings()),
+        OperatorSubject::Note(_) => OperatorAnswer::Noted,
     })
+}
+
+/// The asking member has checked the token against its view. The id may belong to another service by now.
+fn check_service(registry: &Registry, id: &Key, client: &AskingClient) -> Result<(), OwnerRefusal> {
+    match &client.only_service {
+        Some(service) if own_record(registry, id).is_some_and(|own| own.service != *service) => {
+            let text = format!("instance {id} belongs to another service now, which the token may not change");
+            Err(OwnerRefusal::new(OwnerRefusalKind::Forbidden, text))
+        }
+        _ => Ok(()),
+    }
+}
+
+fn change_made(subject: &OperatorSubject, answer: &OperatorAnswer) -> Option<NotedChange> {
+    match (subject, answer) {
+        (OperatorSubject::Change { change, .. }, OperatorAnswer::Changed(changed)) => {
+            Some(NotedChange::of(&changed.record, change.in_words()))
+        }
+        (OperatorSubject::Note(change), _) => Some(change.clone()),
+        _ => None,
+    }
 }
 
 /// A drain whose delay is longer than the asking member waits for an answer goes on afterwards. That member then
@@ -215,16 +254,31 @@ mod tests {
 
     fn request(owner: &Registry, serial: u64, change: OperatorChange) -> OperatorRequest {
         let subject = OperatorSubject::Change { id: Key::from("w"), change };
-        OperatorRequest { from: owner.id(), to: owner.peer().nonce, serial, has_token: false, subject }
+        OperatorRequest { from: owner.id(), to: owner.peer().nonce, serial, client: false.into(), subject }
     }
 
     async fn send(server: &mut OperatorServer, request: &OperatorRequest) -> Result<(), OwnerRefusalKind> {
         let (answer, answered) = oneshot::channel();
-        server.receive(InboundRequest { from: ([127, 0, 0, 1], 1).into(), request: encode(request), answer });
+        server.receive(InboundRequest {
+            from: ([127, 0, 0, 1], 1).into(),
+            identity: None,
+            request: encode(request),
+            answer,
+        });
         match decode(&soon(answered).await.unwrap().unwrap()).unwrap() {
             OperatorAnswer::Refused(refusal) => Err(refusal.kind),
             _ => Ok(()),
         }
+    }
+
+    #[tokio::test]
+    async fn a_change_for_one_service_leaves_an_instance_of_another_alone() {
+        let a = member("a", &[]).await;
+        let mut server = OperatorServer::new(a.driver().downgrade());
+        let _web = soon(a.register(web(80).with_id("w"))).await.unwrap();
+        let mut limited = request(&a, 7, OperatorChange::Deregister);
+        limited.client.only_service = Some("cart".into());
+        assert_eq!(send(&mut server, &limited).await, Err(OwnerRefusalKind::Forbidden));
     }
 
     #[tokio::test]
