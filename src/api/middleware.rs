@@ -11,11 +11,13 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::state::HttpState;
+use super::write_routes::{run_write, writes_only_instances};
 use super::{Api, Style, ui};
 use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::{QueryError, QueryString};
+use crate::services::requester::Requester;
 
 /// A port with its APIs.
 #[derive(Clone)]
@@ -43,7 +45,8 @@ pub(super) async fn authorize_and_count(
     let route = request.extensions().get::<MatchedPath>().cloned();
     let is_head = request.method() == Method::HEAD;
     let mut response = match authorize(&port, api, &request, query) {
-        Ok(()) => next.run(request).await,
+        Ok(Some(client)) if !request.method().is_safe() => run_write(&port.http.registry, client, request, next).await,
+        Ok(_) => next.run(request).await,
         Err(refusal) => refusal.into_response(),
     };
     let status = response.status();
@@ -118,15 +121,16 @@ fn as_json(response: Response) -> Response {
     told
 }
 
+/// Returns the client of the request, unless the route is open to all or checks the token itself.
 fn authorize(
     port: &ServedPort,
     api: Option<&Api>,
     request: &Request,
     query: Result<QueryString, QueryError>,
-) -> Result<(), ErrorResponse> {
+) -> Result<Option<Requester>, ErrorResponse> {
     let (http, path) = (&port.http, request.uri().path());
     if is_probe(http, path) {
-        return Ok(());
+        return Ok(None);
     }
     let query = query?;
     let is_read = matches!(*request.method(), Method::GET | Method::HEAD);
@@ -137,27 +141,32 @@ fn authorize(
     let tokens = http.config.tokens();
     if api.is_some_and(|api| api.style == Style::Nacos) {
         let is_open = tokens.is_none_or(|tokens| tokens.scope(None).is_some());
-        return if is_open { refuse_foreign_pages(port.addr, request) } else { Ok(()) };
+        return if is_open { refuse_foreign_pages(port.addr, request).map(|()| None) } else { Ok(None) };
     }
     if token.is_none() || tokens.is_none() {
         refuse_foreign_pages(port.addr, request)?;
     }
-    let Some(tokens) = tokens else { return Ok(()) };
+    let Some(tokens) = tokens else { return Ok(Some(Requester::default())) };
     // The web page is served without a token, because the page itself asks its user for one.
     if is_read && ui::is_page(path) {
-        return Ok(());
+        return Ok(None);
     }
     let is_export = api.is_some_and(|api| api.style == Style::Peer);
     if tokens.is_for_export(token) && tokens.scope(token).is_none() {
         return match is_export {
-            true => Ok(()),
+            true => Ok(None),
             false => Err(ErrorResponse::new(StatusCode::FORBIDDEN, "this token opens only the export")),
         };
     }
     let needed = required_scope(request.method(), path);
-    match tokens.scope(token) {
-        Some(scope) if scope >= needed => Ok(()),
+    let access = http.access_of(token);
+    match access.scope {
+        Some(scope) if scope >= needed => Ok(Some(access.requester)),
+        _ if access.scope_for_instances() >= Some(needed) && writes_only_instances(request) => {
+            Ok(Some(access.requester))
+        }
         Some(scope) => {
+            let scope = if access.requester.is_limited() { "register" } else { scope.as_str() };
             let text = format!("this needs a token with the scope {needed}; yours has {scope}");
             Err(ErrorResponse::new(StatusCode::FORBIDDEN, text))
         }

@@ -20,6 +20,7 @@ pub(crate) mod state;
 mod ui;
 pub(crate) mod v2;
 mod warning_log;
+mod write_routes;
 #[cfg(feature = "xds")]
 #[doc(hidden)]
 pub mod xds;

@@ -16,6 +16,7 @@ use crate::catalog::outages::ServiceOutages;
 use crate::connections::{CONNECTIONS_MAX, ClientConnections, max_connections, until_early_answer};
 use crate::dns::DnsCountersHandle;
 use crate::fallback::Fallback;
+use crate::http::auth::{TokenAccess, TokenScope};
 use crate::http::config::{HttpServerConfig, OptionalApis, ReloadableConfig};
 use crate::http::counters::{GaugeGuard, HttpCounters, HttpStats};
 use crate::http::error_response::ErrorResponse;
@@ -109,9 +110,9 @@ impl HttpState {
     }
 
     /// What a client with this token may do; `None` if nothing.
-    #[cfg(any(feature = "zookeeper", feature = "nacos"))]
-    pub(crate) fn scope_of(&self, token: Option<&str>) -> Option<crate::http::auth::TokenScope> {
-        self.config.tokens().map_or(Some(crate::http::auth::TokenScope::Write), |tokens| tokens.scope(token))
+    pub(crate) fn access_of(&self, token: Option<&str>) -> TokenAccess {
+        let open = TokenAccess { scope: Some(TokenScope::Write), ..TokenAccess::default() };
+        self.config.tokens().map_or(open, |tokens| tokens.access(token))
     }
 
     /// The client of a request that changes something. If this agent requires a token for that, it has checked one.

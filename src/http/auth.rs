@@ -8,9 +8,11 @@ use std::sync::OnceLock;
 use ring::hmac;
 use ring::rand::SystemRandom;
 
+use super::config::HTTP_LOG;
+use super::token_line::TokenLine;
+use crate::services::requester::Requester;
 use tidings::driver::operator::TokenRule;
 pub use tidings::trust::key_file::mode_if_exposed;
-use tidings_core::grammar::parse_word;
 use tidings_core::text_file::{TextFileError, read_text};
 
 /// Maximum size of a token file, in bytes.
@@ -24,6 +26,9 @@ pub const TOKEN_BYTES_MIN: usize = 16;
 
 /// The maximum length of a token in bytes.
 pub const TOKEN_BYTES_MAX: usize = 256;
+
+/// The maximum length of the name of a token in bytes.
+pub(super) const TOKEN_NAME_BYTES_MAX: usize = 64;
 
 /// This word stands in the place of a token in a token file. Its scope applies to requests without a token.
 const ANONYMOUS: &str = "anonymous";
@@ -53,7 +58,22 @@ impl fmt::Display for TokenScope {
     }
 }
 
-type KnownToken = (hmac::Tag, Option<TokenScope>);
+/// What a request may do, and for which client.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct TokenAccess {
+    /// A token for single services has `Read` here, so that a route that does not know such tokens refuses its writes.
+    pub(crate) scope: Option<TokenScope>,
+    pub(crate) requester: Requester,
+}
+
+impl TokenAccess {
+    /// The scope for a request that writes only instances, and does so inside [`Requester::run`].
+    pub(crate) const fn scope_for_instances(&self) -> Option<TokenScope> {
+        if self.requester.is_limited() { Some(TokenScope::Write) } else { self.scope }
+    }
+}
+
+type KnownToken = (hmac::Tag, TokenAccess);
 
 /// The accepted tokens. Only their digests are stored, made with a random key of this process.
 #[derive(Clone)]
@@ -168,8 +188,9 @@ impl Tokens {
     }
 
     /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read`, `write` or `export`, which opens only the
-    /// export to other regions. Further words are ignored, and `#` starts a comment. A line
-    /// `anonymous SCOPE` allows requests without a token; by default they are refused.
+    /// export to other regions. `TOKEN register services=web,web-*` may read, and write only these services.
+    /// `name=NAME` names a token in the log. Other words are ignored, except after `register`. `#` starts a comment.
+    /// A line `anonymous SCOPE` allows requests without a token; by default they are refused.
     ///
     /// # Errors
     /// See [`TokensError`].
@@ -177,26 +198,40 @@ impl Tokens {
         let mut tokens = Self { key: key()?, known: Vec::new(), anonymous: None };
         for (index, line) in text.lines().enumerate() {
             let line = line.split('#').next().unwrap_or_default();
-            let wrong = |what: &str| TokensError::Line { line: index + 1, what: what.to_owned() };
+            let wrong = |what| TokensError::Line { line: index + 1, what };
             let mut words = line.split_whitespace();
             let Some(token) = words.next() else { continue };
-            let scopes = [("read", Some(TokenScope::Read)), ("write", Some(TokenScope::Write)), ("export", None)];
-            let scope = parse_word(words.next().unwrap_or_default(), &scopes);
-            let scope = scope.map_err(|_| wrong("the token must be followed by read or write, or by export"))?;
-            if token == ANONYMOUS {
-                tokens.anonymous = Some(scope.ok_or_else(|| wrong("the export needs a token"))?);
-                continue;
+            let TokenLine { access, needs_warning } = TokenLine::parse(words).map_err(wrong)?;
+            tokens.add(token, access).map_err(wrong)?;
+            if needs_warning {
+                tracing::warn!(target: HTTP_LOG, "line {} of the tokens: words after the scope are ignored, and limit \
+                    nothing; write register services=NAME to limit a token, or name=NAME to name it", index + 1);
             }
-            if !(TOKEN_BYTES_MIN..=TOKEN_BYTES_MAX).contains(&token.len()) {
-                let what = format!("tokens have {TOKEN_BYTES_MIN} to {TOKEN_BYTES_MAX} bytes, not {}", token.len());
-                return Err(TokensError::Line { line: index + 1, what });
-            }
-            if tokens.known.len() == TOKENS_MAX {
-                return Err(TokensError::Line { line: index + 1, what: format!("more than {TOKENS_MAX} tokens") });
-            }
-            tokens.known.push((hmac::sign(&tokens.key, token.as_bytes()), scope));
         }
         if tokens.known.is_empty() { Err(TokensError::None) } else { Ok(tokens) }
+    }
+
+    fn add(&mut self, token: &str, mut access: TokenAccess) -> Result<(), String> {
+        let is_limited = access.requester.is_limited();
+        if token == ANONYMOUS {
+            self.anonymous = Some(access.scope.ok_or("the export needs a token")?);
+            return if is_limited { Err("the scope register needs a token".to_owned()) } else { Ok(()) };
+        }
+        if !(TOKEN_BYTES_MIN..=TOKEN_BYTES_MAX).contains(&token.len()) {
+            return Err(format!("tokens have {TOKEN_BYTES_MIN} to {TOKEN_BYTES_MAX} bytes, not {}", token.len()));
+        }
+        if self.known.len() == TOKENS_MAX {
+            return Err(format!("more than {TOKENS_MAX} tokens"));
+        }
+        let digest = hmac::sign(&self.key, token.as_bytes());
+        let mut earlier = self.known.iter().filter(|(known, _)| known.as_ref() == digest.as_ref());
+        if earlier.any(|(_, other)| is_limited || other.requester.is_limited()) {
+            return Err("an earlier line has this token too; a token with the scope register has one line".to_owned());
+        }
+        let name = access.requester.token_name.take().filter(|name| !name.contains(token));
+        access.requester.token_name = name.or_else(|| Some(format!("#{}", self.known.len() + 1).into()));
+        self.known.push((digest, access));
+        Ok(())
     }
 
     /// Which requests need a token.
@@ -209,18 +244,21 @@ impl Tokens {
     }
 
     /// What a request with this token may do; `None` if nothing. An empty token counts as none, because some clients
-    /// always send one.
+    /// always send one. For a token with the scope `register`, this is `Read`.
     ///
     /// Takes the same time for every wrong token, because only digests are compared.
     pub fn scope(&self, token: Option<&str>) -> Option<TokenScope> {
-        let Some(token) = token.filter(|token| !token.is_empty()) else { return self.anonymous };
-        let mut found = None;
-        for (known, scope) in &self.known {
-            if hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok() {
-                found = found.max(*scope);
-            }
-        }
-        found
+        self.access(token).scope
+    }
+
+    /// Like [`scope`](Self::scope), with the name and the services of the token.
+    pub(crate) fn access(&self, token: Option<&str>) -> TokenAccess {
+        let Some(token) = token.filter(|token| !token.is_empty()) else {
+            return TokenAccess { scope: self.anonymous, ..TokenAccess::default() };
+        };
+        let found =
+            self.known.iter().filter(|(known, _)| hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok());
+        found.map(|(_, access)| access).max_by_key(|access| access.scope).cloned().unwrap_or_default()
     }
 
     /// Whether this is the token of a peer.
@@ -228,7 +266,7 @@ impl Tokens {
         let is_it = |known: &hmac::Tag| {
             token.is_some_and(|token| hmac::verify(&self.key, token.as_bytes(), known.as_ref()).is_ok())
         };
-        self.known.iter().any(|(known, scope)| scope.is_none() && is_it(known))
+        self.known.iter().any(|(known, access)| access.scope.is_none() && is_it(known))
     }
 }
 
@@ -238,6 +276,33 @@ mod tests {
 
     const READER: &str = "0123456789abcdef";
     const WRITER: &str = "fedcba9876543210";
+
+    #[test]
+    fn no_words_after_register_give_a_token_other_services_or_show_a_secret() {
+        let words =
+            ["", "services=web,web-*", "services=", "services=web,", "name=shop", "name=", "write", "#", WRITER];
+        let mut accepted = 0;
+        for number in 0..words.len().pow(3) {
+            let rest = [0, 1, 2].map(|place| words[number / words.len().pow(place) % words.len()]).join(" ");
+            match Tokens::parse(&format!("{READER} register {rest}")).map(|tokens| tokens.access(Some(READER))) {
+                Ok(TokenAccess { scope, requester }) => {
+                    assert_eq!(scope, Some(TokenScope::Read), "{rest}");
+                    assert_eq!(["web", "web-2", "webs"].map(|name| requester.allows(name)), [true, true, false]);
+                    accepted += 1;
+                }
+                Err(error) => assert!(![READER, WRITER].iter().any(|secret| error.to_string().contains(secret))),
+            }
+        }
+        assert!(accepted > 0);
+    }
+
+    #[test]
+    fn a_token_for_single_services_is_neither_anonymous_nor_repeated() {
+        for token in [ANONYMOUS, WRITER] {
+            let result = Tokens::parse(&format!("{WRITER} write\n{token} register services=web"));
+            assert!(matches!(result, Err(TokensError::Line { line: 2, .. })));
+        }
+    }
 
     #[test]
     fn a_token_allows_what_its_line_says_and_no_more() {

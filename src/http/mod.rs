@@ -22,6 +22,7 @@ pub(crate) mod ports;
 pub mod query;
 pub(crate) mod request_json;
 mod slow_clients;
+mod token_line;
 pub(crate) mod unfinished;
 mod unsent;
 

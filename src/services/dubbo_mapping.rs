@@ -7,6 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use super::access::MAPPING_GROUP;
+use super::requester::{require_service, run_for};
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, SERVICES_LOG, ServiceDefinition};
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::metadata::id_for;
@@ -23,7 +25,6 @@ const NEW_APPLICATIONS_MAX: usize = 16;
 
 /// The service of a record is this and the name of the application. Its group hides it from ordinary lookups.
 const SERVICE_PREFIX: &str = "mapping:";
-const GROUP: &str = "dubbo-mapping";
 
 /// An interface or an application, within its namespace.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -103,9 +104,11 @@ impl DubboMapping {
                 return Err(MappingError::Full);
             }
         }
+        // A pair sends the consumers of the interface to the application, so the client must have both names.
+        new.iter().try_for_each(|name| require_service(name).and(require_service(&interface.name)))?;
         for name in new {
             let application = MappedName { name: name.into(), namespace: interface.namespace.clone() };
-            self.publish(&application, Some(&interface.name)).await?;
+            run_for(None, self.publish(&application, Some(&interface.name))).await?;
         }
         Ok(())
     }
@@ -133,7 +136,8 @@ impl DubboMapping {
     /// Publishes the known interfaces of an application and a new one, unless this agent's record has them all.
     async fn publish(&self, application: &MappedName, new: Option<&Arc<str>>) -> Result<(), LocalServiceError> {
         let _turn = self.publishing.lock().await;
-        let mut record = Instance::on_port(format!("{SERVICE_PREFIX}{}", application.name), 0)?.with_group(GROUP);
+        let mut record =
+            Instance::on_port(format!("{SERVICE_PREFIX}{}", application.name), 0)?.with_group(MAPPING_GROUP);
         record.namespace.clone_from(&application.namespace);
         record.id = id_for(&format!("{}/{}", record.service, application.namespace.as_deref().unwrap_or_default()));
         let known = self.pairs().interfaces.get(application).cloned().unwrap_or_default();
@@ -174,7 +178,7 @@ impl MappingPairs {
         let of_service = self.interfaces.range(&first..).map(|(name, _)| name).take_while(|one| one.name == first.name);
         self.changed_applications.extend(of_service.cloned());
         let Some(application) = service.name().strip_prefix(SERVICE_PREFIX).map(Arc::<str>::from) else { return };
-        for record in service.all().iter().filter(|one| one.instance.group.as_deref() == Some(GROUP)) {
+        for record in service.all().iter().filter(|one| one.instance.group.as_deref() == Some(MAPPING_GROUP)) {
             let named = |name| MappedName { name: Arc::clone(name), namespace: record.instance.namespace.clone() };
             record.instance.meta.keys().for_each(|interface| self.insert(named(interface), named(&application)));
         }

@@ -5,6 +5,7 @@ use tidings::driver::operator::OwnerRefusalKind;
 use tidings::registry::{RegisterError, UpdateError};
 use tidings::store::data_dir::DataDirError;
 use tidings_core::effect::InputError;
+use tidings_core::identity::Forbidden;
 use tidings_core::records::{InstanceError, Key};
 use tidings_core::view::StopReason;
 
@@ -150,6 +151,12 @@ pub enum LocalServiceError {
         /// The number of removals.
         limit: usize,
     },
+    /// The client's token or the agent's identity does not allow the write.
+    #[error("{why}")]
+    Forbidden {
+        /// What is not allowed, and which rule is missing.
+        why: String,
+    },
 }
 
 /// Why several instances were not registered together.
@@ -204,7 +211,9 @@ impl LocalServiceError {
             | Self::Refused(_)
             | Self::MemberStopped(_)
             | Self::Stopped => OwnerRefusalKind::Unavailable,
-            Self::GuardedElsewhere { .. } | Self::HolderOnly { .. } => OwnerRefusalKind::Forbidden,
+            Self::GuardedElsewhere { .. } | Self::HolderOnly { .. } | Self::Forbidden { .. } => {
+                OwnerRefusalKind::Forbidden
+            }
             Self::NotSaved(_) | Self::SavedFileUnreadable(_) => OwnerRefusalKind::Failed,
         }
     }
@@ -249,5 +258,11 @@ impl From<UpdateError> for LocalServiceError {
             UpdateError::Refused(error) => Self::Refused(error),
             UpdateError::Stopped(reason) => Self::MemberStopped(reason),
         }
+    }
+}
+
+impl From<Forbidden> for LocalServiceError {
+    fn from(error: Forbidden) -> Self {
+        Self::Forbidden { why: error.to_string() }
     }
 }

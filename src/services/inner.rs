@@ -372,6 +372,7 @@ impl LocalServicesInner {
         for (index, definition) in definitions.into_iter().enumerate() {
             let definition =
                 complete(definition, self.registry.name()).map_err(|error| BatchError::at(index, error))?;
+            self.check_registration(&definition.instance).map_err(|error| BatchError::at(index, error))?;
             if !ids.insert(definition.instance.id.clone()) {
                 return Err(BatchError::at(index, LocalServiceError::IdRepeated { id: definition.instance.id }));
             }
@@ -392,6 +393,7 @@ impl LocalServicesInner {
         is_such: impl FnOnce(&RegisteredInstance) -> bool,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let mut guards = self.registrations.write().await;
+        self.state().check_access(Some(id))?;
         let local = self.require_instance(id)?;
         if !self.state().registered(id).is_some_and(is_such) {
             return Err(LocalServiceError::unknown(id));
@@ -438,6 +440,7 @@ impl LocalServicesInner {
             self.shared_copy(id).map(|copy| self.removal_rank(&copy, reach).map(|rank| (copy, rank))).transpose()?;
         let drained = {
             let mut guards = self.registrations.write().await;
+            self.state().check_access(Some(id))?;
             let set = self.change(|state| state.set_draining(id, true));
             let (before, serial) = set.ok_or_else(|| LocalServiceError::unknown(id))?;
             if let Err(error) = self.publish(&mut guards, id).await {
@@ -484,6 +487,7 @@ impl LocalServicesInner {
         change: impl FnOnce(&mut Instance) -> Result<(), LocalServiceError>,
     ) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let mut guards = self.registrations.write().await;
+        self.state().check_access(Some(id))?;
         let before = self
             .state()
             .registered(id)
@@ -495,6 +499,7 @@ impl LocalServicesInner {
             return Err(LocalServiceError::IdChanged { before: id.clone(), after: after.id });
         }
         after.check()?;
+        self.check_policy(&after)?;
         if self.state().registered(id).is_some_and(RegisteredInstance::needs_room) {
             lease::check_room(&after)?;
         }
@@ -516,6 +521,7 @@ impl LocalServicesInner {
     }
 
     pub(super) async fn set_weight(&self, id: &Key, weight: u32) -> Result<(), LocalServiceError> {
+        self.state().check_access(Some(id))?;
         if let Some(copy) = self.shared_copy(id) {
             return self.state_change(copy, FieldChange::Weight(weight), self.own_asker()).await.map(drop);
         }
@@ -544,6 +550,7 @@ impl LocalServicesInner {
         // The registrations are locked before the instance is looked up. If the instance were withdrawn in between, its
         // maintenance would stay, and apply to the next instance with the same id.
         let mut guards = self.registrations.write().await;
+        self.state().check_access(id)?;
         if let Some(id) = id {
             self.require_instance(id)?;
         }

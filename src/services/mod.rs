@@ -27,6 +27,8 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
+mod access;
+mod attribution;
 mod check_state;
 mod check_tasks;
 mod completion;
@@ -41,6 +43,7 @@ mod local_instance;
 mod maintenance;
 pub(crate) mod owner;
 mod registered_instance;
+pub(crate) mod requester;
 mod saved;
 mod saved_levels;
 mod saver;
@@ -79,6 +82,8 @@ pub use self::external_node::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, Exte
 use self::inner::LocalServicesInner;
 pub use self::local_instance::{LocalCheck, LocalInstance};
 pub use self::maintenance::Maintenance;
+use self::owner::InstanceChange;
+use self::requester::{Requester, run_for};
 pub use self::saved::SERVICES_BYTES_MAX;
 #[doc(hidden)]
 pub use self::saved::can_decode;
@@ -183,7 +188,9 @@ impl LocalServices {
     /// [`LocalServiceError::UnknownInstance`], and [`LocalServiceError::NotSaved`].
     pub async fn deregister(&self, id: &Key) -> Result<Arc<LocalInstance>, LocalServiceError> {
         let id = id.clone();
-        self.run_to_completion(|shared| async move { shared.deregister(&id).await }).await
+        let what = InstanceChange::Deregister.in_words();
+        self.run_to_completion(|shared| async move { shared.noting(Some(&id), what, shared.deregister(&id)).await })
+            .await
     }
 
     /// Withdraws an instance if it was registered by `origin`. An instance that the other origin registered under this
@@ -207,8 +214,11 @@ impl LocalServices {
     /// [`LocalServiceError::MemberStopped`] the draining could not be published, and the instance stays as it was.
     pub async fn drain(&self, id: &Key, timeout: Duration) -> Result<DrainedInstance, LocalServiceError> {
         let id = id.clone();
-        self.run_to_completion(|shared| async move { shared.drain(&id, timeout, shared::RemovalReach::UntilNow).await })
-            .await
+        let what = InstanceChange::Drain(timeout).in_words();
+        self.run_to_completion(|shared| async move {
+            shared.noting(Some(&id), what, shared.drain(&id, timeout, shared::RemovalReach::UntilNow)).await
+        })
+        .await
     }
 
     /// Changes anything of an instance but its id. The closure sees the instance as it was registered: its
@@ -245,7 +255,11 @@ impl LocalServices {
     /// As for [`update`](Self::update).
     pub async fn set_weight(&self, id: &Key, weight: u32) -> Result<(), LocalServiceError> {
         let id = id.clone();
-        self.run_to_completion(|shared| async move { shared.set_weight(&id, weight).await }).await
+        let what = InstanceChange::Weight(weight).in_words();
+        self.run_to_completion(
+            |shared| async move { shared.noting(Some(&id), what, shared.set_weight(&id, weight)).await },
+        )
+        .await
     }
 
     /// Puts an instance into maintenance, or ends its maintenance with `None`.
@@ -256,7 +270,11 @@ impl LocalServices {
     /// [`LocalServiceError::NotSaved`] the change is made, but not saved.
     pub async fn set_maintenance(&self, id: &Key, maintenance: Option<Maintenance>) -> Result<(), LocalServiceError> {
         let id = id.clone();
-        self.run_to_completion(|shared| async move { shared.set_maintenance(Some(&id), maintenance).await }).await
+        let what = InstanceChange::Maintenance(maintenance.clone()).in_words();
+        self.run_to_completion(|shared| async move {
+            shared.noting(Some(&id), what, shared.set_maintenance(Some(&id), maintenance)).await
+        })
+        .await
     }
 
     /// Puts all instances of the member into maintenance, also those registered later. `None` ends this maintenance.
@@ -266,7 +284,11 @@ impl LocalServices {
     /// makes the record of an instance too large: nothing changed. After [`LocalServiceError::NotSaved`] the change is
     /// made, but not saved.
     pub async fn set_member_maintenance(&self, maintenance: Option<Maintenance>) -> Result<(), LocalServiceError> {
-        self.run_to_completion(|shared| async move { shared.set_maintenance(None, maintenance).await }).await
+        let what = InstanceChange::Maintenance(maintenance.clone()).in_words();
+        self.run_to_completion(|shared| async move {
+            shared.noting(None, what, shared.set_maintenance(None, maintenance)).await
+        })
+        .await
     }
 
     /// Adds a check to an instance, or to the member if `instance` is `None`. A check of the member affects all its
@@ -400,7 +422,7 @@ impl LocalServices {
     {
         // The operation does not run on the caller's runtime, which may end before the operation. For example, the
         // runtime of the HTTP server ends with the server.
-        match self.shared.runtime.spawn(operation(Arc::clone(&self.shared))).await {
+        match self.shared.runtime.spawn(run_for(Requester::current(), operation(Arc::clone(&self.shared)))).await {
             Ok(result) => result,
             Err(error) => match error.try_into_panic() {
                 Ok(panic) => std::panic::resume_unwind(panic),

@@ -4,11 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::requester::Requester;
 use super::shared::RemovalReach;
 use super::{LocalServiceError, LocalServices, Maintenance};
 use crate::compat::holders;
 use tidings::driver::operator::{
-    ChangedInstance, CopyWithdrawal, InstanceEdit, OperatorChange, OwnerError, OwnerRefusal, OwnerRefusalKind,
+    AskingClient, ChangedInstance, CopyWithdrawal, InstanceEdit, NotedChange, OperatorChange, OwnerError, OwnerRefusal,
+    OwnerRefusalKind,
 };
 use tidings::driver::unix_ms;
 use tidings_core::ledger::SharedId;
@@ -75,7 +77,15 @@ impl LocalServices {
         if owner == self.registry().id() {
             return Ok(self.change_here(id, change).await?);
         }
-        Ok(self.registry().change_at(owner, id, change.into(), asker.has_token).await?)
+        let client = AskingClient {
+            has_token: asker.has_token,
+            token_name: Requester::current().and_then(|client| client.token_name),
+            only_service: self.shared.check_remote(owner, id)?,
+        };
+        let what = change.in_words();
+        let changed = self.registry().change_at(owner, id, change.into(), client).await?;
+        self.shared.note(owner, &NotedChange::of(&changed.record, what));
+        Ok(changed)
     }
 
     /// From now on, changes that other members ask for are made like those of this agent's own clients.
@@ -113,10 +123,10 @@ impl LocalServices {
             }
             InstanceChange::Drain(timeout) => {
                 let (record, id) = (record()?, id.clone());
-                let drained =
-                    self.run_to_completion(
-                        |shared| async move { shared.drain(&id, timeout, RemovalReach::ThisCopy).await },
-                    );
+                let drained = self.run_to_completion(|shared| async move {
+                    let what = InstanceChange::Drain(timeout).in_words();
+                    shared.noting(Some(&id), what, shared.drain(&id, timeout, RemovalReach::ThisCopy)).await
+                });
                 return Ok(ChangedInstance::withdrawn(record, Some(drained.await?)));
             }
             InstanceChange::Deregister => {
@@ -127,11 +137,15 @@ impl LocalServices {
     }
 
     async fn edit(&self, id: Key, edit: InstanceEdit) -> Result<(), LocalServiceError> {
+        let what = InstanceChange::Edit(edit.clone()).in_words();
         let apply = |instance: &mut Instance| {
             edit.apply(instance);
             Ok(())
         };
-        self.run_to_completion(|shared| async move { shared.restate(&id, apply).await.map(drop) }).await
+        self.run_to_completion(|shared| async move {
+            shared.noting(Some(&id), what, shared.restate(&id, apply)).await.map(drop)
+        })
+        .await
     }
 
     /// Only agents of 0.1.2 ask for this.

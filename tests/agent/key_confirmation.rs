@@ -1,8 +1,9 @@
-//! A change of the cluster keys locks no member out, unless it is forced.
+//! A change of the cluster keys locks no member out, unless it is forced, and names its author.
 #![cfg(unix)]
 
 use std::io::Write as _;
 
+use crate::support::blocking::eventually;
 use crate::support::process::{ANY_PORT, Process, node, output, tidings_at};
 use tidings::registry::ClusterKey;
 
@@ -36,4 +37,26 @@ fn keys_are_not_used_or_removed_while_a_member_has_not_confirmed() {
     writeln!(stdin, "keys use {old} force").expect("it reads");
     assert_eq!(a.until("keys", |_| true)["keys"].as_array().map(Vec::len), Some(2));
     assert_eq!(keys(&["remove", &new, "--force"]).0, Some(0));
+}
+
+#[test]
+fn the_log_warns_of_a_write_token_with_services_and_names_it_behind_a_change_of_keys() {
+    const TOKEN: &str = "the-secret-of-anna";
+    let [old, new] = [1, 2].map(|byte| ClusterKey::new([byte; 32]));
+    let [mut keys, mut tokens] = [(); 2].map(|()| tempfile::NamedTempFile::new().expect("a temporary file"));
+    writeln!(keys, "{}\n{}", *old.secret_text(), *new.secret_text()).expect("it is written");
+    write!(tokens, "\u{feff}{TOKEN} write services=web name=anna\r\n").expect("it is written");
+    let mut command = node("a", &["--http", ANY_PORT, "--log-level", "info"]);
+    command.arg("--key-file").arg(keys.path()).arg("--http-tokens").arg(tokens.path());
+    let log = tempfile::NamedTempFile::new().expect("a temporary file");
+    let a = Process::start(command.stdin(std::process::Stdio::piped()).stderr(log.reopen().expect("it exists")));
+    let http = a.ready("http");
+    let run = |words: &[&str]| output(tidings_at(&http, words).env("TIDINGS_HTTP_TOKEN", TOKEN));
+    assert_eq!(run(&["keys", "use", &new.id().to_string()]).0, Some(0));
+
+    let noted = format!("POST /v2/keys/{}/use was requested by the token \"anna\" at a", new.id());
+    assert!(run(&["history"]).1.contains(&noted));
+    let logged = || std::fs::read_to_string(log.path()).expect("it is text");
+    eventually("the log names the token", || logged().contains(&noted));
+    assert!(logged().contains("line 1 of the tokens") && !logged().contains(TOKEN), "{}", logged());
 }

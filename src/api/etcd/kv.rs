@@ -7,6 +7,7 @@ use prost::Message as _;
 use tokio::time::Instant;
 use tonic::Status;
 
+use super::key_access::{check_key, own_folder};
 use super::keyspace::KeyRange;
 use super::messages::{
     DeleteRangeRequest, DeleteRangeResponse, KeyValue, PutRequest, PutResponse, RangeRequest, RangeResponse, RequestOp,
@@ -18,6 +19,7 @@ use crate::formats::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::services::LocalServiceError;
+use crate::services::requester::{Requester, require_service};
 use tidings_core::ledger::{IdSpace, Removal, Retention, SharedId};
 use tidings_core::records::{Instance, InstanceStatus};
 
@@ -102,6 +104,8 @@ fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<Ke
     let ttl_s = if lease == NO_LEASE { 0 } else { lease::ttl_s(api, lease)? };
     let mut instance = EtcdEntry { key, value, lease, ttl_s }.to_instance().map_err(|why| refused(&why))?;
     instance.namespace = api.http.apis.prefixes.namespace_of(key);
+    api.sessions.check_registration(&instance).map_err(ErrorResponse::from)?;
+    check_key(&api.http.apis.prefixes, key).map_err(ErrorResponse::from)?;
     if api.http.services.instance(&instance.id).is_some_and(|local| EtcdEntry::of(&local.instance).is_none()) {
         return Err(lease::failed(api, LocalServiceError::IdInUse { id: key.to_owned() }.into()));
     }
@@ -131,11 +135,12 @@ pub(super) async fn delete_range(
     }
     let mut prev_kvs: Vec<_> =
         api.keyspace.read().range(&range).filter(|key| !key.is_generated).map(|key| key.kv.clone()).collect();
-    api.http
-        .services
-        .remove(removals(api, request, &instances), api.http.asker())
-        .await
-        .map_err(ErrorResponse::from)?;
+    let (http, removals) = (&api.http, removals(api, request, &instances));
+    let removed = match str::from_utf8(&request.key).ok().and_then(|key| own_folder(&http.apis.prefixes, key)) {
+        Some(service) => http.services.remove_of_service(service, removals, http.asker()).await,
+        None => http.services.remove(removals, http.asker()).await,
+    };
+    removed.map_err(ErrorResponse::from)?;
     // A key of a stopped agent is in no list, but it has existed until now.
     let deleted = prev_kvs.len().max(instances.iter().filter(|one| !has_lost_its_lease(one)).count()) as i64;
     prev_kvs.retain(|_| request.prev_kv);
@@ -214,6 +219,10 @@ fn check_operation(api: &EtcdApi, bytes: &[u8], headers: &HeaderMap) -> Result<R
         api.authorize(headers, TokenScope::Write)?;
     }
     match (&operation.range, &operation.put, &operation.delete_range) {
+        (None, None, Some(request)) if Requester::limited().is_some() => {
+            let deleted = instances_to_delete(api, request);
+            deleted.iter().try_for_each(|one| require_service(&one.service)).map_err(ErrorResponse::from)?;
+        }
         (Some(_), None, None) | (None, None, Some(_)) => {}
         (None, Some(request), None) => drop(check_put(api, request)?),
         _ => return Err(Status::unimplemented("an operation of a transaction must be a get, a put or a delete")),

@@ -10,6 +10,7 @@ pub mod entry {
 
     pub use crate::formats::etcd_entry::EtcdEntry;
 }
+mod key_access;
 mod key_watch;
 mod keyspace;
 mod kv;
@@ -40,6 +41,7 @@ use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::json;
 use crate::http::grpc::{self, reply, request};
+use crate::services::requester::Requester;
 use crate::services::session::Sessions;
 
 /// The version of etcd whose API this agent follows. With `RejectOldCluster`, client 3.7 refuses an older one.
@@ -74,15 +76,24 @@ async fn call(State(api): State<Arc<EtcdApi>>, call: Request) -> Response {
 }
 
 async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> {
-    let (head, body) = call.into_parts();
-    let (http, method) = (&Arc::clone(&api.http), head.uri.path().trim_start_matches("/etcdserverpb."));
-    match method {
-        "Auth/Authenticate" => return Ok(reply(&api.authenticate(grpc::anonymous_request(body).await?)?)),
+    let needed = match method_of(call.uri()) {
+        "Auth/Authenticate" => return Ok(reply(&api.authenticate(grpc::anonymous_request(call.into_body()).await?)?)),
         "KV/Put" | "KV/DeleteRange" | "Lease/LeaseGrant" | "Lease/LeaseRevoke" | "Lease/LeaseKeepAlive" => {
-            api.authorize(&head.headers, TokenScope::Write)?;
+            TokenScope::Write
         }
-        _ => api.authorize(&head.headers, TokenScope::Read)?,
-    }
+        _ => TokenScope::Read,
+    };
+    let client = api.authorize(call.headers(), needed)?;
+    client.clone().run(answer(api, call, client)).await
+}
+
+fn method_of(uri: &Uri) -> &str {
+    uri.path().trim_start_matches("/etcdserverpb.")
+}
+
+async fn answer(api: Arc<EtcdApi>, call: Request, client: Requester) -> Result<Response, Status> {
+    let (head, body) = call.into_parts();
+    let (http, method) = (&Arc::clone(&api.http), method_of(&head.uri));
     // Keep-alives do not wait for the join. A client whose keep-alives fail for a whole TTL gives its lease up.
     if method == "Watch/Watch" && http.knows_nothing() {
         return Err(not_joined());
@@ -102,7 +113,7 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
         "Lease/LeaseRevoke" => reply(&lease::revoke(&api, request(&http.counters, body).await?).await?),
         "Lease/LeaseTimeToLive" => reply(&lease::time_to_live(&api, &request(&http.counters, body).await?)),
         "Lease/LeaseKeepAlive" => grpc::stream(http.transport(), body, STREAM_REQUEST_BYTES_MAX, |stream| {
-            lease::keep_alive(api, stream, origin)
+            client.run(lease::keep_alive(api, stream, origin))
         }),
         "Lease/LeaseLeases" => request(&http.counters, body).await.map(|()| reply(&lease::list(&api)))?,
         "Maintenance/Status" => request(&http.counters, body).await.map(|()| reply(&api.status()))?,
@@ -118,11 +129,11 @@ async fn dispatch(api: Arc<EtcdApi>, call: Request) -> Result<Response, Status> 
 }
 
 impl EtcdApi {
-    fn authorize(&self, headers: &HeaderMap, needed: TokenScope) -> Result<(), Status> {
-        let Some(tokens) = self.http.config.tokens() else { return Ok(()) };
+    fn authorize(&self, headers: &HeaderMap, needed: TokenScope) -> Result<Requester, Status> {
         let token = headers.get("token").or(headers.get("authorization")).and_then(|value| value.to_str().ok());
-        match tokens.scope(token.map(|token| token.strip_prefix("Bearer ").unwrap_or(token))) {
-            Some(scope) if scope >= needed => Ok(()),
+        let access = self.http.access_of(token.map(|token| token.strip_prefix("Bearer ").unwrap_or(token)));
+        match access.scope_for_instances() {
+            Some(scope) if scope >= needed => Ok(access.requester),
             None if token.is_some() => {
                 self.http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
                 // Clients recognise etcd's errors by their exact text.

@@ -17,6 +17,7 @@ use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
 use crate::services::owner::InstanceChange;
+use crate::services::requester::require_service;
 use crate::services::{Lease, LocalServiceError};
 use tidings::driver::operator::InstanceEdit;
 use tidings_core::ledger::{FieldChange, IdSpace, KnownCopy, Removal, Retention, SharedId};
@@ -39,6 +40,10 @@ pub(super) async fn register(
         return Err(LocalServiceError::IdInUse { id: instance.id.to_string() }.into());
     }
     let details = EurekaDetails::of(&instance).expect("the parser has written them");
+    // Clients look instances up by these names, in any case.
+    for vip in details.vip.split(',').chain(details.secure_vip.split(',')).filter(|vip| !vip.is_empty()) {
+        require_service(&vip.to_lowercase())?;
+    }
     let lease = Lease { ttl: Duration::from_secs(details.duration_s), deregister_after: http.apis.deregister_after };
     http.services.register_leased(instance, lease).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -73,7 +78,8 @@ pub(super) async fn cancel(
             // The answer must stay true if an agent returns with the instance.
             let (key, scope) = (local_id(&named.app, &named.id), named.parameters(query.as_deref())?);
             let id = SharedId::new(IdSpace::Eureka, key.as_str(), scope.text("namespace"), scope.text("group"));
-            http.services.remove(vec![Removal::Id(id, Retention::Brief)], http.asker()).await?;
+            let removals = vec![Removal::Id(id, Retention::Brief)];
+            http.services.remove_of_service(&named.app.to_lowercase(), removals, http.asker()).await?;
             Err(unknown)
         }
         Err(error) => Err(error),

@@ -250,7 +250,7 @@ impl NacosStream {
     async fn renew(&mut self) -> Result<(), Status> {
         let http = &self.api.http;
         let is_crowded = http.counters.grpc_streams_open.load(Ordering::Relaxed) > CROWDED_STREAMS;
-        if is_crowded && !self.connection.wishes().is_authorized && http.scope_of(None).is_none() {
+        if is_crowded && !self.connection.wishes().is_authorized && http.access_of(None).scope.is_none() {
             return Err(limited(&http.counters, "streams without a token", CROWDED_STREAMS as usize));
         }
         let silent_for = self.connection.wishes().heard_at.elapsed();

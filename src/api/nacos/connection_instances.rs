@@ -70,7 +70,11 @@ impl ConnectionInstances {
         let earlier = earlier.filter_map(|(_, one)| SharedId::of(&one.instance));
         api.http
             .services
-            .remove(earlier.map(|id| Removal::Id(id, Retention::Brief)).collect(), api.http.asker())
+            .remove_of_service(
+                &name.service,
+                earlier.map(|id| Removal::Id(id, Retention::Brief)).collect(),
+                api.http.asker(),
+            )
             .await?;
         stated.retain(|id, one| !is_earlier(id, one));
         Ok(())
@@ -90,7 +94,8 @@ impl ConnectionInstances {
         api.http.services.wait_for_gossip(Instant::now()).await;
         let id = named.shared_id(name);
         if api.http.services.current(&id).is_none_or(|copy| has_lost_its_client(api, &copy)) {
-            api.http.services.remove(vec![Removal::Id(id, Retention::Brief)], api.http.asker()).await?;
+            let removals = vec![Removal::Id(id, Retention::Brief)];
+            api.http.services.remove_of_service(&name.service, removals, api.http.asker()).await?;
         }
         Ok(())
     }

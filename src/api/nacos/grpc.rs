@@ -21,6 +21,7 @@ use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::http::grpc::{reply, request};
+use crate::services::requester::Requester;
 
 /// Maximum number of instances in a batch.
 const BATCH_INSTANCES_MAX: usize = 1_024;
@@ -61,10 +62,11 @@ async fn answer(api: &NacosApi, origin: ClientOrigin, payload: &NacosPayload) ->
     let (kind, request) = (payload.kind(), payload.request());
     let known = CALLS.iter().find(|(request, ..)| *request == kind);
     let result = async {
+        let mut client = Requester::default();
         if let Some(needed) = known.map_or(Some(TokenScope::Read), |(.., needed)| *needed) {
             let allowed = api.authorize(payload.token(), needed);
             api.http.counters.forbidden.fetch_add(allowed.is_err().into(), Ordering::Relaxed);
-            allowed?;
+            client = allowed?;
             api.connections.get(origin.connection).inspect(|connection| connection.note_authorized());
         }
         let malformed =
@@ -73,7 +75,7 @@ async fn answer(api: &NacosApi, origin: ClientOrigin, payload: &NacosPayload) ->
             (None, _) => Err(api.refuse(StatusCode::NOT_IMPLEMENTED, &why_unsupported(kind))),
             (Some((.., None)), Err(error)) => Err(ErrorResponse::bad_request(malformed(error))),
             (Some(_), Err(error)) => Err(api.refuse(StatusCode::BAD_REQUEST, &malformed(error))),
-            (Some(_), Ok(request)) => GrpcCall { api, origin, request }.run(kind).await,
+            (Some(_), Ok(request)) => client.run(GrpcCall { api, origin, request }.run(kind)).await,
         }
     };
     let result = result.await;

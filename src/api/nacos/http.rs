@@ -19,6 +19,7 @@ use crate::http::auth::TokenScope;
 use crate::http::error_response::{ErrorResponse, json};
 use crate::http::query::QueryString;
 use crate::http::request_json::read_in_time;
+use crate::services::requester::Requester;
 
 /// The codes in the answer to a heartbeat. After the second, the client registers again.
 const BEAT_ACCEPTED: u32 = 10_200;
@@ -99,16 +100,32 @@ impl NacosParameters {
 impl FromRequest<Arc<NacosApi>> for NacosParameters {
     type Rejection = ErrorResponse;
 
+    async fn from_request(request: Request, api: &Arc<NacosApi>) -> Result<Self, ErrorResponse> {
+        let is_read = request.method().is_safe();
+        let ClientParameters(client, parameters) = ClientParameters::from_request(request, api).await?;
+        if client.is_limited() && !is_read {
+            return Err(client.refusal("write anything but instances").into());
+        }
+        Ok(parameters)
+    }
+}
+
+/// The parameters of a route that takes tokens for single services. Its handler must write inside [`Requester::run`].
+struct ClientParameters(Requester, NacosParameters);
+
+impl FromRequest<Arc<NacosApi>> for ClientParameters {
+    type Rejection = ErrorResponse;
+
     /// Also checks the token. The client for Node sends its password in place of one.
     async fn from_request(request: Request, api: &Arc<NacosApi>) -> Result<Self, ErrorResponse> {
         let needed =
             if matches!(*request.method(), Method::GET | Method::HEAD) { TokenScope::Read } else { TokenScope::Write };
         let header = ["accessToken", "authorization"].into_iter().find_map(|name| request.headers().get(name).cloned());
         let in_header = header.as_ref().map(HeaderValue::to_str).and_then(Result::ok);
-        let parameters = Self::read(request, api).await?;
+        let parameters = NacosParameters::read(request, api).await?;
         let token = parameters.0.text("accessToken").or(parameters.0.text("password"));
-        api.authorize(token.or(in_header.map(|token| token.trim_start_matches("Bearer "))), needed)?;
-        Ok(parameters)
+        let client = api.authorize(token.or(in_header.map(|token| token.trim_start_matches("Bearer "))), needed)?;
+        Ok(Self(client, parameters))
     }
 }
 
@@ -135,20 +152,32 @@ async fn login(State(api): NacosState, request: Request) -> Result<Response, Err
     Ok(json(StatusCode::OK, &json!({ "accessToken": token, "tokenTtl": TOKEN_TTL_S, "globalAdmin": false })))
 }
 
-async fn register(State(api): NacosState, parameters: NacosParameters) -> Result<&'static str, ErrorResponse> {
-    api.register(&parameters.name()?, &parameters.instance()?).await.map(|()| "ok")
+async fn register(
+    State(api): NacosState,
+    ClientParameters(client, parameters): ClientParameters,
+) -> Result<&'static str, ErrorResponse> {
+    client.run(api.register(&parameters.name()?, &parameters.instance()?)).await.map(|()| "ok")
 }
 
-async fn update(State(api): NacosState, parameters: NacosParameters) -> Result<&'static str, ErrorResponse> {
-    api.update(&parameters.name()?, &parameters.instance()?, parameters.update()?).await.map(|()| "ok")
+async fn update(
+    State(api): NacosState,
+    ClientParameters(client, parameters): ClientParameters,
+) -> Result<&'static str, ErrorResponse> {
+    client.run(api.update(&parameters.name()?, &parameters.instance()?, parameters.update()?)).await.map(|()| "ok")
 }
 
-async fn deregister(State(api): NacosState, parameters: NacosParameters) -> Result<&'static str, ErrorResponse> {
-    api.deregister(&parameters.name()?, &parameters.instance()?).await.map(|()| "ok")
+async fn deregister(
+    State(api): NacosState,
+    ClientParameters(client, parameters): ClientParameters,
+) -> Result<&'static str, ErrorResponse> {
+    client.run(api.deregister(&parameters.name()?, &parameters.instance()?)).await.map(|()| "ok")
 }
 
 /// An unknown instance is registered from its heartbeat, because the client for Node ignores the code.
-async fn beat(State(api): NacosState, parameters: NacosParameters) -> Result<Response, ErrorResponse> {
+async fn beat(
+    State(api): NacosState,
+    ClientParameters(client, parameters): ClientParameters,
+) -> Result<Response, ErrorResponse> {
     let (name, whole) = (parameters.name()?, parameters.0.text("beat"));
     let stated = match whole {
         Some(whole) => {
@@ -156,9 +185,9 @@ async fn beat(State(api): NacosState, parameters: NacosParameters) -> Result<Res
         }
         None => parameters.instance()?,
     };
-    let is_known = api.renew(&name, &stated).await?;
+    let is_known = client.clone().run(api.renew(&name, &stated)).await?;
     if !is_known && whole.is_some() {
-        api.register(&name, &stated).await?;
+        client.run(api.register(&name, &stated)).await?;
     }
     let code = if is_known || whole.is_some() { BEAT_ACCEPTED } else { BEAT_OF_UNKNOWN_INSTANCE };
     let interval_ms = stated_span(&stated, STATED_INTERVAL).unwrap_or(BEAT_INTERVAL).as_millis();

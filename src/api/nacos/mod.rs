@@ -27,6 +27,7 @@ use super::warning_log::WarningLog;
 use crate::http::auth::TokenScope;
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::DubboMapping;
+use crate::services::requester::Requester;
 use crate::services::session::Sessions;
 use tidings_core::ledger::IdSpace;
 
@@ -58,9 +59,10 @@ struct NacosApi {
 
 impl NacosApi {
     /// Nacos answers 403 to a missing token too, and its clients then log in again.
-    fn authorize(&self, token: Option<&str>, needed: TokenScope) -> Result<(), ErrorResponse> {
-        if self.http.scope_of(token) >= Some(needed) {
-            return Ok(());
+    fn authorize(&self, token: Option<&str>, needed: TokenScope) -> Result<Requester, ErrorResponse> {
+        let access = self.http.access_of(token);
+        if access.scope_for_instances() >= Some(needed) {
+            return Ok(access.requester);
         }
         let text = format!("this needs a token with the scope {needed}; give it as the password of any user");
         self.warnings.warn(&text, &format!("a client of Nacos: {text}"));

@@ -81,7 +81,7 @@ impl NacosApi {
         let unseen = own.is_empty().then(|| stated.shared_id(name));
         let ids = own.iter().filter_map(|instance| SharedId::of(instance)).chain(unseen);
         let removals = ids.map(|id| Removal::Id(id, Retention::Lasting)).collect();
-        Ok(self.http.services.remove(removals, self.http.asker()).await?)
+        Ok(self.http.services.remove_of_service(&name.service, removals, self.http.asker()).await?)
     }
 
     /// Changes an instance, whichever interface has registered it.

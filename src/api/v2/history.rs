@@ -16,6 +16,7 @@ use crate::catalog::outages::ServiceOutages;
 use crate::catalog::pace::Pace;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
+use tidings::driver::operator::NotedChange;
 use tidings::driver::unix_ms;
 use tidings::registry::{EventStream, Registry};
 use tidings_core::effect::{Event, Report};
@@ -49,6 +50,12 @@ impl KeptEvents {
     /// Keeps the events of the member from now on.
     pub(super) fn start(http: &HttpState) -> Self {
         let (kept, events) = (Self::default(), http.registry.events());
+        let weak = Arc::downgrade(&kept.0);
+        http.registry.listen_to_changes(move |change, sentence| {
+            if let Some(queues) = weak.upgrade() {
+                Self(queues).add(event_of_change(change, sentence));
+            }
+        });
         let writer = kept.begin(&http.reader, Arc::clone(&http.outages));
         let keep = kept.clone().keep(http.registry.clone(), http.reader.clone(), events, writer);
         tokio::spawn(http.registry.panics().clone().contained("keeps past events", keep));
@@ -134,6 +141,15 @@ pub(super) async fn history(State(api): State<V2Api>, query: QueryString) -> Res
     Ok(ok(&HistoryJson { now_ms: unix_ms(), complete_since_ms: kept.complete_since_ms, events, outages }))
 }
 
+fn event_of_change(change: &NotedChange, sentence: &str) -> KeptEvent {
+    if change.service.is_none() {
+        return KeptEvent::new("operator_request", sentence);
+    }
+    let mut kept = KeptEvent::new("instance_changed_by", sentence);
+    kept.event.service.clone_from(&change.service);
+    kept.event.instance.clone_from(&change.instance);
+    kept
+}
 #[cfg(test)]
 mod tests {
     use super::*;

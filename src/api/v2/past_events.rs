@@ -42,7 +42,7 @@ impl KeptEvent {
     }
 
     pub(super) fn service(&self) -> Option<&str> {
-        self.instance.as_ref().map(|instance| instance.packed.service())
+        self.instance.as_ref().map(|instance| instance.packed.service()).or(self.event.service.as_deref())
     }
 
     pub(super) fn to_json(&self) -> PastEvent {

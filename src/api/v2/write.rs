@@ -28,6 +28,7 @@ use crate::services::owner::InstanceChange;
 use crate::services::{CHECKS_MAX, ExistingInstance, Maintenance, Origin, ServiceDefinition};
 use tidings::registry::{ClusterKey, Drained, KeyConfirmationError, KeyId, KeyInfo, KeysStatus};
 use tidings::trust::rotate::KeysError;
+use tidings_core::identity::IdentityRight;
 use tidings_core::records::limits::WEIGHT_MAX;
 use tidings_core::records::{Endpoint, Host, Instance, InstanceError, Key};
 
@@ -421,6 +422,7 @@ pub(super) async fn add_key(
     State(http): State<Arc<HttpState>>,
     RequestJson(said): RequestJson,
 ) -> Result<Response, ErrorResponse> {
+    check_right_to_keys(&http)?;
     let KeyRequestJson { key } = read(said)?;
     // The error describes the problem without repeating the secret key.
     let key: ClusterKey =
@@ -445,6 +447,7 @@ pub(super) async fn use_key(
     Path(asked): Path<String>,
     query: QueryString,
 ) -> Result<Response, ErrorResponse> {
+    check_right_to_keys(&http)?;
     let id = key_id(&http, &asked).await?;
     let status = if query.flag("force")? {
         http.registry.use_key(id).await?
@@ -459,6 +462,7 @@ pub(super) async fn remove_key(
     Path(asked): Path<String>,
     query: QueryString,
 ) -> Result<Response, ErrorResponse> {
+    check_right_to_keys(&http)?;
     let id = key_id(&http, &asked).await?;
     let status = if query.flag("force")? {
         http.registry.remove_key(id).await?
@@ -468,6 +472,10 @@ pub(super) async fn remove_key(
     Ok(keys_response(&status))
 }
 
+fn check_right_to_keys(http: &HttpState) -> Result<(), ErrorResponse> {
+    let allowed = http.registry.check_own_right(IdentityRight::Keys);
+    allowed.map_err(|error| ErrorResponse::new(StatusCode::FORBIDDEN, error.to_string()))
+}
 #[cfg(test)]
 mod tests {
     use serde_json::json;

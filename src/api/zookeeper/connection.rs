@@ -115,7 +115,8 @@ impl ZooKeeperClient {
     async fn answer(&mut self, frame: &[u8]) -> Result<(), ConnectionEnd> {
         self.api.http.counters.zookeeper_requests.fetch_add(1, Ordering::Relaxed);
         let (xid, request) = ZooKeeperRequest::decode(frame)?;
-        let scope = self.api.http.scope_of(self.token.as_deref());
+        let access = self.api.http.access_of(self.token.as_deref());
+        let scope = access.scope_for_instances();
         if scope.is_none() && self.is_in_use {
             // Its token was removed, and its watches would go on.
             return Err(ConnectionEnd::ByAgent);
@@ -142,7 +143,8 @@ impl ZooKeeperClient {
                 reply = Err(self.forbid(TokenScope::Write));
             }
             ZooKeeperRequest::Write(request) => {
-                reply = TreeWrite { api: &self.api, session: self.session.terms }.run(request).await;
+                let write = TreeWrite { api: &self.api, session: self.session.terms };
+                reply = access.requester.run(write.run(request)).await;
                 self.note_write().await?;
             }
             ZooKeeperRequest::Unsupported(call) => reply = Err(self.api.refuse("", &why_unsupported(call))),
@@ -203,13 +205,14 @@ impl ZooKeeperClient {
         let credentials = str::from_utf8(secret).ok().filter(|_| scheme == "digest");
         let token =
             credentials.and_then(|text| Some(text.split_once(':')?.1)).filter(|token| token.len() <= TOKEN_BYTES_MAX);
-        let Some(scope) = token.and_then(|token| http.scope_of(Some(token))) else {
+        let Some(new) = token.map(|token| http.access_of(Some(token))).filter(|access| access.scope.is_some()) else {
             http.counters.unauthorized.fetch_add(1, Ordering::Relaxed);
             self.api
                 .warn("", "its token is not known here; give one as the password of the scheme digest, with any user");
             return Err(ErrorCode::AuthFailed);
         };
-        if Some(scope) >= http.scope_of(self.token.as_deref()) {
+        let old = http.access_of(self.token.as_deref());
+        if new.scope >= old.scope && new.scope_for_instances() >= old.scope_for_instances() {
             self.token = token.map(str::to_owned);
         }
         Ok(())

@@ -130,6 +130,12 @@ impl TreeLayout {
         paths.filter(|path| is_valid_path(path) && self.place(path) == PathPlace::Mapping(interface.clone()))
     }
 
+    /// The service or the interface to which a folder belongs.
+    pub(super) fn service_of_folder(&self, path: &str) -> String {
+        let below_root = self.root_of(path).and_then(|root| path[root.prefix.len()..].split('/').next());
+        url_decoded(below_root.unwrap_or_default())
+    }
+
     fn root_of(&self, path: &str) -> Option<&PrefixRule> {
         self.0.iter().find(|root| path.starts_with(&root.prefix))
     }

@@ -16,6 +16,7 @@ use super::wire::{CreateMode, CreateRequest, WriteRequest};
 use crate::catalog::metadata::id_for;
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
+use crate::services::requester::require_service;
 use crate::services::session::{SessionError, SessionTerms};
 use tidings::driver::unix_ms;
 use tidings_core::ledger::{IdSpace, KnownCopy, Removal, Retention, SharedId};
@@ -172,7 +173,8 @@ impl TreeWrite<'_> {
             }
             Err(code) => return Err(code),
         };
-        let removed = http.services.remove(vec![Removal::Id(id, Retention::Brief)], http.asker()).await;
+        let removals = vec![Removal::Id(id, Retention::Brief)];
+        let removed = http.services.remove_of_service(&place.service(), removals, http.asker()).await;
         removed.map_err(|error| self.api.failed(path, error.into())).and(answer)
     }
 
@@ -186,6 +188,8 @@ impl TreeWrite<'_> {
         if self.api.layout.place(path) == PathPlace::FixedFolder {
             return Err(ErrorCode::BadArguments);
         }
+        require_service(&self.api.layout.service_of_folder(path))
+            .map_err(|error| self.api.failed(path, error.into()))?;
         tree.remove(path);
         Ok(())
     }

@@ -10,7 +10,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use super::access::require_copies;
 use super::owner::{Asker, ChangeError};
+use super::requester::{Requester, require_service};
 use super::shared::registration::CopyCause;
 use super::shared::unless_only_unsaved;
 use super::{Lease, LocalServiceError, LocalServices};
@@ -132,14 +134,28 @@ impl Sessions {
 
     /// Registers an instance in the session that it names. A session of another agent is opened here too.
     pub(crate) async fn register(&self, instance: Instance) -> Result<(), SessionError> {
+        self.check_registration(&instance)?;
         let ttl = self.enter(&instance)?;
         Ok(self.services.register_leased(instance, self.lease(ttl)).await?)
+    }
+
+    /// Checks that the client and the agent may register an instance, in the session that it names if any.
+    pub(crate) fn check_registration(&self, instance: &Instance) -> Result<(), LocalServiceError> {
+        require_service(&instance.service)?;
+        self.services.shared.check_policy(instance)?;
+        NamedLease::of(instance).and_then(|lease| lease.session).map_or(Ok(()), |session| self.check_access(session.id))
+    }
+
+    /// A client may use a session only if it may write all its instances.
+    fn check_access(&self, id: SessionId) -> Result<(), LocalServiceError> {
+        Requester::limited().map_or(Ok(()), |_| require_copies(&self.copies(id)))
     }
 
     /// Starts the time of a session anew, and takes over the instances that it has at other agents, or had at one that
     /// has stopped.
     pub(crate) async fn renew(&self, id: SessionId) -> Result<Renewal, SessionError> {
         self.wait_unless_known(id).await;
+        self.check_access(id)?;
         let renewal = self.with(id, Ledger::renew_session)?;
         for key in &renewal.held {
             // This fails only if the instance was withdrawn just now.
@@ -174,9 +190,15 @@ impl Sessions {
     /// Ends a session at all agents, and removes the instances that are still its own. If a holder forbids that, the
     /// session goes on.
     pub(crate) async fn close(&self, id: SessionId, asker: Asker) -> Result<(), SessionError> {
-        holders::ask_to_close(&self.services, &self.copies(id), asker).await?;
+        let copies = self.copies(id);
+        require_copies(&copies)?;
+        if !copies.is_empty() {
+            self.services.shared.check_right_to_change()?;
+        }
+        holders::ask_to_close(&self.services, &copies, asker).await?;
         let key = SessionKey { space: self.space, id };
         self.services.shared.write(&Key::member(), |ledger| ledger.close_session(key, asker.has_token))?;
+        self.services.shared.note_statement(&copies, "had its lease revoked");
         self.commit().await
     }
 

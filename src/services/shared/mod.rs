@@ -13,6 +13,7 @@ pub(super) use statements::RemovalReach;
 use tokio::time::Instant;
 
 use super::inner::LocalServicesInner;
+use super::requester::run_for;
 use super::{LocalServiceError, LocalServices};
 use tidings_core::ledger::{CHANGES_MAX, GOSSIP_WAIT, KnownCopy, Ledger, REMOVALS_MAX, SharedId, WriteRefusal};
 use tidings_core::membership::NodeId;
@@ -81,11 +82,12 @@ impl LocalServicesInner {
     pub(super) async fn commit(&self) -> Result<(), LocalServiceError> {
         self.state().save_revision += 1;
         self.registry.publish_ledger().await.map_err(LocalServiceError::MemberStopped)?;
-        self.do_duties().await;
+        // The duties follow from the statements of all clients.
+        run_for(None, self.do_duties()).await;
         self.save().await
     }
 
-    fn member_name(&self, id: NodeId) -> String {
+    pub(super) fn member_name(&self, id: NodeId) -> String {
         let members = self.registry.members();
         let member = members.iter().find(|member| member.peer.id == id);
         member.map_or_else(|| id.to_string(), |member| member.name.to_string())

@@ -37,6 +37,7 @@ impl LocalServicesInner {
     ) -> Result<Key, LocalServiceError> {
         self.mark_as_own(&mut definition.instance);
         let definition = complete_with_private_keys(definition, self.registry.name())?;
+        self.check_registration(&definition.instance)?;
         let key = definition.instance.id.clone();
         let turn = self.registrations.read().await;
         self.change(|state| self.insert_ranked(state, definition, existing, cause))?;
@@ -91,6 +92,7 @@ impl LocalServicesInner {
         cause: CopyCause,
     ) -> Result<(), LocalServiceError> {
         let (key, instance) = (definition.instance.id.clone(), &mut definition.instance);
+        state.check_access(Some(&key))?;
         // The ledger learns of a registration here only when that is saved.
         let is_outdated =
             |copy: &Instance| state.registered(&key).is_some_and(|own| Rank::of(&own.stated) > Rank::of(copy));

@@ -7,8 +7,11 @@ use tokio::time::Instant;
 
 use super::unless_only_unsaved;
 use crate::compat::holders;
+use crate::services::access::require_copies;
+use crate::services::attribution::{field_change_in_words, is_made};
 use crate::services::inner::LocalServicesInner;
 use crate::services::owner::{Asker, ChangeError, InstanceChange};
+use crate::services::requester::{Requester, require_service};
 use crate::services::{LocalServiceError, LocalServices, Maintenance};
 use tidings::driver::operator::ChangedInstance;
 use tidings_core::ledger::{FieldChange, KnownCopy, Ledger, Rank, Removal, Retention, SharedId};
@@ -28,18 +31,35 @@ pub(in crate::services) enum RemovalReach {
 }
 
 impl LocalServices {
-    /// Deletes ids at all agents, whether this agent sees a copy or not.
+    /// Deletes ids at all agents, whether this agent sees a copy or not. A token for single services deletes only the
+    /// copies that this agent sees, because an id does not say which service it has.
     ///
     /// # Errors
     /// This agent takes no writes now, or a holder forbids it.
     pub(crate) async fn remove(&self, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
+        let rank = self.shared.write(&Key::member(), Ledger::next_rank)?;
+        let removals = match Requester::limited() {
+            Some(_) => self.removed_by(&removals).iter().flat_map(|copy| removal_of(&copy.instance.unpack())).collect(),
+            None => removals,
+        };
+        self.remove_up_to(rank, removals, asker).await
+    }
+
+    /// Deletes ids that only instances of `service` can have, whether this agent sees a copy or not.
+    pub(crate) async fn remove_of_service(
+        &self,
+        service: &str,
+        removals: Vec<Removal>,
+        asker: Asker,
+    ) -> Result<(), ChangeError> {
+        require_service(service)?;
         let rank = self.shared.write(&Key::member(), Ledger::next_rank)?;
         self.remove_up_to(rank, removals, asker).await
     }
 
     /// Deletes the id of this instance.
     pub(crate) async fn remove_instance(&self, instance: &Instance, asker: Asker) -> Result<(), ChangeError> {
-        self.remove(removal_of(instance), asker).await
+        self.remove_of_service(&instance.service, removal_of(instance), asker).await
     }
 
     /// Makes an operator's change of the instance whose copy this is.
@@ -50,6 +70,7 @@ impl LocalServices {
         asker: Asker,
     ) -> Result<ChangedInstance, ChangeError> {
         let instance = Arc::unwrap_or_clone(copy.instance.unpack());
+        require_service(&instance.service)?;
         let change = match change {
             InstanceChange::Deregister | InstanceChange::Drain(_) => return self.take_out(copy, change, asker).await,
             InstanceChange::Weight(weight) if copy.is_holder_bound => FieldChange::Weight(weight),
@@ -70,7 +91,16 @@ impl LocalServices {
         change: FieldChange,
         asker: Asker,
     ) -> Result<Instance, LocalServiceError> {
-        self.run_to_completion(|shared| async move { shared.state_change(instance, change, asker).await }).await
+        let copy = SharedId::of(&instance).and_then(|id| self.current(&id));
+        let what = field_change_in_words(&change);
+        self.run_to_completion(|shared| async move {
+            let changed = shared.state_change(instance, change, asker).await;
+            if is_made(&changed) {
+                shared.note_statement(copy.as_slice(), &what);
+            }
+            changed
+        })
+        .await
     }
 
     /// Deletes an id. For a drain, a holder that answers first tells all members.
@@ -95,14 +125,24 @@ impl LocalServices {
     }
 
     async fn remove_up_to(&self, rank: Rank, removals: Vec<Removal>, asker: Asker) -> Result<(), ChangeError> {
-        let removed = |ledger: &mut Ledger| removals.iter().flat_map(|one| ledger.removed_by(one)).collect();
-        let mut copies: Vec<KnownCopy> = self.registry().with_ledger(removed);
+        self.shared.check_right_to_change()?;
+        let mut copies = self.removed_by(&removals);
         copies.retain(|copy| copy.rank <= rank);
+        require_copies(&copies)?;
         holders::ask_to_withdraw(self, &copies, asker).await?;
         let are_leased = !copies.is_empty() && copies.iter().all(|copy| copy.lease.is_some());
-        let removed =
-            self.run_to_completion(|shared| async move { shared.state_removals(&removals, rank, asker).await });
+        let removed = self.run_to_completion(|shared| async move {
+            let removed = shared.state_removals(&removals, rank, asker).await;
+            if is_made(&removed) {
+                shared.note_statement(&copies, &InstanceChange::Deregister.in_words());
+            }
+            removed
+        });
         Ok(if are_leased { removed.await.or_else(unless_only_unsaved) } else { removed.await }?)
+    }
+
+    fn removed_by(&self, removals: &[Removal]) -> Vec<KnownCopy> {
+        self.registry().with_ledger(|ledger| removals.iter().flat_map(|one| ledger.removed_by(one)).collect())
     }
 }
 
@@ -141,6 +181,8 @@ impl LocalServicesInner {
         change: FieldChange,
         asker: Asker,
     ) -> Result<Instance, LocalServiceError> {
+        require_service(&instance.service)?;
+        self.check_right_to_change()?;
         match &change {
             FieldChange::Weight(weight) => instance.clone().with_weight(*weight).check()?,
             FieldChange::Maintenance(Some(set)) => Maintenance::from(set.clone()).check()?,

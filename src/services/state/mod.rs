@@ -154,6 +154,7 @@ impl LocalServicesState {
         unix_ms: u64,
     ) -> Result<ReplacedInstance, LocalServiceError> {
         let id = definition.instance.id.clone();
+        self.check_access(Some(&id))?;
         let before = self.table.instances().get(&id).cloned();
         match &before {
             Some(_) if existing == ExistingInstance::Refuse => {
@@ -555,6 +556,7 @@ impl LocalServicesState {
         now: Time,
         unix_ms: u64,
     ) -> Result<Arc<str>, LocalServiceError> {
+        self.check_access(of)?;
         if let Some(of) = of.filter(|of| !self.table.instances().contains_key(*of)) {
             return Err(LocalServiceError::unknown(of));
         }
@@ -586,6 +588,7 @@ impl LocalServicesState {
 
     /// Removes a check. Returns the instance that it checked; `None` for a check of the whole member.
     pub(super) fn remove_check(&mut self, id: &str) -> Result<Option<Key>, LocalServiceError> {
+        self.check_access_to_check(id)?;
         let owner = self.table.remove_check(id).ok_or_else(|| LocalServiceError::unknown_check(id))?;
         self.note_redefined(&Arc::from(id));
         self.note_unsaved(owner.as_ref());
@@ -595,8 +598,13 @@ impl LocalServicesState {
         Ok(owner)
     }
 
+    fn check_access_to_check(&self, id: &str) -> Result<(), LocalServiceError> {
+        self.table.owners().get(id).map_or(Ok(()), |owner| self.check_access(owner.as_ref()))
+    }
+
     /// `Ok` if the check exists and takes reports of its level. Other checks are run by this agent.
     pub(super) fn check_takes_reports(&self, id: &str) -> Result<(), LocalServiceError> {
+        self.check_access_to_check(id)?;
         let check = self.table.check(id).ok_or_else(|| LocalServiceError::unknown_check(id))?;
         match check.check.kind {
             CheckKind::Ttl { .. } | CheckKind::Told => Ok(()),

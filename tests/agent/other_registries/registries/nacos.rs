@@ -46,7 +46,13 @@ impl NacosClient {
     }
 
     pub(crate) async fn call(&self, kind: &str, body: Value) -> Value {
-        let request = tokio_stream::once(NacosPayload::new(kind, &body));
+        self.call_with("", kind, body).await
+    }
+
+    pub(crate) async fn call_with(&self, token: &str, kind: &str, body: Value) -> Value {
+        let mut payload = NacosPayload::new(kind, &body);
+        payload.metadata.as_mut().unwrap().headers.insert("accessToken".into(), token.into());
+        let request = tokio_stream::once(payload);
         let response: NacosPayload =
             next(&mut stream_at(&self.channel, "", "/Request/request", request).await.unwrap()).await;
         serde_json::from_slice(response.json()).unwrap()

@@ -1,0 +1,75 @@
+//! Tells the HTTP routes that write instances from those for operators, and runs both for their client.
+
+use axum::extract::{MatchedPath, Request};
+use axum::http::StatusCode;
+use axum::middleware::Next;
+use axum::response::Response;
+
+use crate::services::requester::Requester;
+use tidings::Registry;
+use tidings::driver::operator::NotedChange;
+
+/// The routes that write only through [`crate::services`], which checks and notes each change. All other routes refuse
+/// the writes of a token for single services.
+const INSTANCE_ROUTES: [&str; 19] = [
+    "/v2/registrations",
+    "/v2/registrations/{instance}",
+    "/v2/registrations/{instance}/weight",
+    "/v2/registrations/{instance}/maintenance",
+    "/v2/registrations/{instance}/drain",
+    "/v2/checks/{check}",
+    "/v2/maintenance",
+    "/v1/catalog/register",
+    "/v1/catalog/deregister",
+    "/v1/agent/maintenance",
+    "/v1/agent/service/register",
+    "/v1/agent/service/deregister/{*id}",
+    "/v1/agent/service/maintenance/{*id}",
+    "/v1/agent/check/register",
+    "/v1/agent/check/deregister/{*id}",
+    "/v1/agent/check/pass/{*id}",
+    "/v1/agent/check/warn/{*id}",
+    "/v1/agent/check/fail/{*id}",
+    "/v1/agent/check/update/{*id}",
+];
+
+/// The same below `/eureka` and `/eureka/{parameters}`.
+const EUREKA_ROUTES: [&str; 4] =
+    ["/apps/{app}", "/apps/{app}/{id}", "/apps/{app}/{id}/status", "/apps/{app}/{id}/metadata"];
+
+pub(super) fn writes_only_instances(request: &Request) -> bool {
+    let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
+    match route.strip_prefix("/eureka") {
+        Some(rest) => EUREKA_ROUTES.contains(&rest.trim_start_matches("/{parameters}")),
+        None => INSTANCE_ROUTES.contains(&route),
+    }
+}
+
+/// Runs the handler of a write. The request of an operator is noted, unless it is refused.
+pub(super) async fn run_write(registry: &Registry, client: Requester, request: Request, next: Next) -> Response {
+    if writes_only_instances(&request) {
+        return client.run(next.run(request)).await;
+    }
+    // The query is left out, because it may hold the token.
+    let what = format!("{} {} was requested", request.method(), request.uri().path());
+    let mut note = PendingNote { registry, client: &client, what: Some(what) };
+    let response = client.clone().run(next.run(request)).await;
+    note.what.take_if(|_| response.status().is_client_error() || response.status() == StatusCode::NOT_IMPLEMENTED);
+    response
+}
+
+/// Notes a request when it is dropped, so also if the client disconnects while its change goes on.
+struct PendingNote<'a> {
+    registry: &'a Registry,
+    client: &'a Requester,
+    what: Option<String>,
+}
+
+impl Drop for PendingNote<'_> {
+    fn drop(&mut self) {
+        if let Some(what) = self.what.take() {
+            let change = NotedChange { service: None, instance: None, what };
+            self.registry.note_change(&change, None, self.client.token_name.as_deref());
+        }
+    }
+}

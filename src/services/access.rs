@@ -1,0 +1,108 @@
+//! Checks each write against the token of its [client](super::requester), and against the agent's own identity.
+
+use std::sync::Arc;
+
+use super::inner::LocalServicesInner;
+use super::requester::{Requester, require_operator, require_service};
+use super::state::LocalServicesState;
+use super::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE, ExternalNode, LocalServiceError};
+use crate::catalog::metadata::{CONSUL_ORIGINAL, RULE_KEYS};
+use tidings_core::identity::IdentityRight;
+use tidings_core::ledger::{IdSpace, KnownCopy, SharedId};
+use tidings_core::membership::NodeId;
+use tidings_core::records::{Instance, Key};
+use tidings_core::view::scope::LookupScope;
+
+/// The group of the records of Dubbo's mapping. It keeps them out of lookups.
+pub(super) const MAPPING_GROUP: &str = "dubbo-mapping";
+
+/// The reserved metadata that a registration through Consul's API has.
+const CONSUL_KEYS: [&str; 4] = [CONSUL_ORIGINAL, EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID];
+
+impl LocalServicesInner {
+    /// Checks a completed registration, and the copy that it replaces at any agent.
+    pub(super) fn check_registration(&self, instance: &Instance) -> Result<(), LocalServiceError> {
+        self.check_policy(instance)?;
+        if Requester::limited().is_none() {
+            return Ok(());
+        }
+        require_service(&instance.service)?;
+        check_reserved_parts(instance)?;
+        let replaced = SharedId::of(instance).and_then(|id| self.registry.with_ledger(|all| all.current(&id).cloned()));
+        require_copies(replaced.as_slice())?;
+        ExternalNode::of(instance).map_or(Ok(()), |external| self.check_node(&external))
+    }
+
+    /// Checks that the agent's identity may publish an instance.
+    pub(super) fn check_policy(&self, instance: &Instance) -> Result<(), LocalServiceError> {
+        if self.registry.identity_state().is_none() {
+            return Ok(());
+        }
+        Ok(self.registry.check_instance(&Arc::new(instance.clone()))?)
+    }
+
+    /// Checks that the agent's identity may change shared instances, and those of other members.
+    pub(super) fn check_right_to_change(&self) -> Result<(), LocalServiceError> {
+        Ok(self.registry.check_own_right(IdentityRight::Change)?)
+    }
+
+    /// Checks a change at another member, which may be of a release that knows no limited tokens. Returns the service
+    /// of the instance, if the token is limited.
+    pub(super) fn check_remote(&self, owner: NodeId, id: &Key) -> Result<Option<Arc<str>>, LocalServiceError> {
+        self.check_right_to_change()?;
+        if Requester::limited().is_none() {
+            return Ok(None);
+        }
+        let services = self.registry.reader().scoped(LookupScope::all()).services();
+        let mut all = services.iter().flat_map(|service| service.packed());
+        let found = all.find(|one| one.member.peer.id == owner && one.instance.id() == id);
+        let service = Arc::from(found.ok_or_else(|| LocalServiceError::unknown(id))?.instance.service());
+        require_service(&service).map(|()| Some(service))
+    }
+
+    /// Checks what a registration on an external node replaces: an instance, and the address of all services there.
+    fn check_node(&self, external: &ExternalNode) -> Result<(), LocalServiceError> {
+        if self.registry.members().iter().any(|member| member.name.eq_ignore_ascii_case(&external.node)) {
+            return require_operator(&format!("register on {:?}, the node of another member", external.node));
+        }
+        // The service of an instance that this agent has never seen is not known.
+        let replaced = SharedId::prefix_of_node(&external.node, Some(&external.id));
+        if self.registry.with_ledger(|ledger| ledger.has_unseen(&replaced)) {
+            return Err(LocalServiceError::HolderAway { name: external.key().to_string() });
+        }
+        // A registration in the catalog has a `SharedId` only after it is ranked, so the caller has found no copy.
+        require_copies(&self.registry.with_ledger(|ledger| ledger.current_with_prefix(&replaced)))?;
+        let node = SharedId::prefix_of_node(&external.node, None);
+        let mut moved = self.registry.with_ledger(|ledger| ledger.current_with_prefix(&node));
+        moved.retain(|copy| copy.instance.unpack().meta.get(EXTERNAL_ADDRESS) != Some(&external.address));
+        require_copies(&moved)
+    }
+}
+
+impl LocalServicesState {
+    /// Checks that the client may change or replace the instance with this id, or with `None` all instances.
+    pub(super) fn check_access(&self, id: Option<&Key>) -> Result<(), LocalServiceError> {
+        let Some(id) = id else { return require_operator("change all instances of the agent") };
+        self.registered(id).map_or(Ok(()), |entry| require_service(&entry.stated.service))
+    }
+}
+
+/// Checks that the client may write all of these copies.
+pub(super) fn require_copies(copies: &[KnownCopy]) -> Result<(), LocalServiceError> {
+    copies.iter().try_for_each(|copy| require_service(copy.instance.service()))
+}
+
+/// Refuses what could change the answers for other services.
+fn check_reserved_parts(instance: &Instance) -> Result<(), LocalServiceError> {
+    if instance.group.as_deref() == Some(MAPPING_GROUP) {
+        return require_operator(&format!("register in the group {MAPPING_GROUP:?}"));
+    }
+    // The other protocols drop the reserved keys of a client, and write their own.
+    if !matches!(IdSpace::of(instance), None | Some(IdSpace::Catalog)) {
+        return Ok(());
+    }
+    // No client can set a rule key, so this agent has added those.
+    let is_allowed = |key: &str| CONSUL_KEYS.contains(&key) || RULE_KEYS.contains(&key);
+    let reserved = instance.meta.keys().find(|key| key.starts_with("tidings-") && !is_allowed(key));
+    reserved.map_or(Ok(()), |key| require_operator(&format!("set the metadata {key:?}")))
+}

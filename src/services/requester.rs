@@ -1,0 +1,72 @@
+//! The client for which a task works: the name of its token, and the services that the token may write.
+//!
+//! An API runs each write inside [`Requester::run`], and [`access`](super::access) then checks whatever the write
+//! touches. Outside of that, the agent works for itself.
+
+use std::sync::Arc;
+
+use super::LocalServiceError;
+use tidings_core::identity::matches_pattern;
+
+tokio::task_local! {
+    static REQUESTER: Option<Requester>;
+}
+
+/// A client of an API. The default is one that needs no token.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) struct Requester {
+    pub(crate) token_name: Option<Arc<str>>,
+    /// The patterns of a token for single services.
+    pub(crate) services: Option<Arc<[String]>>,
+}
+
+impl Requester {
+    /// Does `work` for this client. A task that `work` spawns must call this again.
+    pub(crate) fn run<F: Future>(self, work: F) -> impl Future<Output = F::Output> {
+        run_for(Some(self), work)
+    }
+
+    /// The client of this task.
+    pub(crate) fn current() -> Option<Self> {
+        REQUESTER.try_with(Clone::clone).ok().flatten()
+    }
+
+    /// The client of this task, if its token is for single services.
+    pub(crate) fn limited() -> Option<Self> {
+        Self::current().filter(Self::is_limited)
+    }
+
+    pub(crate) const fn is_limited(&self) -> bool {
+        self.services.is_some()
+    }
+
+    pub(crate) fn allows(&self, service: &str) -> bool {
+        self.services.as_ref().is_none_or(|all| all.iter().any(|pattern| matches_pattern(pattern, service)))
+    }
+
+    /// The error for an action that the token does not allow.
+    pub(crate) fn refusal(&self, action: &str) -> LocalServiceError {
+        let name = self.token_name.as_deref().unwrap_or_default();
+        let services = self.services.as_deref().unwrap_or_default().join(",");
+        LocalServiceError::Forbidden {
+            why: format!("the token {name:?} has services={services}, and may not {action}"),
+        }
+    }
+}
+
+/// Checks that the client of this task may write a service.
+pub(crate) fn require_service(service: &str) -> Result<(), LocalServiceError> {
+    let Some(client) = Requester::limited().filter(|client| !client.allows(service)) else { return Ok(()) };
+    let shown: String = service.chars().take(128).collect();
+    Err(client.refusal(&format!("write the service {shown:?}; add it there, or use another token")))
+}
+
+/// Checks that the client of this task is not limited to single services.
+pub(crate) fn require_operator(action: &str) -> Result<(), LocalServiceError> {
+    Requester::limited().map_or(Ok(()), |client| Err(client.refusal(&format!("{action}; that needs the scope write"))))
+}
+
+/// Does `work` for a client, or with `None` for the agent itself.
+pub(super) fn run_for<F: Future>(client: Option<Requester>, work: F) -> impl Future<Output = F::Output> {
+    REQUESTER.scope(client, work)
+}
