@@ -112,6 +112,9 @@ pub(crate) enum DriverCommand {
     /// Stop without a leave message, although there are handles.
     #[cfg(feature = "test-cluster")]
     Kill,
+    /// Let a test use the node.
+    #[cfg(feature = "test-cluster")]
+    Tamper(super::tampering::Tampering),
     /// Panic, as a bug would.
     #[cfg(test)]
     Panic,

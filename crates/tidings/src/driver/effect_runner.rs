@@ -64,7 +64,7 @@ const LOG_EVERY: Duration = Duration::from_secs(1);
 pub(super) enum StreamResponse {
     /// The response to a request of the node.
     Node { token: u64, result: Result<Bytes, StreamFailure> },
-    /// The keyring of another member, and the identity that this member has proved.
+    /// The keyring of another member, and the identity that its sender has proved.
     Keys(Keyring, Option<Certified>),
 }
 
@@ -227,6 +227,12 @@ impl EffectRunner {
         let is_news = self.node.apply_rules(rules)?;
         let _ = self.handle_input(Input::Wake);
         Ok(is_news)
+    }
+
+    #[cfg(feature = "test-cluster")]
+    pub(super) fn tamper(&mut self, tampering: super::tampering::Tampering) {
+        tampering.0(&mut self.node, &mut self.outbox);
+        let _ = self.handle_input(Input::Wake);
     }
 
     /// Returns the rules, if they have changed since the last call.

@@ -134,7 +134,10 @@ impl KeyExchange {
         seal.set_keys(&ring);
         let keys: Vec<String> = ring.list().iter().map(ToString::to_string).collect();
         tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(), ?keys,
-            by = by.map(|by| by.identity.as_str()), "the cluster keys have changed");
+            "the cluster keys have changed");
+        if let Some(by) = by {
+            self.shared.stories.journal.note_rules(&format!("the cluster keys were changed by {}", by.identity));
+        }
         self.shared.keyring.send_replace(Some(ring.clone()));
         self.changed = Some(ring.clone());
         self.rotation.take(ring, self.shared.clock.now());

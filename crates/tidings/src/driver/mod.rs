@@ -29,6 +29,8 @@ mod shared_state;
 mod stall_figures;
 mod stall_log;
 pub mod stats;
+#[cfg(feature = "test-cluster")]
+mod tampering;
 mod watchdog;
 
 use std::collections::BTreeSet;
@@ -594,6 +596,8 @@ impl Driver {
             }
             #[cfg(feature = "test-cluster")]
             DriverCommand::Kill => self.effects.stop(StopReason::Dropped),
+            #[cfg(feature = "test-cluster")]
+            DriverCommand::Tamper(tampering) => self.effects.tamper(tampering),
             #[cfg(test)]
             DriverCommand::Panic => panic!("as a test asked for"),
             DriverCommand::Survey(done) => {

@@ -395,7 +395,11 @@ mod tests {
             // refuse it.
             let (member, outsider) = (Member::start(), Member::start());
             let client = ClusterTls::outsider_client_config(&DEVELOPMENT_KEY, TAG, name);
-            outsider.streams.outbound.set_handshake(HandshakeConfig { client, server_name: MEMBER_NAME.into() });
+            outsider.streams.outbound.set_handshake(HandshakeConfig {
+                client,
+                server_name: MEMBER_NAME.into(),
+                identity: None,
+            });
             assert_eq!(outsider.ask(&member, b"let me in").await, Err(StreamFailure::Refused), "{name:?}");
             assert_eq!(member.streams.stats().inbound_failed, 1, "{name:?}");
         }

@@ -2,5 +2,6 @@
 
 mod certificates;
 mod fixture;
+mod hostile;
 mod modes;
 mod rules;
