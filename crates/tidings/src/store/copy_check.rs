@@ -32,7 +32,8 @@ pub(crate) async fn replace_copied_id(
         config.id = NodeId(random()?);
         config.epoch = unix_ms() / 1_000;
         tracing::warn!(target: NODE_LOG, "the member {copied} of this data directory still runs at {last}: the \
-            directory is a copy. This member takes the new id {} and keeps its own services", trust.member_id(config.id));
+            directory is a copy. This member takes the new id {} and keeps its own services",
+            trust.member_id(config.id));
     }
     Ok(())
 }
