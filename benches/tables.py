@@ -170,6 +170,7 @@ TABLES = [
     Table("large", large, [f"{EXAMPLE} large -- 10000"]),
     Table("layers", printed, [f"{EXAMPLE} layers"]),
     Table("packed", packed, [f"{BENCH} packed -- {count}" for count in (100_000, 1_000_000)]),
+    Table("identity", printed, [f"{BENCH} identity"]),
     Table("catalogue", catalogue, [f"benches/catalogue.py size {count} $TIDINGS" for count in (10_000, 100_000)]),
     Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD"]),
     Table("queries", queries, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),

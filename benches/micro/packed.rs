@@ -4,27 +4,19 @@
 //! `cargo bench -p tidings-benches --bench packed [-- INSTANCES]`; the default is 100,000. Every owner stores
 //! everything, so a million instances need 19 GB.
 
-use std::error::Error;
 use std::io::{BufRead as _, BufReader};
-use std::net::SocketAddr;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use tidings::{Instance, Registry};
+use tidings::Registry;
+use tidings_benches::large_catalogue::{LARGE, Outcome, PER_SERVICE, heap_bytes, instance, service_name};
 use tokio::time::Instant;
 
 const CLUSTER: &str = "packed";
 const PER_OWNER: usize = 19_000;
-const PER_SERVICE: usize = 50;
-
-/// The first instances belong to one large service.
-const LARGE: (&str, usize) = ("large", 10_000);
-
 /// How long the owners may take to agree, and the reader to join.
 const PATIENCE: Duration = Duration::from_secs(1_800);
-
-type Outcome<T> = Result<T, Box<dyn Error>>;
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Outcome<()> {
@@ -43,22 +35,6 @@ async fn main() -> Outcome<()> {
     read(seed, total).await?;
     owners.wait()?;
     Ok(())
-}
-
-fn instance(number: usize) -> Outcome<Instance> {
-    let service = if number < LARGE.1 { LARGE.0.to_owned() } else { service_name(number / PER_SERVICE) };
-    let address = SocketAddr::from(([127, 1, (number / 250 % 250) as u8, (number % 250 + 1) as u8], 8080));
-    Ok(Instance::new(service, address)?
-        .with_id(&format!("i{number}"))
-        .with_version("1.4.2")
-        .with_tag("http")
-        .with_tag("prod")
-        .with_meta("team", format!("team-{}", number / PER_SERVICE % 40))
-        .with_meta("pod", format!("pod-{number:08x}")))
-}
-
-fn service_name(number: usize) -> String {
-    format!("service-{number}")
 }
 
 async fn own(total: usize) -> Outcome<()> {
@@ -119,11 +95,4 @@ async fn wait_for_all(member: &Registry, total: usize) -> Outcome<()> {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     Ok(())
-}
-
-/// The resident memory of this process that no file backs.
-fn heap_bytes() -> Outcome<usize> {
-    let status = std::fs::read_to_string("/proc/self/status")?;
-    let kib = status.lines().find_map(|line| line.strip_prefix("RssAnon:")?.split_whitespace().next());
-    Ok(kib.ok_or("no RssAnon")?.parse::<usize>()? * 1024)
 }

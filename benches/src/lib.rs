@@ -1,6 +1,7 @@
 //! What several benchmarks need.
 
 pub mod filled;
+pub mod large_catalogue;
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
