@@ -559,7 +559,9 @@ impl Node {
                 buried.push(ended.map_or(down, |standing| standing.as_update(peer.id, generation)));
             }
             self.add_reported_by_other(now, peer, was_away || finding.is_failure(), out);
-            if turn > 0 && update.is_consistent() {
+            // A joining member believes a list unchecked, and its sender may have yet to refute a lie about itself.
+            let may_be_lie = finding.is_failure() && peer.id == from.id && self.is_strict() && !self.is_ready();
+            if turn > 0 && !may_be_lie && update.is_consistent() {
                 self.handle_update(now, &update, None, UNPROVEN, out);
             }
         }

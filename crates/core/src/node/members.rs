@@ -147,7 +147,12 @@ impl Node {
         }
         let others: Vec<_> = self.roster.at(peer.addr).filter(|id| *id != peer.id).collect();
         for id in others {
-            self.remove_replaced(now, id, out);
+            if self.roster.is_reachable(id) && !self.have_one_identity(id, peer.id) {
+                // The source address of the answer may be forged, so the other identity stays while it answers.
+                self.detector.probe_now(now, id, &self.roster);
+            } else {
+                self.remove_replaced(now, id, out);
+            }
         }
     }
 

@@ -105,6 +105,8 @@ use gossip::Gossip;
 pub use gossip::LEAVE_MESSAGES_MAX;
 use guard::Guard;
 pub use guard::{IdentityConfig, IdentityFigures, PARTIAL_SET_BYTES_MAX, RECORDS_PER_IDENTITY_MAX, RenewalError};
+#[doc(hidden)]
+pub use guard::{Liar, Lie};
 use identity::Identity;
 pub use identity::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
 pub use imports::ABANDONED_IMPORTS_KEPT;

@@ -433,7 +433,13 @@ impl Node {
         let id = update.subject;
         let was_reachable = self.roster.is_reachable(id);
         let was_down_without_proof = self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof);
+        let was_suspect = self.roster.get(id).is_some_and(|entry| entry.state == MemberState::Suspect);
         if !self.roster.apply_update(update, now) {
+            return;
+        }
+        if update.finding == Finding::Clear && was_reachable && self.is_strict() {
+            // Such a refutation answers a lie or proves a helper's claim. The link to its subject may still be cut.
+            self.roster.set_suspect(id, was_suspect);
             return;
         }
         self.detector.forget(id);

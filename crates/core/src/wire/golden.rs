@@ -395,3 +395,46 @@ fn pages_of_statements_are_as_released() {
     }
     vectors.check("pages.txt", include_str!("golden/pages.txt"));
 }
+
+#[test]
+fn the_parts_for_identities_are_as_released() {
+    use crate::identity::pair::PairKeys;
+    use crate::identity::proof::{SetHash, sign};
+    use crate::identity::{Attestation, IdentityName, Purpose, SignedRules, StartKeys};
+
+    let [keys, receiver] = [1, 2].map(|byte| StartKeys::new(&[byte; 32], [byte << 4; 32]));
+    let (web, mut vectors) = (IdentityName::new("shop", "service/web"), Vectors::default());
+    vectors.note("member id", &web.member_id(7).0.to_le_bytes());
+    vectors.note("attested keys", &keys.message_to_attest("shop"));
+    vectors.note("attested rules", &SignedRules::message_to_attest("shop", "{}"));
+
+    let attestation = Attestation { chain: vec!["leaf".into(), "issuer".into()], signature: "signed".into() };
+    let rules = vec![SignedRules { json: "{}".into(), attestation: attestation.clone() }];
+    let credential = CredentialRecord { keys: *keys.public(), attestation, id_salt: 7, nonce: 5, is_strict: true };
+    vectors.note("credential", &credential.encode().unwrap());
+    assert_eq!(CredentialRecord::decode(&credential.encode().unwrap()), Ok(credential));
+
+    let (live, mut set) = (record(RecordBody::Live("content".into())), SetHash::default());
+    [1, 129, 300].into_iter().for_each(|version| set.insert(&live.key, (version, 0), BodyRef::Live(b"content")));
+    vectors.note("proof", &sign(&keys, &web, &live, &set.root()).0);
+    vectors.note("proof of a tombstone", &sign(&keys, &web, &record(RecordBody::Gone), &set.root()).0);
+
+    let own = Introduction { records: vec![live], rules, renamed: vec![NodeId(3)] };
+    let request = encode_ask(&FrameRequest::Introduce { own: own.clone(), about: vec![NodeId(4)] }, 1).unwrap();
+    vectors.note("Introduce", &request);
+    vectors.note("Introduced", &encode_answer(&FrameResponse::Introduced(own), &request).unwrap());
+
+    let Peer { id: subject, generation, .. } = other();
+    let update = StatusUpdate { subject, generation, turn: 1, finding: Finding::Silent, by: peer().id, witnesses: 3 };
+    let signature = keys.sign(Purpose::StatusUpdate, &web, &bytes_to_sign(&update));
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
+    builder.signed_updates(6, &[(update, Some(signature)), (update, None)]).unwrap();
+    builder.signature(&keys.sign(Purpose::HelloAnswer, &web, &bytes_to_sign(&(peer(), 5_u64, 8_u64)))).unwrap();
+    builder.rules(u64::MAX).unwrap();
+    let mut datagram = builder.finish();
+    assert!(can_decode(&datagram));
+    vectors.note("SignedUpdates, Signature, Rules", &datagram);
+    PairKeys::new(&keys, receiver.public()).seal(crate::time::Time::from_nanos(258), &mut datagram);
+    vectors.note("the same as a private datagram", &datagram);
+    vectors.check("identities.txt", include_str!("golden/identities.txt"));
+}

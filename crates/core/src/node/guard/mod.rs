@@ -4,7 +4,7 @@
 //! - `records`: single records; `sets`: fetched records; `datagrams`: private datagrams and signed Hellos
 //! - `updates`: signed status updates; `own_probes`: checking reports; `helper_claims`: checking helpers
 //! - `rules`: spreading the rules, and revocation; `showing`: the policy; `names`: who has a name
-//! - `audit`: what the operator is told
+//! - `audit`: what the operator is told; `liar`: the attacker, for tests
 //!
 //! A node without an identity has no guard, and each of these methods then lets everything pass.
 
@@ -13,6 +13,7 @@ mod audit;
 mod datagrams;
 mod helper_claims;
 mod introduction;
+mod liar;
 mod names;
 mod own_probes;
 mod records;
@@ -36,6 +37,7 @@ use crate::membership::NodeId;
 use crate::time::Time;
 
 pub use audit::IdentityFigures;
+pub use liar::{Liar, Lie};
 pub use records::RECORDS_PER_IDENTITY_MAX;
 pub use sets::PARTIAL_SET_BYTES_MAX;
 

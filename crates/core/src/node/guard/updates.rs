@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::effect::Outbox;
 use crate::identity::{IdentityCheck, IdentityRight, Purpose, Signature};
+use crate::membership::history::Observation;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
@@ -88,6 +89,11 @@ impl Node {
         }
         let is_signed = guard.signatures.of(update).is_some();
         let update = if is_signed { *update } else { StatusUpdate { by: sender, ..*update } };
+        if update.subject == self.config.id && update.finding.is_failure() {
+            // The report may be a lie, so `explain` must be able to name its author.
+            let StatusUpdate { subject, finding, by, witnesses: confirmations, .. } = update;
+            self.history.add(self.clock.now(), subject, Observation::UpdateDisputed { finding, by, confirmations });
+        }
         match update.finding {
             Finding::Clear if !is_signed && guard.makes(IdentityCheck::Refutation) => {
                 self.ask_for_refutation(update.subject, out);
