@@ -177,6 +177,9 @@ struct FuzzArgs {
     /// A kind of fault to leave out. May be given several times.
     #[arg(long, value_name = "KIND")]
     without: Vec<FaultKind>,
+    /// Give the members identities
+    #[arg(long)]
+    identities: bool,
     /// Also print the hash of each run, to compare two builds
     #[arg(long)]
     hashes: bool,
@@ -434,14 +437,15 @@ fn sweep_command(args: &SweepArgs) -> Result<bool, CommandFailure> {
 fn fuzz_command(args: &FuzzArgs) -> Result<bool, CommandFailure> {
     let last = args.from.wrapping_add(args.seeds - 1);
     writeln!(io::stdout(), "seeds {} to {last}", args.from)?;
-    let trials = fuzz::run_trials(args.from, args.seeds, &args.without, io::stderr().is_terminal());
+    let draw = if args.identities { fuzz::draw_with_identities } else { fuzz::draw };
+    let trials = fuzz::run_drawn(args.from, args.seeds, |seed| draw(seed, &args.without), io::stderr().is_terminal());
     for FuzzTrial { seed, hash, .. } in trials.iter().filter(|_| args.hashes) {
         writeln!(io::stdout(), "seed {seed} hash {hash}")?;
     }
     let failed: Vec<u64> = trials.iter().filter(|trial| !trial.is_pass).map(|trial| trial.seed).collect();
     fs::create_dir_all(&args.dir)?;
     for &seed in &failed {
-        writeln!(io::stdout(), "{}", fuzz::write_reduced(seed, &args.without, &args.dir)?)?;
+        writeln!(io::stdout(), "{}", fuzz::write_shrunk(&draw(seed, &args.without), seed, &args.dir)?)?;
     }
     let hours = trials.iter().map(|trial| trial.simulated_s).sum::<f64>() / 3_600.0;
     let long = trials.iter().filter(|trial| trial.is_long).count();

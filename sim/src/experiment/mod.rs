@@ -2,6 +2,7 @@
 //! targets.
 
 mod estimates;
+mod identities;
 mod start;
 
 use std::fmt;
@@ -187,6 +188,31 @@ pub const ALL: &[Experiment] = &[
         nodes: 20,
         run: |world, nodes| restart(world, nodes, 10),
         targets: &[worst("restarted_ms", 2_000.0), worst("replaced_ms", 2_000.0)],
+        is_run_twice: false,
+    },
+    Experiment {
+        name: "hostile",
+        about: "three members with the identity service/web tell every lie: no view may give a wrong address",
+        nodes: 12,
+        run: |world, nodes| identities::hostile(world, nodes, None),
+        targets: &[
+            worst("healthy_missing_percent", 1.0),
+            worst("dead_offered_ms", 10_000.0),
+            worst("revoked_listed_ms", 1_000.0),
+        ],
+        is_run_twice: false,
+    },
+    Experiment {
+        name: "revocation",
+        about: "an identity is revoked while one member is away: time until no view lists its members",
+        nodes: 50,
+        run: identities::revocation,
+        targets: &[
+            worst("revoked_listed_ms", 1_000.0),
+            worst("rejoined_listed_ms", 0.0),
+            worst("healthy_missing_percent", 0.0),
+            worst("returned_learns_ms", 3_000.0),
+        ],
         is_run_twice: false,
     },
     Experiment {

@@ -24,6 +24,7 @@ use crate::scenario::{ModeName, Scenario, Settle, Topology, TuningSpec, Workload
 use crate::sweep::progress;
 use crate::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Register, Reroute, Slow, Step};
 use crate::units::{Rate, Share, Size, Span};
+use crate::world::IdentitiesConfig;
 
 #[doc(hidden)]
 pub use crate::compat::paths::fuzz::*;
@@ -162,10 +163,15 @@ pub struct FuzzTrial {
 /// Runs the random scenarios of `seeds` seeds, beginning with `from`, on all cores. `shows` enables a progress bar on
 /// standard error.
 pub fn run_trials(from: u64, seeds: u64, without: &[FaultKind], shows: bool) -> Vec<FuzzTrial> {
+    run_drawn(from, seeds, |seed| draw(seed, without), shows)
+}
+
+/// Like [`run_trials`], with the scenarios that `draw` gives for the seeds.
+pub fn run_drawn(from: u64, seeds: u64, draw: impl Fn(u64) -> Scenario + Sync, shows: bool) -> Vec<FuzzTrial> {
     let bar = progress(seeds, shows);
     let seeds: Vec<u64> = (0..seeds).map(|index| from.wrapping_add(index)).collect();
     let trial = |seed| {
-        let scenario = draw(seed, without);
+        let scenario = draw(seed);
         let outcome = run(&scenario, seed, RunOptions::default());
         let is_long = scenario.topology.forget_faster > 1;
         FuzzTrial { seed, is_pass: outcome.is_pass(), hash: outcome.hash, simulated_s: outcome.simulated_s, is_long }
@@ -179,12 +185,27 @@ pub fn run_trials(from: u64, seeds: u64, without: &[FaultKind], shows: bool) -> 
 /// # Errors
 /// If the file cannot be written.
 pub fn write_reduced(seed: u64, without: &[FaultKind], dir: &Path) -> io::Result<String> {
-    let (scenario, outcome) = shrink(&draw(seed, without), seed);
+    write_shrunk(&draw(seed, without), seed, dir)
+}
+
+/// Like [`write_reduced`], for any scenario that fails with this seed.
+///
+/// # Errors
+/// If the file cannot be written.
+pub fn write_shrunk(scenario: &Scenario, seed: u64, dir: &Path) -> io::Result<String> {
+    let (scenario, outcome) = shrink(scenario, seed);
     let path = dir.join(format!("fuzz-{seed}.toml"));
     let name = path.display();
     fs::write(&path, file(&scenario, &outcome, &name.to_string()))?;
     let failure = outcome.failures.first().map_or("", String::as_str);
     Ok(format!("FAILED seed {seed}: {failure}\n  replay: tidings-sim run {name} --seed {seed}"))
+}
+
+/// Like [`draw`], and the members have identities.
+pub fn draw_with_identities(seed: u64, without: &[FaultKind]) -> Scenario {
+    let mut scenario = draw(seed, without);
+    scenario.tuning.identities = Some(IdentitiesConfig::default());
+    scenario
 }
 
 /// Generates the random scenario for a seed, without the kinds of faults in `without`. The kinds of faults that may

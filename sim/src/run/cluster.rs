@@ -74,6 +74,9 @@ impl<'a> ScenarioCluster<'a> {
             ..WorldConfig::new(seed)
         };
         let mut world = World::new(config);
+        if let Some(identities) = scenario.tuning.identities {
+            world.set_identities(identities);
+        }
         if let Some(regions) = scenario.regions() {
             world.set_regions(regions);
         }

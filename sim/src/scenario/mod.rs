@@ -28,8 +28,8 @@ pub use crate::compat::paths::scenario::*;
 
 /// A scenario file after parsing and validation.
 ///
-/// The table `[regions]` goes with [`tuning`](Self::tuning). Only [`parse`](Self::parse) reads it, and only
-/// [`to_toml`](Self::to_toml) writes it.
+/// The tables `[regions]` and `[identities]` go with [`tuning`](Self::tuning). Only [`parse`](Self::parse) reads
+/// them, and only [`to_toml`](Self::to_toml) writes them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -265,7 +265,9 @@ impl Scenario {
     pub fn to_toml(&self) -> String {
         const HAS_FORM: &str = "every part of a scenario has a form in TOML";
         let regions = self.regions().map(|regions| toml::to_string(regions).expect(HAS_FORM));
-        toml::to_string(self).expect(HAS_FORM) + &regions.map(|keys| format!("\n[regions]\n{keys}")).unwrap_or_default()
+        let identities = self.tuning.identities.map(|identities| toml::to_string(&identities).expect(HAS_FORM));
+        let table = |name, keys: Option<String>| keys.map(|keys| format!("\n[{name}]\n{keys}")).unwrap_or_default();
+        toml::to_string(self).expect(HAS_FORM) + &table("regions", regions) + &table("identities", identities)
     }
 
     /// The regions. `None` if all hosts form one cluster.

@@ -10,7 +10,7 @@ use tidings_core::settings::profile::Profile;
 use tidings_core::settings::{SETTINGS, Setting, SettingValue};
 
 use crate::units::Span;
-use crate::world::RegionsConfig;
+use crate::world::{IdentitiesConfig, RegionsConfig};
 
 /// The settings from which the others are derived. As in `tidings.toml`, they may also stand at the top level.
 pub(crate) const DERIVING: [&str; 2] = ["profile", "detect_within"];
@@ -24,6 +24,8 @@ pub struct TuningSpec {
     resolved: Tuning,
     /// The table `[regions]`. It is kept here because [`Scenario`](super::Scenario) is a closed type of a release.
     pub(super) regions: Option<RegionsConfig>,
+    /// The table `[identities]`, which is here for the same reason.
+    pub(crate) identities: Option<IdentitiesConfig>,
 }
 
 impl TuningSpec {

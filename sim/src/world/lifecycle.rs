@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use tidings_core::effect::Input;
 use tidings_core::membership::{Epoch, Generation, Peer};
-use tidings_core::node::{Config, Node};
+use tidings_core::node::Config;
 use tidings_core::view::View;
 
 use super::event_view::EventView;
@@ -45,7 +45,7 @@ impl World {
                     remembered: host.remembered.clone(),
                     tuning,
                 };
-                Process::Tidings(Box::new(Node::new(config, now)))
+                Process::Tidings(Box::new(self.new_node(index, config, now)))
             }
             HostSoftware::Foca(settings, members) => {
                 let me = Peer { id, addr, generation: Generation::first(epoch), nonce };
@@ -54,8 +54,8 @@ impl World {
                 Process::Foca(Box::new(FocaNode::new(me, name, settings, *members, seeds, seed, now)))
             }
         };
+        self.report_log.started(self.net.now, index, process.peer().id, epoch);
         self.hosts[index].node = Some(process);
-        self.report_log.started(self.net.now, index, id, epoch);
         self.start_gateway(index);
         self.handle_network_input(index, Input::Wake);
     }

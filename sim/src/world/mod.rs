@@ -12,6 +12,7 @@
 //! | `lifecycle` | start, wake-ups and end of the process on a host |
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
 //! | `host_probes` | the TCP connections that tell a paused process from a silent host |
+//! | `identities`, `authority` | the certificates of the members, and the members that lie |
 //! | `faults` | faults of hosts and links |
 //! | `regions` | several clusters, and the gateways between them |
 //! | `ground_truth` | what is really the case: which hosts run, are healthy, and can reach each other |
@@ -19,6 +20,7 @@
 //! | `counters` | traffic counters, and what became of each datagram |
 
 mod attached;
+pub(crate) mod authority;
 pub mod check;
 mod cluster;
 mod config;
@@ -30,6 +32,7 @@ mod ground_truth;
 mod host;
 mod host_probes;
 mod host_table;
+mod identities;
 mod invariants;
 mod lifecycle;
 pub mod reachability_log;
@@ -59,6 +62,7 @@ use crate::world::report_log::ReportLog;
 use event::WorldEvent;
 use ground_truth::ANOMALOUS_AFTER_FAULT;
 use host_table::HostTable;
+use identities::HostIdentities;
 use invariants::InvariantChecker;
 use regions::{AnswerLog, Gateways};
 use transport::Transport;
@@ -69,6 +73,7 @@ pub use config::{HostSoftware, WorldConfig};
 pub use counters::{HostTraffic, WorldCounters};
 pub use ground_truth::GroundTruth;
 pub use host::HOSTS_MAX;
+pub(crate) use identities::IdentitiesConfig;
 pub(crate) use regions::{RegionsConfig, RegisteredInstances, ShownImports};
 
 #[doc(hidden)]
@@ -105,6 +110,7 @@ pub struct World {
     layout: ClusterLayout,
     /// `None` if all hosts form one cluster.
     regions: Option<RegionsConfig>,
+    identities: HostIdentities,
     gateways: Gateways,
     answers: AnswerLog,
     invariants: InvariantChecker,
@@ -130,6 +136,7 @@ impl World {
             hosts: HostTable::default(),
             layout: ClusterLayout::default(),
             regions: None,
+            identities: HostIdentities::default(),
             gateways: Gateways::default(),
             answers: AnswerLog::default(),
             invariants: InvariantChecker::default(),
@@ -294,6 +301,11 @@ impl World {
     /// [`WorldConfig::views`].
     pub fn reader(&self, host: HostIndex) -> Option<ViewReader> {
         self.hosts[host].view.as_ref().map(View::reader)
+    }
+
+    /// From now on, every process that starts keeps a view.
+    pub(crate) const fn keep_all_views(&mut self) {
+        self.config.views = HOSTS_MAX;
     }
 
     /// The drains that have ended.
@@ -538,7 +550,9 @@ impl World {
         let node = host.node.as_mut();
         let node = node.unwrap_or_else(|| panic!("host {index} does not run: it cannot handle {input:?}"));
         let canaries = (!self.report_log.canaries().is_empty()).then(|| node.canaries_received());
+        let input = self.identities.lie_before(index, node, input, &mut out);
         let result = node.handle(now, input, &mut out, &mut self.interner);
+        self.identities.lie_after(index, node, &mut out);
         if let Some((before, (count, sum))) = canaries.map(|before| (before, node.canaries_received()))
             && count > before.0
         {
@@ -548,6 +562,9 @@ impl World {
         // A node may move to a later epoch or take a new id. The host saves both for the next start, like a data
         // directory.
         let me = node.peer();
+        if me.id != host.id {
+            self.identities.save_id(node);
+        }
         (self.hosts[index].id, self.hosts[index].epoch) = (me.id, me.epoch());
         if let Err(error @ (InputError::Bug(_) | InputError::Malformed(_))) = &result {
             // The simulated network never corrupts bytes. If they cannot be decoded, the sender has a bug.

@@ -62,6 +62,11 @@ fn a_member_that_starts_again_is_one_member() {
 }
 
 #[test]
+fn a_revoked_identity_is_gone_within_a_second() {
+    must_pass("revocation", 1);
+}
+
+#[test]
 fn equal_seeds_give_equal_runs_with_random_faults() {
     must_pass("determinism", 3);
 }
