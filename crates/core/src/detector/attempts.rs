@@ -26,6 +26,8 @@ pub(super) struct Attempt {
     patient_until: Option<Time>,
     /// When the pause that is allowed to the member's machine is over. The attempt sends its last probe no earlier.
     pause_ends: Option<Time>,
+    /// Whether the second probe follows after the quick timeout.
+    retries_early: bool,
 }
 
 impl Attempt {
@@ -47,7 +49,11 @@ impl Attempt {
     fn probe(&mut self, now: Time, prober: &mut Prober) {
         let (burst, wanted) = (&mut self.burst, usize::from(self.probes));
         let id = burst.peer.id;
-        let timeout = if burst.probes.is_empty() { prober.timeout(id) } else { prober.timeout_after_loss(id) };
+        let timeout = match burst.probes.len() {
+            0 if self.retries_early => prober.settings.quick_timeout(),
+            0 => prober.timeout(id),
+            _ => prober.timeout_after_loss(id),
+        };
         // Further probes during a pause replace the last one, because they say nothing about packet loss.
         burst.probes.truncate(wanted.max(2) - 1);
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Attempt(self.heartbeats)));
@@ -85,8 +91,23 @@ impl Attempts {
         let patient_until = (state != MemberState::Unreachable && !patience.is_zero()).then(|| now + patience);
         self.0.insert(
             peer.id,
-            Attempt { burst: ProbeBurst::new(peer, now), probes, heartbeats, patient_until, pause_ends },
+            Attempt {
+                burst: ProbeBurst::new(peer, now),
+                probes,
+                heartbeats,
+                patient_until,
+                pause_ends,
+                retries_early: false,
+            },
         );
+    }
+
+    /// A quick check counts a pause from the first probe. If that probe is lost, the pause may begin until the second
+    /// one, so the second must not come later than the check allows for.
+    pub(super) fn retry_early(&mut self, id: NodeId) {
+        if let Some(attempt) = self.0.get_mut(&id) {
+            attempt.retries_early = attempt.pause_ends.is_some();
+        }
     }
 
     pub(super) fn get(&self, id: NodeId) -> Option<&Attempt> {

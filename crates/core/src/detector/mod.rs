@@ -433,6 +433,9 @@ impl Detector {
             if is_successor && entry.state == MemberState::Reachable && !has_waves {
                 self.quick_checks.begin(now, *entry.peer, now + pause, &mut self.prober);
             }
+            if self.quick_checks.is_checking(id) {
+                self.attempts.retry_early(id);
+            }
         }
     }
 

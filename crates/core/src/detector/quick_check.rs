@@ -87,6 +87,10 @@ impl QuickChecks {
         }
     }
 
+    pub(super) fn is_checking(&self, id: NodeId) -> bool {
+        self.open.as_ref().is_some_and(|check| check.peer.id == id)
+    }
+
     /// Notes that the successor answered a probe after the time `rtt`.
     pub(super) fn note_answer(&mut self, id: NodeId, rtt: Duration, prober: &Prober) {
         // The smoothed time alone would be too long for minutes after a slow start, because probes are rare.
