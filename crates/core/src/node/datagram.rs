@@ -299,7 +299,7 @@ impl Node {
             return Ok(());
         }
         let peer = hello.peer(header);
-        if !self.is_hello_answer_signed(from, &peer, hello.cookie, body, out) {
+        if !self.accepts_hello_answer(from, &peer, hello.cookie, body, out) {
             return Err(InputError::NotAccepted("an answer without a known signature"));
         }
         if peer.id == self.config.id {

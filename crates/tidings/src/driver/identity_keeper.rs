@@ -92,7 +92,7 @@ impl IdentityKeeper {
                     self.has_unsaved_rules = true;
                     self.identity.copy_state(node);
                     let what = describe_change(&old.rules, &self.identity.state().rules);
-                    journal.note_rules(&format!("{operator} has signed {what}"));
+                    journal.note_cluster_change(&format!("{operator} has signed {what}"));
                 }
             }
         }

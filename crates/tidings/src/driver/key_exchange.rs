@@ -136,7 +136,10 @@ impl KeyExchange {
         tracing::info!(target: NODE_LOG, revision = ring.revision(), in_use = ring.in_use().id(), ?keys,
             "the cluster keys have changed");
         if let Some(by) = by {
-            self.shared.stories.journal.note_rules(&format!("the cluster keys were changed by {}", by.identity));
+            self.shared
+                .stories
+                .journal
+                .note_cluster_change(&format!("the cluster keys were changed by {}", by.identity));
         }
         self.shared.keyring.send_replace(Some(ring.clone()));
         self.changed = Some(ring.clone());

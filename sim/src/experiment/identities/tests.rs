@@ -53,6 +53,24 @@ fn only_the_quota_limits_invented_members() {
 }
 
 #[test]
+fn a_backdated_tombstone_keeps_no_withdrawn_instance() {
+    let mut world = world(1);
+    let mut cluster = GuardedCluster::start(&mut world, 5, None).unwrap();
+    cluster.take_over(1);
+    cluster.world.set_isolated(0, true);
+    let withdrawn = cluster.world.registered(4).next().cloned().unwrap();
+    cluster.world.withdraw(4, &withdrawn).unwrap();
+    cluster.register(4, 81).unwrap();
+    cluster.world.run_for(SECOND / 50);
+    cluster.world.end_faults();
+    cluster.world.tell_lie(1, Lie::BackdatedTombstone, cluster.ids[4]);
+    cluster.world.run_for(SECOND / 20);
+    let node = world.node(0).unwrap().as_tidings().unwrap();
+    assert_eq!(node.identity_figures().unwrap().refusals.get(&IdentityCheck::SetHash), Some(&1));
+    assert!(node.present_records().iter().all(|(_, key, _)| *key != withdrawn));
+}
+
+#[test]
 fn clones_old_copies_and_new_addresses_settle() {
     for seed in 1..5 {
         let mut world = world(seed);

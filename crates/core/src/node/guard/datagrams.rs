@@ -82,8 +82,8 @@ impl Node {
         }
     }
 
-    /// Whether `peer` has signed this answer to a Hello. If that cannot be told yet, an introduction begins.
-    pub(in crate::node) fn is_hello_answer_signed(
+    /// Whether the answer to a Hello counts. If its signature cannot be checked yet, an introduction begins.
+    pub(in crate::node) fn accepts_hello_answer(
         &mut self,
         from: SocketAddr,
         peer: &Peer,
@@ -92,6 +92,10 @@ impl Node {
         out: &mut Outbox,
     ) -> bool {
         let Some(guard) = self.guard.as_ref().filter(|guard| guard.is_strict()) else { return true };
+        let is_seed = self.contacts.seeds().any(|seed| seed == from);
+        if self.waits_for_seeds() && !is_seed && self.roster.get(peer.id).is_none() {
+            return false;
+        }
         let signature = Sections::new(body).find_map(|section| match section {
             Ok(Section::Signature(signature)) => Some(signature),
             _ => None,

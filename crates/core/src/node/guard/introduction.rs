@@ -1,6 +1,7 @@
 //! Introductions: two members exchange their credentials and rules over a stream.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use super::UNPROVEN;
 use super::admission::Provenance;
@@ -15,17 +16,31 @@ use crate::wire::{FrameRequest, FrameResponse, INTRODUCED_MAX, Introduction, Lis
 /// Limit on the introductions that are under way. A member that finds no room is introduced after its next message.
 const INTRODUCTIONS_MAX: usize = 24;
 
+/// How many of them strangers may take. Any process can be one, and must not keep new rules from this member.
+const WITH_STRANGERS_MAX: usize = 8;
+
+/// A member trusts the one through which it joins. So for this long after its start, only a seed can become that one.
+const ONLY_SEEDS_FOR: Duration = Duration::from_secs(2);
+
 impl Node {
     /// Begins an introduction to the process at `with.addr`, and asks it about `others` too.
     pub(super) fn introduce(&mut self, with: Peer, others: &[NodeId], out: &mut Outbox) {
         let under_way: Vec<_> = self.requests.introductions().collect();
-        if under_way.len() >= INTRODUCTIONS_MAX || under_way.contains(&with.addr) {
+        let is_stranger = !self.roster.is_present_at(with.addr) && !self.contacts.seeds().any(|seed| seed == with.addr);
+        let most = if is_stranger { WITH_STRANGERS_MAX } else { INTRODUCTIONS_MAX };
+        if under_way.len() >= most || under_way.contains(&with.addr) {
             return;
         }
         // Each side gets what the other knows of its id, and so learns if there is a later start.
         let Some(own) = self.introduction(&[with.id]) else { return };
         let about = [&[self.config.id], others].concat();
         self.send_request(with, &FrameRequest::Introduce { own, about }, OpenRequest::Introduce { with }, out);
+    }
+
+    /// Whether this member has yet to hear its seeds, and takes neither members nor rules from others.
+    pub(super) fn waits_for_seeds(&self) -> bool {
+        let has_seeds = self.config.must_join || self.contacts.seeds().next().is_some();
+        has_seeds && !self.joining.has_met_cluster() && self.clock.uptime(self.clock.now()) < ONLY_SEEDS_FOR
     }
 
     pub(in crate::node) fn answer_introduction(
@@ -83,7 +98,8 @@ impl Node {
         if provenance == Provenance::Join {
             guard.names.begin_with_renamed(theirs.renamed);
         }
-        for rules in theirs.rules {
+        let takes_rules = sender != UNPROVEN || !self.waits_for_seeds();
+        for rules in theirs.rules.into_iter().filter(|_| takes_rules) {
             self.take_rules_of(sender, rules);
         }
         for record in theirs.records.into_iter().filter(|record| record.key.introduces_owner()) {

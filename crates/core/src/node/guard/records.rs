@@ -49,6 +49,7 @@ impl Node {
             return StoreResult::NotStored;
         }
         match self.is_signed_by_owner(&record) {
+            Some(true) if self.is_change_too_fast(now, &record) => self.counters.changes_limited += 1,
             Some(true) if !self.awaits_set_of(owner.id) => return self.store_trusted(now, record, until, from, out),
             Some(true) | None => self.keep_orphan(now, record, until),
             // A member that does not refuse yet may pass on a record of a fetched set, which has no proof of its own.

@@ -15,7 +15,7 @@ use crate::records::Key;
 use crate::records::anti_entropy::delta_bytes;
 use crate::records::table::SINGLE_PROOFS_MAX;
 use crate::time::Time;
-use crate::wire::{Delta, DeltaRequest, Proof, Record};
+use crate::wire::{BodyRef, Delta, DeltaRequest, Proof, Record, RecordBody};
 
 /// The most bytes of fetched records that wait for the rest of their sets. Beyond it, they are fetched again.
 pub const PARTIAL_SET_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -90,6 +90,9 @@ impl Node {
         if is_admitted && is_news && !may_be_old {
             let later = singles.split_off(singles.partition_point(|record| record.version <= delta.watermark));
             delta.records = std::mem::replace(&mut singles, later);
+            // The set hash does not cover tombstones. These tell this member nothing, so they are not worth a risk.
+            let known = watermark.min(delta.watermark.saturating_sub(1));
+            delta.records.retain(|record| record.version > known || record.body != RecordBody::Gone);
             if self.is_signed_set(&delta) {
                 self.drop_unchecked_proofs(&mut delta, until);
                 brought |= self.take_trusted_delta(now, delta, until, from, out);
@@ -131,7 +134,8 @@ impl Node {
     }
 
     pub(super) fn provenance_of(&self, sender: NodeId) -> Provenance {
-        if !self.is_ready() && sender != UNPROVEN { Provenance::Join } else { Provenance::Hearsay }
+        let is_joining = !self.is_ready() || !self.joining.has_met_cluster();
+        if is_joining && sender != UNPROVEN { Provenance::Join } else { Provenance::Hearsay }
     }
 
     /// Whether the delta and the stored records give the set that the owner had at the delta's watermark.
@@ -143,15 +147,21 @@ impl Node {
         if (delta.is_whole && delta.since > 0) || self.is_signed_by_owner(newest) != Some(true) {
             return false;
         }
+        // An invented tombstone with the version of a real record could push that record out.
+        if !delta.records.is_sorted_by(|one, next| one.version < next.version) {
+            return false;
+        }
         let (mut set, mut replaced) = (SetHash::default(), BTreeSet::new());
         for record in &delta.records {
             let Some(body) = proof::body_of(record) else { return false };
-            let stored = self.table.version(delta.owner, &record.key);
-            // The stored record would stay, although the set was checked without it.
-            if record.version < stored && stored <= delta.watermark {
-                return false;
+            if let Some(((stored, _), BodyRef::Live(_), _)) = self.table.body(delta.owner, &record.key) {
+                // The stored record would stay, although the set was checked without it.
+                let stays = record.version < stored || (record.version == stored && record.body == RecordBody::Gone);
+                if stays && stored <= delta.watermark {
+                    return false;
+                }
+                replaced.insert(stored);
             }
-            replaced.insert(stored);
             set.insert(&record.key, (record.version, record.superseded), body);
         }
         for (key, version, held) in self.table.live(delta.owner.id).filter(|_| !delta.is_whole) {

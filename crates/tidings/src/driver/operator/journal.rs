@@ -110,8 +110,8 @@ impl ChangeJournal {
         }
     }
 
-    /// Logs a change of the policy or the revocations, and tells the listeners. The sentence names the operator.
-    pub(crate) fn note_rules(&self, sentence: &str) {
+    /// Logs a change of the rules or the keys, and tells the listeners. The sentence names who has made it.
+    pub(crate) fn note_cluster_change(&self, sentence: &str) {
         let change = NotedChange { service: None, instance: None, what: printable(sentence) };
         tracing::info!(target: NODE_LOG, "{}", change.what);
         self.parts().listeners.iter().for_each(|listener| listener(&change, &change.what));

@@ -49,6 +49,8 @@ pub enum Lie {
     ForgedSet,
     /// Sends the victim's records as [`Liar::remember`] has kept them.
     Replay,
+    /// Sends the victim's changes since then, each tombstone with the version of the record that it withdraws.
+    BackdatedTombstone,
     /// Sends a heartbeat in the victim's name, and a report about the receiver with 255 confirmations.
     ForgedDatagram,
     /// Reports the victim, with a random finding.
@@ -63,7 +65,7 @@ pub enum Lie {
 
 impl Lie {
     /// All lies.
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::ForeignService,
         Self::ReservedMetadata,
         Self::Import,
@@ -83,6 +85,7 @@ impl Lie {
         Self::FalseRefutation,
         Self::FalseStalls,
         Self::SelfSignedRules,
+        Self::BackdatedTombstone,
     ];
 }
 
@@ -135,6 +138,9 @@ impl Liar {
                 let old = self.remembered.get(&victim)?;
                 old.records.iter().for_each(|record| records::gossip(record, node, out));
                 streams::give(old.clone(), node, out);
+            }
+            Lie::BackdatedTombstone => {
+                streams::give(streams::backdated(node, self.remembered.get(&victim)?)?, node, out)
             }
             Lie::ForgedDatagram => reports::forge_datagram(node, &peer?, out),
             Lie::FalseReport | Lie::FalseRefutation => reports::report(node, lie, victim, out)?,

@@ -10,6 +10,7 @@ use crate::membership::status_update::Finding;
 use crate::membership::{Generation, Peer};
 use crate::node::Node;
 use crate::node::open_requests::OpenRequest;
+use crate::records::anti_entropy::DELTA_BYTES_MAX;
 use crate::wire::{
     Delta, FrameRequest, FrameResponse, Introduction, ListedMember, ListedState, RecordBody, WIRE_NEWEST,
     decode_answer, encode_answer, encode_instance,
@@ -37,6 +38,15 @@ fn falsify(delta: &mut Delta, node: &mut Node) {
         (1, _) => delta.records[at].body = RecordBody::Gone,
         _ => drop(delta.records.remove(at)),
     }
+}
+
+/// The changes since `old`, with tombstones that are too old to remove anything.
+pub(super) fn backdated(node: &Node, old: &Delta) -> Option<Delta> {
+    let mut delta = node.table.delta(old.owner.id, old.owner.epoch, old.watermark, false, DELTA_BYTES_MAX)?;
+    for tombstone in delta.records.iter_mut().filter(|record| record.body == RecordBody::Gone) {
+        tombstone.version = old.records.iter().find(|record| record.key == tombstone.key)?.version;
+    }
+    Some(delta)
 }
 
 pub(super) fn give_falsified(mut delta: Delta, node: &mut Node, out: &mut Outbox) {
