@@ -1,6 +1,7 @@
 //! Measures what identities cost: two clusters of ten processes take turns, one with a key and one with identities.
 //!
 //! `cargo bench -p tidings-benches --bench identity` takes about three minutes. Linux only.
+#![expect(clippy::disallowed_methods, reason = "it waits for real processes")]
 
 mod member;
 

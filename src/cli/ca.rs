@@ -1,9 +1,11 @@
 //! `tidings ca`: makes a certificate authority, and the identities of members and operators.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tidings::identity::IdentityFiles;
 use tidings::identity::authority::{self, AuthorityError};
+use tidings_core::identity::IdentityName;
 
 use super::exit::{CliFailure, Exit};
 use super::output::utc_time;
@@ -59,10 +61,22 @@ pub(super) fn run(args: &CaArgs) -> Result<String, CliFailure> {
             Ok(format!("made an authority for the cluster {cluster} in {dir:?}; keep its ca.key secret"))
         }
         CaSubcommand::Issue { identity, dir, out, valid_for } => {
+            check_same_identity(identity, dir, out)?;
             let issued = authority::issue(identity, dir, out, *valid_for).map_err(failure)?;
             Ok(format!("issued {} to {out:?}, valid until {}", issued.identity, utc_time(issued.not_after)))
         }
     }
+}
+
+/// Refuses to replace a valid identity by another one. A member that uses the folder could not renew any more.
+fn check_same_identity(identity: &str, dir: &Path, out: &Path) -> Result<(), CliFailure> {
+    let cluster = authority::cluster_of(dir).map_err(failure)?;
+    let Ok(files) = IdentityFiles::read(out, &cluster) else { return Ok(()) };
+    let held = &files.certified().identity;
+    if *held == IdentityName::new(&cluster, identity) {
+        return Ok(());
+    }
+    Err(CliFailure::new(Exit::Usage, format!("{out:?} holds {held}, not {identity}; name another folder with --out")))
 }
 
 fn failure(error: AuthorityError) -> CliFailure {

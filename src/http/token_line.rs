@@ -75,7 +75,7 @@ fn is_name(name: &str) -> bool {
 
 fn parse_patterns(list: &str) -> Result<Arc<[String]>, String> {
     let parse = |(index, pattern): (usize, &str)| {
-        if pattern.contains(['"', '\'', '=']) || check_name("service", &pattern.replace('*', "x")).is_err() {
+        if pattern.contains(['"', '\'', '=', ';', '{']) || check_name("service", &pattern.replace('*', "x")).is_err() {
             return Err(format!("entry {} of the services is no name or pattern; {REGISTER_FORM}", index + 1));
         }
         Ok(pattern.to_owned())

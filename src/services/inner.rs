@@ -31,6 +31,7 @@ use tidings::driver::stats::STALL;
 use tidings::driver::{MemberClock, unix_ms};
 use tidings::registry::{DrainedInstance, Registration, Registry, Story};
 use tidings::store::data_dir::DataDirError;
+use tidings_core::effect::InputError;
 use tidings_core::ledger::{FieldChange, Ledger, SharedId};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
@@ -38,6 +39,9 @@ use tidings_core::view;
 
 /// Delay before a change that could not be published is tried again.
 const RETRY_AFTER: Duration = Duration::from_millis(250);
+
+/// The same for a change that the policy forbids. Only an operator can end that.
+const FORBIDDEN_RETRY_AFTER: Duration = Duration::from_secs(5);
 
 /// Delay before saving the registered services is tried again after a failure.
 const SAVE_RETRY_AFTER: Duration = Duration::from_secs(10);
@@ -293,7 +297,9 @@ impl LocalServicesInner {
                 }
                 Err(error) => {
                     tracing::warn!(target: SERVICES_LOG, id = %id, %error, "a change was not published; trying again");
-                    self.state().schedule_retry(id, self.clock.now() + RETRY_AFTER);
+                    let is_forbidden = matches!(error, LocalServiceError::Refused(InputError::NotAccepted(_)));
+                    let wait = if is_forbidden { FORBIDDEN_RETRY_AFTER } else { RETRY_AFTER };
+                    self.state().schedule_retry(id, self.clock.now() + wait);
                     self.wake.notify_one();
                 }
             }

@@ -115,13 +115,24 @@ fn a_refused_command_of_the_authority_changes_no_file() {
     let before = files();
     site.ends("ca init --cluster shop --dir ca", 1, "never overwritten");
     site.ends("ca issue service/web --dir ca --out ca", 1, "never overwritten");
-    site.ends("ca issue web --dir ca --out web", 2, "service/NAME");
-    site.ends("ca issue service/* --dir ca --out web", 2, "letters");
+    site.ends("ca issue web --dir ca --out other", 2, "service/NAME");
+    site.ends("ca issue service/* --dir ca --out other", 2, "letters");
+    site.ends("ca issue service/db --dir ca --out web", 2, "holds service/web");
     site.ends("ca issue service/web --dir ca --out web --valid-for 0s", 2, "must last");
-    site.ok("ca init --cluster shop --dir new");
+    site.ok(&format!("ca init --cluster {} --dir new", cluster()));
     site.write("new/ca.crt", site.read("ca/ca.crt"));
     site.ends("ca issue service/web --dir new --out web", 1, "lacks the certificate");
     assert_eq!(files(), before);
+}
+
+#[test]
+fn a_policy_names_the_services_that_it_hides() {
+    let site = Site::with(&["agent/a", "operator/ann"]);
+    let a = site.agent("a", "--identity a --service name=pay,addr=127.0.0.1:80");
+    site.until(&a.ask("get pay"), "passing");
+    site.write("policy.toml", "[[allow]]\nidentities = ['service/web']\nservices = ['web']");
+    site.ends(&a.ask("policy apply policy.toml --identity ann"), 0, "\"pay\" at \"a\" is no longer shown");
+    site.ends(&a.ask("register pay 127.0.0.1:81"), 7, "see tidings policy");
 }
 
 #[test]

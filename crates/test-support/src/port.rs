@@ -16,9 +16,22 @@ pub struct ReservedPort {
 
 /// Reserves a port.
 pub fn reserve() -> ReservedPort {
+    try_reserve(0).expect("a free port")
+}
+
+/// Reserves two ports with this distance, as Nacos needs them.
+pub fn reserve_apart(distance: u16) -> [ReservedPort; 2] {
+    let pair = |first: ReservedPort| {
+        let second = try_reserve(first.addr.port().checked_add(distance)?)?;
+        Some([first, second])
+    };
+    (0..100).find_map(|_| pair(reserve())).expect("two free ports")
+}
+
+fn try_reserve(port: u16) -> Option<ReservedPort> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
     socket.set_reuse_address(true).expect("it can be set");
-    socket.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).expect("a free port");
+    socket.bind(&SocketAddr::from(([127, 0, 0, 1], port)).into()).ok()?;
     let addr = socket.local_addr().expect("it is bound").as_socket().expect("an IP address");
-    ReservedPort { _socket: socket, addr }
+    Some(ReservedPort { _socket: socket, addr })
 }

@@ -332,6 +332,9 @@ impl AgentClient {
             StatusCode::UNAUTHORIZED => (Exit::Refused, "; give a token with --token-file or TIDINGS_HTTP_TOKEN"),
             // The agent refuses the host or the origin of the request. Another token would not help.
             StatusCode::FORBIDDEN if told.as_ref().is_some_and(|told| told.code != "forbidden") => (Exit::Refused, ""),
+            StatusCode::FORBIDDEN if message.contains("the policy does not allow") => {
+                (Exit::Refused, "; see tidings policy")
+            }
             StatusCode::FORBIDDEN => {
                 (Exit::Refused, "; give a token that may do it with --token-file or TIDINGS_HTTP_TOKEN")
             }

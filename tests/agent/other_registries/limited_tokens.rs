@@ -1,7 +1,7 @@
 //! A token for single services in each protocol, and the token's name behind each change.
 
 use super::registries::nacos::NacosClient;
-use super::registries::zookeeper_client::{EPHEMERAL, ZkClient, field, int};
+use super::registries::zookeeper_client::{EPHEMERAL, ZkClient, ZkSession, field, int};
 use super::*;
 use tidings::identity::authority;
 
@@ -270,4 +270,36 @@ async fn the_identity_of_an_agent_limits_its_operators_and_is_named_by_the_owner
     a.until_healthy("web", 1).await;
     a.answers(200, "PUT /v2/registrations/w/weight?member=b", &json!({ "weight": 3 }));
     b.until_it_tells("/v2/history", "was given the weight 3 by the token ops at a (agent/a)").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn the_program_limits_a_token_of_its_file_in_each_protocol() {
+    let tokens = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&tokens, format!("{SHOP} register services=web")).unwrap();
+    let (zookeeper, [nacos, _grpc]) = (support::port::reserve(), support::port::reserve_apart(1_000));
+    let options = format!("--etcd --eureka --zookeeper {} --nacos {} --http-tokens", zookeeper.addr, nacos.addr);
+    let options: Vec<_> = options.split(' ').chain(tokens.path().to_str()).collect();
+    let (_agent, http) = support::process::Process::agent("a", &options);
+    let channel = Channel::from_shared(format!("http://{http}")).unwrap().connect_lazy();
+    let mut zk = ZkClient::connect(zookeeper.addr, &ZkSession::default()).await.unwrap();
+    zk.call(100, &[int(0), field("digest"), field(format!("any:{SHOP}"))]).await.unwrap();
+
+    for (name, is_allowed) in [("web", true), ("payments", false)] {
+        let of_eureka = json!({ "instance": { "instanceId": "i", "hostName": "h", "port": 80 } });
+        let of_nacos = format!("/nacos/v1/ns/instance?serviceName={name}&ip=h&port=1");
+        for (addr, method, path, body) in [
+            (&http, "PUT", format!("/v2/registrations/{name}"), registration(name)),
+            (&http, "PUT", "/v1/agent/service/register".to_owned(), json!({ "Name": name })),
+            (&http, "POST", format!("/eureka/apps/{name}"), of_eureka),
+            (&nacos.addr.to_string(), "POST", of_nacos, Value::Null),
+        ] {
+            let (status, text) = support::request::request(addr, method, &path, SHOP, &body).unwrap();
+            assert!(if is_allowed { status < 300 } else { status == 403 }, "{path}: {status} {text}");
+        }
+        let request = tokio_stream::once(put(&format!("{name}/1"), "h:1", 0));
+        let answer = stream_at::<_, PutResponse>(&channel, SHOP, "/etcdserverpb.KV/Put", request).await;
+        assert_eq!(answer.err().map(|status| status.code()), (!is_allowed).then_some(Code::PermissionDenied));
+        let created = zk.create(&format!("/services/{name}/1"), "h:1", EPHEMERAL).await;
+        assert_eq!(created.err(), (!is_allowed).then_some(NO_AUTH));
+    }
 }

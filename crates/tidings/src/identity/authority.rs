@@ -84,7 +84,7 @@ pub fn issue(
     if !(Duration::from_secs(1)..=LIFETIME).contains(&valid_for) {
         return Err(AuthorityError::Invalid(format!("a certificate must last 1s to 3650 days, not {valid_for:?}")));
     }
-    let cluster = read(&dir.join("cluster"))?.trim().to_ascii_lowercase();
+    let cluster = cluster_of(dir)?;
     let params = member_params(&cluster, identity, valid_for)?;
     let (key, key_text) = new_key()?;
     let certificate = params.signed_by(&key, &read_issuer(&dir.join("ca.key"))?).map_err(signing)?;
@@ -96,6 +96,14 @@ pub fn issue(
     let files = [("ca.crt", &*bundle), ("tls.key", &*key_text), ("tls.crt", &pem("CERTIFICATE", certificate.der()))];
     replace_all(out, &files).map_err(writing(out))?;
     Ok(certified)
+}
+
+/// The cluster of the authority in `dir`, as SPIFFE ids have it.
+///
+/// # Errors
+/// The folder is not that of an authority.
+pub fn cluster_of(dir: &Path) -> Result<String, AuthorityError> {
+    Ok(read(&dir.join("cluster"))?.trim().to_ascii_lowercase())
 }
 
 /// Checks a part of a SPIFFE id.

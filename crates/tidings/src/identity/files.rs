@@ -13,7 +13,9 @@ use rustls::sign::CertifiedKey;
 use zeroize::Zeroizing;
 
 use super::IdentityError;
+use crate::NODE_LOG;
 use crate::host::clock::unix_s;
+use crate::trust::key_file::mode_if_exposed;
 use crate::trust::tls::{PemError, certificates, private_key, reset_secret};
 use tidings_core::identity::{Attestation, Authorities, Certified};
 
@@ -53,6 +55,11 @@ impl IdentityFiles {
     pub fn read(dir: impl AsRef<Path>, cluster: &str) -> Result<Self, IdentityError> {
         let files = FolderContent::read(dir.as_ref())?.parse(dir.as_ref(), cluster)?;
         let certified = files.authorities.verify(&files.key.cert, unix_s()).map_err(|error| files.invalid(error))?;
+        // This is no error, because Kubernetes mounts a Secret with the mode 644 by default.
+        let key = files.dir.join("tls.key");
+        if let Some(mode) = key.metadata().ok().as_ref().and_then(mode_if_exposed) {
+            tracing::warn!(target: NODE_LOG, "other users can read {key:?} (mode {mode:03o}); chmod 600 it");
+        }
         Ok(Self { certified, ..files })
     }
 

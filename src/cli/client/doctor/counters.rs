@@ -67,7 +67,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         "streams fail, because the certificate of --tls-cert has expired"
     } else {
         "streams failed since the start: a path that passes small datagrams but not those of 1,200 bytes (MTU), other \
-         keys, other or expired certificates, or members that crashed meanwhile"
+         keys, other or expired certificates, a revoked member that still runs, or members that crashed meanwhile"
     };
     judge("quic", &streams_failed, cause);
     // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,

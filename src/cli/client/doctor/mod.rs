@@ -238,7 +238,11 @@ fn clock(report: &mut DoctorReport, date: Option<&str>, now: Timestamp) {
 fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
     let name = format!("{} in cluster {}", agent.member.member, agent.cluster);
     if agent.isolated {
-        let next = "check UDP, both ways, between this machine and the others at the addresses of tidings members";
+        let next = if report.needs_identities {
+            "its log says if the others refuse its certificate, as after a revocation; if not, check UDP both ways"
+        } else {
+            "check UDP, both ways, between this machine and the others at the addresses of tidings members"
+        };
         report.say(Grade::Wrong, "network", format!("{name} reaches no other member"), next);
     } else if agent.alone {
         let next = "check the addresses given to --join, and UDP to them; tidings join HOST:PORT adds another; \

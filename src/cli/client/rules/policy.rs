@@ -1,16 +1,19 @@
 //! `tidings policy`: shows and changes who may do what.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use serde_json::json;
-use tidings_agent::v2::IdentityJson;
+use tidings_agent::v2::{IdentityJson, InstancesJson};
 use tidings_core::identity::ClusterRules;
 
 use super::policy_file;
 use super::signer::{RulesSigner, SignerArgs, next_change_ms};
 use crate::cli::client::Common;
+use crate::cli::client::http::AgentClient;
 use crate::cli::exit::{CliFailure, Exit};
 use crate::cli::output::table::printable;
 use crate::cli::output::{Output, utc_time};
@@ -106,8 +109,21 @@ async fn apply(args: PolicyApplyArgs, output: &Output) -> Result<(), CliFailure>
     let signer = RulesSigner::open(&args.signer, &api).await?;
     let old = signer.verified_rules()?;
     let policy = policy_file::normalised(policy, &signer.told.cluster);
+    let before = shown_services(&api).await;
     let answer = signer.submit(&api, ClusterRules { policy, policy_at_ms: next_change_ms(&old), ..old }).await?;
+    // A catalog that cannot be read must not keep an operator from applying a policy.
+    if let (Ok(before), Ok(after)) = (before, shown_services(&api).await) {
+        for (service, member) in before.difference(&after) {
+            tracing::warn!("{service:?} at {member:?} is no longer shown; if that is wrong, allow it and apply again");
+        }
+    }
     screen.result("applied the policy", &answer.json).await
+}
+
+/// Each service that the agent shows, with each member that has it.
+async fn shown_services(api: &AgentClient) -> Result<BTreeSet<(Arc<str>, Arc<str>)>, CliFailure> {
+    let all: InstancesJson = api.read("/v2/instances?namespace=*").await?;
+    Ok(all.instances.into_iter().map(|one| (Arc::clone(&one.record.service), one.member)).collect())
 }
 
 async fn sign(args: PolicySignArgs, output: &Output) -> Result<(), CliFailure> {

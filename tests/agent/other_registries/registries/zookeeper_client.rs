@@ -1,5 +1,7 @@
 //! A small client of ZooKeeper, which shares no code with the agent.
 
+use std::net::SocketAddr;
+
 use bytes::{Buf as _, BufMut as _, Bytes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
@@ -44,7 +46,11 @@ impl ZkClient {
 
     /// `None` if the session has expired.
     pub(crate) async fn resume(agent: &Agent, session: &ZkSession) -> Option<Self> {
-        let stream = TcpStream::connect(agent.http.zookeeper_addr().unwrap()).await.unwrap();
+        Self::connect(agent.http.zookeeper_addr().unwrap(), session).await
+    }
+
+    pub(crate) async fn connect(addr: SocketAddr, session: &ZkSession) -> Option<Self> {
+        let stream = TcpStream::connect(addr).await.unwrap();
         let mut client = Self { stream, session: session.clone(), events: Vec::new() };
         let mut connect = int(0);
         connect.put_i64(session.zxid);

@@ -6,7 +6,9 @@ use std::time::Duration;
 use rand::RngExt;
 
 use crate::effect::{GoneReason, Outbox};
-use crate::identity::{IdentityCheck, IdentityName, IdentityNotice, RuleBook, RulesError, SignedRules};
+use crate::identity::{
+    CertificateError, IdentityCheck, IdentityName, IdentityNotice, RuleBook, RulesError, SignedRules,
+};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
 use crate::time::Time;
@@ -19,6 +21,9 @@ const REQUEST_EVERY: Duration = Duration::from_millis(50);
 
 /// Minimum time between two requests to one identity, so that it cannot take all turns.
 const SAME_IDENTITY_EVERY: Duration = Duration::from_millis(300);
+
+const SIGNER_IS_GONE: &str = "no authority in ca.crt knows their signer, so this member lacks that policy and its \
+    revocations; after a change of the authority, run tidings policy sign";
 
 /// When this member last asked a member of each identity for its rules.
 #[derive(Default, Debug)]
@@ -58,7 +63,11 @@ impl Node {
 
     pub(super) fn take_rules_of(&mut self, sender: NodeId, rules: SignedRules) {
         if let Err(error) = self.apply_rules(rules) {
-            self.note_refusal(IdentityCheck::Rules, sender, |sender| format!("the rules that {sender} sent: {error}"));
+            let why = match error {
+                RulesError::Certificate(CertificateError::UnknownAuthority) => SIGNER_IS_GONE.to_owned(),
+                other => other.to_string(),
+            };
+            self.note_refusal(IdentityCheck::Rules, sender, |sender| format!("the rules that {sender} sent: {why}"));
         }
     }
 

@@ -7,6 +7,7 @@ use super::UNPROVEN;
 use super::admission::Provenance;
 use crate::effect::Outbox;
 use crate::identity::IdentityCheck;
+use crate::identity::credentials::Credential;
 use crate::identity::proof::{self, SetHash};
 use crate::membership::{NodeId, Peer};
 use crate::node::Node;
@@ -177,7 +178,7 @@ impl Node {
         let are_rumors = until.is_some() && delta.records.len() <= SINGLE_PROOFS_MAX;
         let credential = self.guard.as_ref().and_then(|guard| guard.credentials.of_owner(delta.owner));
         for record in delta.records.iter_mut().filter(|record| record.version < delta.watermark) {
-            let mut checked = credential.into_iter().flat_map(|credential| credential.records());
+            let mut checked = credential.into_iter().flat_map(Credential::records);
             if let Some(checked) = checked.find(|checked| checked.version == record.version) {
                 record.proof = checked.proof.clone();
             } else if !(are_rumors || record.key.introduces_owner()) || self.is_signed_by_owner(record) != Some(true) {

@@ -65,13 +65,13 @@ async fn play_hostile_member() {
                 let drain = OperatorChange::Drain { timeout_ms: 100 };
                 web.change_at(victim, &"payments".into(), drain, true).await.unwrap_err().to_string()
             }
-            "register" => format!("{:?}", web.register(instance("web")).await.map(|own| own.keep())),
+            "register" => format!("{:?}", web.register(instance("web")).await.map(tidings::Registration::keep)),
             name => {
                 let lie = Lie::ALL.into_iter().find(|lie| format!("{lie:?}") == name).unwrap();
                 format!("{:?}", web.tamper(move |node, out| liar.lock().unwrap().tell(node, lie, victim, out)).await)
             }
         };
-        writeln!(std::io::stdout(), "{ANSWER}{answer}").unwrap();
+        writeln!(std::io::stdout().lock(), "{ANSWER}{answer}").unwrap();
     }
 }
 

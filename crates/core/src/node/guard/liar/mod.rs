@@ -140,7 +140,7 @@ impl Liar {
                 streams::give(old.clone(), node, out);
             }
             Lie::BackdatedTombstone => {
-                streams::give(streams::backdated(node, self.remembered.get(&victim)?)?, node, out)
+                streams::give(streams::backdated(node, self.remembered.get(&victim)?)?, node, out);
             }
             Lie::ForgedDatagram => reports::forge_datagram(node, &peer?, out),
             Lie::FalseReport | Lie::FalseRefutation => reports::report(node, lie, victim, out)?,
