@@ -71,7 +71,7 @@ async fn play_hostile_member() {
                 format!("{:?}", web.tamper(move |node, out| liar.lock().unwrap().tell(node, lie, victim, out)).await)
             }
         };
-        writeln!(std::io::stdout().lock(), "{ANSWER}{answer}").unwrap();
+        println!("{ANSWER}{answer}");
     }
 }
 
