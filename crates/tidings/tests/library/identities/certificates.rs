@@ -16,6 +16,14 @@ use super::fixture::{TestAuthority, assert_says, key, offer, start, together};
 
 const P256: &str = "ecparam -genkey -name prime256v1";
 
+/// Without OpenSSL 3 its tests do nothing, or fail if `TIDINGS_REQUIRE_PEERS` is set. macOS has LibreSSL instead.
+fn has_openssl() -> bool {
+    let is_there =
+        Command::new("openssl").arg("version").output().is_ok_and(|told| told.stdout.starts_with(b"OpenSSL 3"));
+    assert!(is_there || std::env::var_os("TIDINGS_REQUIRE_PEERS").is_none(), "OpenSSL 3 is not installed");
+    is_there
+}
+
 fn openssl(dir: &Path, arguments: &str) -> Vec<u8> {
     let output = Command::new("openssl").args(arguments.split_whitespace()).current_dir(dir).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -45,6 +53,9 @@ async fn until_known(at: &Registry, holder: &Registry, dir: &Path) {
 
 #[tokio::test]
 async fn certificates_of_openssl_work_with_every_kind_of_key_and_a_long_chain() {
+    if !has_openssl() {
+        return;
+    }
     let dir = tempfile::tempdir().unwrap();
     let root = issue_with_openssl(dir.path(), "root", "genrsa 2048", None);
     let issuer = issue_with_openssl(&issue_with_openssl(&root, "upper", P256, None), "lower", P256, None);
@@ -67,6 +78,9 @@ async fn certificates_of_openssl_work_with_every_kind_of_key_and_a_long_chain() 
 
 #[tokio::test]
 async fn a_cluster_with_its_own_stream_certificates_can_turn_identities_on() {
+    if !has_openssl() {
+        return;
+    }
     let ca = TestAuthority::new();
     let root = issue_with_openssl(&ca.path(""), "root", P256, None);
     let dir = issue_with_openssl(&root, "member", P256, Some(&format!("DNS:{MEMBER_NAME}")));
