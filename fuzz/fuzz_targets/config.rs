@@ -3,6 +3,9 @@
 #![no_main]
 
 #[allow(dead_code)]
+#[path = "../../src/bound_child.rs"]
+mod bound_child;
+#[allow(dead_code)]
 #[path = "../../src/cli/mod.rs"]
 mod cli;
 
