@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::{Certified, ClusterRules, IdentityName, IdentityRight, PolicyRule, matches_pattern};
 use crate::records::{Instance, PackedInstance};
 
-/// Metadata with this prefix tells agents how other registries show an instance: under which key, path, node or alias,
-/// and in place of which other one. So it can change the answers for any service.
+/// Metadata with this prefix gives an instance its key, path, node or alias in other registries, and can make it
+/// replace another instance. So it can change the answers for any service.
 const RESERVED_PREFIX: &str = "tidings-";
 
 /// What may follow [`RESERVED_PREFIX`] in any instance, because it concerns only that instance.

@@ -38,7 +38,7 @@ pub(crate) struct IdentityRenewer {
     /// What the files held when they were last read, and how often that has failed.
     seen: Option<FolderContent>,
     failures: u64,
-    /// The end of which the log has warned, and whether it had passed.
+    /// The certificate's end in the last warning, and whether that end had passed.
     warned_of: Option<(CertificateEnd, bool)>,
 }
 

@@ -3,7 +3,7 @@
 //! - `admission`: credentials, and which members are let in; `introduction`: how strangers get these from each other
 //! - `records`: single records; `sets`: fetched records; `datagrams`: private datagrams and signed Hellos
 //! - `updates`: signed status updates; `own_probes`: checking reports; `helper_claims`: checking helpers
-//! - `rules`: spreading the rules, and revocation; `showing`: the policy; `names`: who has a name
+//! - `rules`: spreading the rules, and revocation; `showing`: the policy; `names`: the holder of each name
 //! - `audit`: what the operator is told; `liar`: the attacker, for tests
 //!
 //! A node without an identity has no guard, and each of these methods then lets everything pass.

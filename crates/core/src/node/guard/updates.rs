@@ -1,4 +1,4 @@
-//! Signs status updates, and checks who has made them.
+//! Signs status updates, and checks their authors.
 
 use std::collections::BTreeMap;
 

@@ -110,7 +110,7 @@ impl ChangeJournal {
         }
     }
 
-    /// Logs a change of the rules or the keys, and tells the listeners. The sentence names who has made it.
+    /// Logs a change of the rules or the keys, and tells the listeners. The sentence names its author.
     pub(crate) fn note_cluster_change(&self, sentence: &str) {
         let change = NotedChange { service: None, instance: None, what: printable(sentence) };
         tracing::info!(target: NODE_LOG, "{}", change.what);

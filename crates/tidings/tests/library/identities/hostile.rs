@@ -51,7 +51,7 @@ impl Drop for HostileProcess {
 }
 
 async fn play_hostile_member() {
-    // Whoever exchanges keys with this member would take over its newer keyring.
+    // A member that exchanges keys with this one would take over its newer keyring.
     let ring = Keyring::restore([key(1), key(9)], key(9).id(), 1).unwrap();
     let web = start(Builder::from_env().unwrap().keyring(ring)).await;
     let victim = web.discover("payments", PATIENCE).await.unwrap().healthy()[0].member.peer.id;

@@ -1,4 +1,4 @@
-//! Lies about who is alive: reports, refutations, heartbeats, and the claims of a helper.
+//! Lies about the reachability of members: reports, refutations, heartbeats, and the claims of a helper.
 
 use rand::RngExt;
 
