@@ -1,0 +1,124 @@
+#!/usr/bin/env python3
+"""Starts an agent with the settings of each guide that moves from etcd, Eureka, Nacos or ZooKeeper.
+
+    tests/system/guides/other_registries.py BINARY
+
+A client then uses the address that the guide names. tests/system/conformance/run.sh tests the moves beside a real etcd
+or Consul. Needs Linux, unshare and ip (iproute2). Takes a few seconds.
+"""
+
+import contextlib
+import re
+import subprocess
+import sys
+import tempfile
+import textwrap
+from collections.abc import Iterator
+from pathlib import Path
+from urllib.parse import urlsplit
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[1]))
+
+from harness import etcd
+from harness.agents import Agent, Process, ask
+from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint
+from harness.hosts import only_loopback
+from harness.nacos import NacosConnection
+from harness.waiting import until
+from harness.zookeeper import Session
+
+GUIDES = Path(__file__).resolve().parents[3] / "docs/guides"
+SERVER = "127.0.0.1:8080"
+
+
+class Guide:
+    """One page, and a folder for the files of its agent."""
+
+    def __init__(self, name: str, program: str, work: Path) -> None:
+        self.text = (GUIDES / f"{name}.md").read_text()
+        self.program = program
+        self.work = work / name
+        self.work.mkdir()
+
+    def blocks(self, language: str) -> list[str]:
+        return [textwrap.dedent(block) for block in re.findall(rf"```{language}\n(.*?) *```", self.text, re.DOTALL)]
+
+    def find(self, pattern: str) -> str:
+        [found] = re.findall(pattern, self.text)
+        return str(found)
+
+    def client(self, usual_port: int) -> Endpoint:
+        """A client at the address with which the guide restarts the programs."""
+        return Endpoint("a", port_offset=int(self.find(r"`127\.0\.0\.1:(\d+)`")) - usual_port)
+
+    @contextlib.contextmanager
+    def agent(self, *options: str) -> Iterator[None]:
+        """Checks all settings of the guide, and runs an agent with those of the first block."""
+        settings = self.work / "tidings.toml"
+        settings.write_text("".join(self.blocks("toml")))
+        check = [self.program, "config", "check", "--config", str(settings)]
+        subprocess.run(check, env={"TIDINGS_HTTP": "127.0.0.1:8500"}, stdout=subprocess.DEVNULL, timeout=20, check=True)
+        settings.write_text(self.blocks("toml")[0])
+        words = ["--cluster", "demo", "--config", "tidings.toml", "--data-dir", "data", *options]
+        with Agent(self.program, "a", *words, log=self.work / "agent.log", cwd=self.work) as agent:
+            agent.wait_until_ready()
+            yield
+
+    def lists_the_server(self) -> None:
+        def is_listed() -> bool:
+            command = [self.program, "get", "web"]
+            done = subprocess.run(command, env={}, capture_output=True, text=True, timeout=20, check=False)
+            return any(SERVER in line and "passing" in line for line in done.stdout.splitlines())
+
+        until(f"tidings get web lists the server of {self.work.name}", is_listed)
+
+
+def from_etcd(guide: Guide) -> None:
+    with guide.agent():
+        etcd.put(guide.client(8500), "/services/web/1", f'{{"Addr": "{SERVER}"}}')
+        guide.lists_the_server()
+
+
+def from_eureka(guide: Guide) -> None:
+    (guide.work / "actuator").mkdir()
+    (guide.work / "actuator/health").write_text("UP")
+    server = [sys.executable, "-m", "http.server", "8080", "--bind", "127.0.0.1"]
+    with Process(server, guide.work / "server.log", cwd=guide.work) as web:
+        web.wait_until("the server answers", lambda: ask(8080, "/actuator/health").status == 200)
+        with guide.agent("--eureka"):
+            guide.lists_the_server()
+            zone = urlsplit(guide.find(r"defaultZone: (\S+)"))
+            [instance] = ask(zone.port or 80, f"{zone.path}apps/WEB").body["application"]["instance"]
+            assert instance["status"] == "UP", instance
+
+
+def from_nacos(guide: Guide) -> None:
+    with guide.agent(), contextlib.closing(NacosConnection(guide.client(NACOS_PORT))) as connection:
+        connection.register("web", SERVER)
+        guide.lists_the_server()
+
+
+def from_zookeeper(guide: Guide) -> None:
+    with guide.agent():
+        session = Session()
+        assert session.connect(guide.client(ZOOKEEPER_PORT))
+        session.create("/services/web/1", SERVER)
+        guide.lists_the_server()
+        session.close()
+
+
+def main() -> None:
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    only_loopback()
+    program = str(Path(sys.argv[1]).resolve())
+    with tempfile.TemporaryDirectory() as work:
+        for follow in [from_etcd, from_eureka, from_nacos, from_zookeeper]:
+            name = follow.__name__.replace("_", "-")
+            follow(Guide(name, program, Path(work)))
+            print(f"{name}.md passed")
+
+
+if __name__ == "__main__":
+    main()
