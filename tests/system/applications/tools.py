@@ -1,0 +1,43 @@
+"""The folders of a run, and what installs programs, runs builds, and makes concurrent runs take turns."""
+
+import contextlib
+import fcntl
+import os
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+
+from harness.waiting import until
+
+HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+BUILT = Path(os.environ.get("APPLICATIONS") or ROOT / "target/applications")
+
+
+def need(program: str, package: str) -> None:
+    """Installs Debian's package, unless the program is there."""
+    script = 'work="$1"; . "$2"; TIDINGS_REQUIRE_PEERS=1 need "$3" "$4"'
+    with turn("apt"):
+        subprocess.run(["bash", "-c", script, "-", BUILT, HERE.parent / "harness/need.sh", program, package], check=True)
+
+
+def build(*command: str | Path, cwd: Path = HERE) -> None:
+    """Runs a command with a low priority, because other rows may be counting calls."""
+    subprocess.run(["nice", "-n", "10", *command], cwd=cwd, check=True, timeout=3600)
+
+
+@contextlib.contextmanager
+def turn(name: str, places: int = 1) -> Iterator[None]:
+    """Waits until fewer than `places` others, in any run, are in a context with this name."""
+    (BUILT / "locks").mkdir(parents=True, exist_ok=True)
+    with contextlib.ExitStack() as stack:
+        files = [stack.enter_context((BUILT / "locks" / f"{name}-{n}").open("w")) for n in range(places)]
+        until(f"a turn for {name}", lambda: any(try_lock(file.fileno()) for file in files), 3600, every=0.2)
+        yield
+
+
+def try_lock(descriptor: int) -> bool:
+    with contextlib.suppress(BlockingIOError):
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        return True
+    return False
