@@ -1,4 +1,4 @@
-"""Starts tidings, Consul and etcd in a network namespace of their own, and compares their answers.
+"""Starts tidings and its originals in a network namespace of their own, and compares their answers.
 
 A table is a file NAME_table.py beside this one, which run.sh finds by its name:
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Gives the same requests to tidings and to a real Consul or etcd, and compares the answers. Each table lists its
+# Gives the same requests to tidings and to a real Consul, etcd or Eureka, and compares the answers. Each table lists its
 # intended differences; any other one fails, and so does a listed one that has vanished. The tables beside_consul and
 # beside_etcd run a migration with both registries, and take six minutes.
 #
 #   tests/system/conformance/run.sh [NAME ...]     runs NAME_table.py; by default all tables
 #
 # TIDINGS names the command. Consul and etcd come from conda-forge with micromamba, unless PATH has the right versions.
+# Eureka comes with Maven.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"
@@ -34,6 +35,7 @@ fi
 
 tables=("${@/%/_table.py}")
 [ $# -gt 0 ] || tables=("$here"/*_table.py)
+[[ "${tables[*]}" != *eureka_table.py* ]] || need javac default-jdk-headless mvn maven
 status=0
 for table in "${tables[@]##*/}"; do
     echo "== $table"

@@ -1,0 +1,5 @@
+package demo;
+
+public interface Greeter {
+    String hello(String name);
+}
