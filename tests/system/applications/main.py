@@ -8,21 +8,24 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import table
+from excerpts import stray_blocks
 from results import SIDES, folder
 from row import Row, all_rows
 from tools import HERE, turn
 from verdict import faults
 
 PLAY_LIMIT_S = 3600
+# mixed.py is chosen like a row, but has no line in the table.
+MIXED = "mixed"
 
 
 def main() -> None:
     options, rows = parse_options(), all_rows()
     if options.list:
-        print(*rows, sep="\n")
+        print(*rows, MIXED, sep="\n")
         return
     for pattern in options.rows:
-        if not fnmatch.filter(rows, pattern):
+        if not fnmatch.filter([*rows, MIXED], pattern):
             sys.exit(f"there is no row '{pattern}'; --list names all rows")
     chosen = [row for row in rows.values() if any(fnmatch.fnmatch(row.name, one) for one in options.rows or ["*"])]
     if not options.no_run:
@@ -30,11 +33,14 @@ def main() -> None:
     print(table.table(chosen))
     if options.write:
         table.write(table.table(rows.values()))
-    found = {row.name: faults(row) for row in chosen}
+    found = {row.name: faults(row) for row in chosen} | {"guides": stray_blocks()}
+    if not options.no_run and any(fnmatch.fnmatch(MIXED, one) for one in options.rows or ["*"]):
+        code = subprocess.run([sys.executable, "-B", str(HERE / "mixed.py")], check=False).returncode
+        found[MIXED] = ["the services do not all reach each other"] if code else []
     for name, texts in found.items():
         print(*(f"FAILED: {name}: {text}\n" for text in texts), sep="", end="")
     failed = sum(map(bool, found.values()))
-    print(f"{len(chosen) - failed} passed, {failed} failed")
+    print(f"{len(found) - failed} passed, {failed} failed")
     sys.exit(1 if failed else 0)
 
 
