@@ -1,9 +1,11 @@
 """Plays one row with one registry, in a network of its own, and saves the result: `play.py ROW SIDE`."""
 
+import subprocess
 import sys
 import traceback
 
 from events import Play
+from harness.endpoint import Failed
 from harness.hosts import isolate
 from registries import Tidings
 from results import Result, folder
@@ -18,7 +20,7 @@ def main(name: str, side: str) -> None:
     try:
         with Stage(folder(name, side)) as stage:
             Play(stage, row, registry(stage, row.api), result).run()
-    except Exception as error:
+    except (OSError, subprocess.SubprocessError, Failed) as error:
         traceback.print_exc()
         result.abort = str(error) or repr(error)
     result.save(name, side)

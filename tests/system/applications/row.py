@@ -17,6 +17,8 @@ from pathlib import Path
 from registries import Registry
 from tools import HERE
 
+LOST_WITH_THE_DATA = dict.fromkeys(("bare-a", "new-consumer"), "the provider registers only at its start")
+
 
 @dataclass(frozen=True)
 class Row:
@@ -45,5 +47,5 @@ class Row:
 
 
 def all_rows() -> dict[str, Row]:
-    modules = [importlib.import_module(file.stem) for file in sorted(HERE.glob("rows_*.py"), reverse=True)]
+    modules = [importlib.import_module(file.stem) for file in sorted(HERE.glob("rows_*.py"))]
     return {row.name: row for module in modules for row in module.ROWS}

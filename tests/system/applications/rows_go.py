@@ -4,21 +4,20 @@ from functools import partial
 from typing import Any
 
 from originals import Consul, Etcd
-from row import Row
+from row import LOST_WITH_THE_DATA, Row
 from tools import BUILT, HERE, build, need, turn
-
-REGISTERS_ONCE = "the provider registers only at its start"
-LOST_WITH_THE_DATA = {"bare-a": REGISTERS_ONCE, "new-consumer": REGISTERS_ONCE}
 
 
 def build_go(program: str) -> None:
     need("go", "golang-go")
-    with turn("go"):
+    with turn(f"go-{program}"):
         build("env", "CGO_ENABLED=0", "go", "build", "-o", BUILT / "go" / program, cwd=HERE / "go" / program)
 
 
 def go_row(name: str, program: str, api: str, **more: Any) -> Row:
-    return Row(name, api, partial(build_go, program), lambda: [BUILT / "go" / program], **more)
+    # Nacos' client keeps its cache beside the program, so each process gets a link in its own folder.
+    command = ["sh", "-ec", 'ln -s "$0" program; exec ./program "$@"', str(BUILT / "go" / program)]
+    return Row(name, api, partial(build_go, program), lambda: command, **more)
 
 
 ROWS = [

@@ -21,19 +21,26 @@ def faults(row: Row) -> list[str]:
     if len(ours.start_errors) >= max(REPEATED, len(original.start_errors) + 1):
         found.append(f"{len(ours.start_errors)} errors at the start, such as: {ours.start_errors[-1]:.300}")
     for event, outcome in ours.events.items():
-        fault = event_fault(row, event, outcome, original.events.get(event))
+        fault = event_fault(row, event, outcome, original)
         found += [f"{EVENTS[event]}: {fault}"] if fault else []
     return found
 
 
-def event_fault(row: Row, event: str, ours: Outcome, original: Outcome | None) -> str | None:
+def event_fault(row: Row, event: str, ours: Outcome, control: Result) -> str | None:
     if ours.knows_s is None:
-        is_excused = event in row.misses and (not original or original.knows_s is None)
+        is_excused = event in row.misses and not gets_over(control, event)
         return None if is_excused else f"the consumer does not know within {row.limit_s} s"
+    original = control.events.get(event)
     lost_by_original = original.failed if original else 0
     if event in PLANNED and ours.failed > lost_by_original + chance(row, event):
         return f"{ours.failed} calls have failed" + (f", and {lost_by_original} with the original" if original else "")
     return None
+
+
+def gets_over(result: Result, event: str) -> bool:
+    """A consumer can keep its last list from a server that has lost its data. Only a new consumer shows the loss."""
+    needed = [event, "new-consumer"] if event == "bare-a" else [event]
+    return all(name in result.events and result.events[name].knows_s is not None for name in needed)
 
 
 def chance(row: Row, event: str) -> float:
