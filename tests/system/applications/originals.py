@@ -47,7 +47,8 @@ class Server(Registry):
         self._start()
 
     def _start(self) -> None:
-        self.process = self.stage.start(self.stage.c, "server", self.command(), self.is_ready, is_jvm=self.is_jvm)
+        stage, command = self.stage, self.command()
+        self.process = stage.start(stage.c, "server", command, self.is_ready, is_jvm=self.is_jvm, is_registry=True)
 
 
 class Etcd(Server):

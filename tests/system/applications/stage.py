@@ -38,6 +38,7 @@ class Stage(Network):
         is_ready: Callable[[], object],
         env: Mapping[str, str] | None = None,
         is_jvm: bool = False,
+        is_registry: bool = False,
     ) -> Process:
         """Starts a program that logs to NAME.log, and waits for `is_ready`, which runs in the network of the host."""
         home = self.home(name)
@@ -47,9 +48,11 @@ class Stage(Network):
             variables["JDK_JAVA_OPTIONS"] = f"-Duser.home={home} -Djava.io.tmpdir={home}"
         hostname = next(name for name, ip in ADDRESSES.items() if ip == host.ip)
         words = ["unshare", "--uts", "sh", "-ec", f'hostname {hostname}; exec "$@"', "-"]
-        # The start of a JVM takes all cores, while other plays count calls.
-        words += ["nice", "-n", "5"] if is_jvm else []
-        with turn("jvm", places=2) if is_jvm else contextlib.nullcontext(), inside(host.namespace):
+        # The start of a JVM takes all cores, while other plays count calls. A registry must not wait for that,
+        # because the time without it counts.
+        yields = is_jvm and not is_registry
+        words += ["nice", "-n", "1"] if yields else []
+        with turn("jvm", places=3) if yields else contextlib.nullcontext(), inside(host.namespace):
             process = Process([*words, *map(str, command)], self.logs / f"{name}.log", variables, home)
             self.enter_context(process).wait_until(f"{name} has started", is_ready, START_LIMIT_S)
         restore_priority(process)

@@ -14,7 +14,7 @@ BUILT = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve() / "a
 RESOLVE = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath"
 
 # These only save processor time and memory.
-THRIFT = ["-XX:TieredStopAtLevel=1", "-XX:CompileThresholdScaling=4", "-XX:+UseSerialGC", "-Xms128m", "-Xmx256m"]
+THRIFT = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms128m", "-Xmx256m"]
 THRIFT += ["-XX:-UsePerfData", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"]
 
 LINE_4 = {"boot": "3.5.16", "cloud": "2025.0.0", "jackson": "com.fasterxml.jackson", "alibaba": "2025.0.0.0"}
