@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 from harness.agents import HTTP_PORT, Process, ask
-from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT
+from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint
 from harness.hosts import Host, inside
 from stage import Stage
 
@@ -64,10 +64,10 @@ class Tidings(Registry):
         self._start(host, keeps_data)
 
     def set_maintenance(self, port: int, is_on: bool) -> None:
-        self._operate("maint", "on" if is_on else "off", f"{self.stage.a.ip}:{port}")
+        self._operate("maint", "on" if is_on else "off", self._listed_address(port))
 
     def set_weight(self, port: int, weight: int) -> None:
-        self._operate("weight", f"{self.stage.a.ip}:{port}", str(weight))
+        self._operate("weight", self._listed_address(port), str(weight))
 
     def save_state(self, name: str) -> None:
         parts = [f"{host.cli('doctor')}\n{host.http('/v2/instances')}\n" for host in self.agents]
@@ -83,10 +83,14 @@ class Tidings(Registry):
         env = {"TIDINGS_KEY": self.stage.key}
         self.agents[host] = self.stage.start(host, f"agent-{name}", words, is_agent_ready, env)
 
+    def _listed_address(self, port: int) -> str:
+        """What an operator reads in `tidings get`. Some frameworks register the name of their host."""
+        addresses = [one["record"]["address"] for one in Endpoint("a", namespace=self.stage.a.namespace).instances()]
+        return next(f"{one['host']}:{port}" for one in addresses if one["port"] == port)
+
     def _operate(self, *words: str) -> None:
-        """An error goes to the log of the play, and the event fails because the consumer does not learn of it."""
         with inside(self.stage.a.namespace):
-            subprocess.run([self.stage.binary, *words], env={}, stdout=subprocess.DEVNULL, timeout=60, check=False)
+            subprocess.run([self.stage.binary, *words], env={}, stdout=subprocess.DEVNULL, timeout=60, check=True)
 
 
 def is_agent_ready() -> bool:

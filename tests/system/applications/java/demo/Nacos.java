@@ -1,5 +1,6 @@
 package demo;
 
+import com.alibaba.nacos.api.exception.NacosException;
 import com.alibaba.nacos.api.naming.NamingFactory;
 import com.alibaba.nacos.api.naming.NamingService;
 import com.alibaba.nacos.api.naming.pojo.Instance;
@@ -29,6 +30,15 @@ public class Nacos {
         });
         server.start();
         naming.registerInstance("hello", ip, port);
+        Runtime.getRuntime().addShutdownHook(new Thread(() -> withdraw(naming, ip, port)));
+    }
+
+    static void withdraw(NamingService naming, String ip, int port) {
+        try {
+            naming.deregisterInstance("hello", ip, port);
+        } catch (NacosException error) {
+            error.printStackTrace();
+        }
     }
 
     static String call(NamingService naming) throws Exception {
