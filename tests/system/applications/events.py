@@ -41,6 +41,8 @@ class Play:
         self.end("kill", second, signal.SIGKILL, third)
         self.lose_last(third)
         fourth = self.add_provider("return")
+        # A circuit breaker may still refuse calls, which must not count for the next event.
+        self.wait_for(serves(fourth), time.time())
         self.restart("bare-a", self.stage.a, False, fourth)
         self.new_consumer(fourth)
         self.bare_consumer_agent()

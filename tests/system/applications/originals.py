@@ -11,7 +11,7 @@ from harness.endpoint import ZOOKEEPER_PORT, Endpoint
 from harness.hosts import Host
 from registries import NoEquivalent, Registry
 from stage import Stage
-from tools import BUILT, build, need, turn
+from tools import BUILT, build, build_go, need, turn
 
 # The folder and the versions are those of conformance/run.sh.
 CONDA = BUILT.parent / "conformance"
@@ -56,11 +56,11 @@ class Etcd(Server):
 
     @classmethod
     def install(cls) -> None:
-        install_from_conda()
+        build_go("etcd-server")
 
     def command(self) -> list[str | Path]:
         listen, advertise = f"http://0.0.0.0:{self.port}", f"http://{self.stage.c.ip}:{self.port}"
-        return [CONDA / "bin/etcd", "--listen-client-urls", listen, "--advertise-client-urls", advertise]
+        return [BUILT / "go/etcd-server", "--listen-client-urls", listen, "--advertise-client-urls", advertise]
 
     def is_ready(self) -> bool:
         return ask(self.port, "/health").status == 200

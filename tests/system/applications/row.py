@@ -3,7 +3,7 @@
 An application is one program with two roles:
 
     PROGRAM provider REGISTRY PORT     answers each call with its port
-    PROGRAM consumer REGISTRY          makes about 20 calls a second, through the discovery and balancer of its framework
+    PROGRAM consumer REGISTRY          makes about 20 calls a second, through its framework's discovery and balancer
 
 REGISTRY is HOST:PORT. The consumer prints `call UNIX_MS ok PORT` or `call UNIX_MS failed TEXT` for each call, with the
 time of the call's start.

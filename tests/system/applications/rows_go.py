@@ -5,13 +5,7 @@ from typing import Any
 
 from originals import Consul, Etcd
 from row import LOST_WITH_THE_DATA, Row
-from tools import BUILT, HERE, build, need, turn
-
-
-def build_go(program: str) -> None:
-    need("go", "golang-go")
-    with turn(f"go-{program}"):
-        build("env", "CGO_ENABLED=0", "go", "build", "-o", BUILT / "go" / program, cwd=HERE / "go" / program)
+from tools import BUILT, build_go
 
 
 def go_row(name: str, program: str, api: str, **more: Any) -> Row:

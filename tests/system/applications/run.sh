@@ -10,7 +10,7 @@
 #       --no-run        judges the last results
 #       --write         puts the table of all last results into that page
 #
-# TIDINGS names the command. The programs, results and logs are kept in the folder `applications` of the target directory.
+# TIDINGS names the command. The programs, results and logs are kept in `applications` in the target directory.
 set -euo pipefail
 here="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
 target="$(realpath -m "${CARGO_TARGET_DIR:-$here/../../../target}")"

@@ -18,12 +18,20 @@ def need(program: str, package: str) -> None:
     """Installs Debian's package, unless the program is there."""
     script = 'work="$1"; . "$2"; TIDINGS_REQUIRE_PEERS=1 need "$3" "$4"'
     with turn("apt"):
-        subprocess.run(["bash", "-c", script, "-", BUILT, HERE.parent / "harness/need.sh", program, package], check=True)
+        need_sh = HERE.parent / "harness/need.sh"
+        subprocess.run(["bash", "-c", script, "-", BUILT, need_sh, program, package], check=True)
 
 
 def build(*command: str | Path, cwd: Path = HERE) -> None:
     """Runs a command with a low priority, because other rows may be counting calls."""
     subprocess.run(["nice", "-n", "10", *command], cwd=cwd, check=True, timeout=3600)
+
+
+def build_go(program: str) -> None:
+    """Builds the module go/PROGRAM."""
+    need("go", "golang-go")
+    with turn(f"go-{program}"):
+        build("env", "CGO_ENABLED=0", "go", "build", "-o", BUILT / "go" / program, cwd=HERE / "go" / program)
 
 
 @contextlib.contextmanager
