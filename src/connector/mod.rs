@@ -20,8 +20,8 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 pub use self::response_body::{ResponseBody, ResponseBodyError};
-pub(crate) use self::tls::unverified_config;
 pub use self::tls::{TlsSetupError, verifying_config};
+pub(crate) use self::tls::{unverified_config, verifying_config_of};
 
 /// The name of HTTP/1.1 in a handshake of TLS (ALPN).
 pub const HTTP1: &[u8] = b"http/1.1";

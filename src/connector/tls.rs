@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rustls::crypto::ring::default_provider;
-use rustls::{ClientConfig, ConfigBuilder, RootCertStore, WantsVerifier};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{ClientConfig, ConfigBuilder, InconsistentKeys, RootCertStore, WantsVerifier};
 use rustls_native_certs::ErrorKind;
 use tidings::trust::tls::{PemError, certificates, private_key};
 
@@ -43,6 +45,26 @@ pub fn verifying_config(
     config.map_err(|error| TlsSetupError::Key(key.clone(), error))
 }
 
+/// Like [`verifying_config`], for certificates that are read already.
+pub(crate) fn verifying_config_of(
+    authorities: Option<Vec<CertificateDer<'static>>>,
+    identity: Option<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>)>,
+) -> Result<ClientConfig, String> {
+    let roots = match authorities {
+        Some(authorities) => roots_of(authorities).map_err(|error| format!("the authority: {error}"))?,
+        None => system_roots().map_err(|error| error.to_string())?,
+    };
+    let builder = config_builder().with_root_certificates(roots);
+    let Some((chain, key)) = identity else { return Ok(builder.with_no_client_auth()) };
+    let key = default_provider().key_provider.load_private_key(key);
+    let identity = CertifiedKey::new(chain, key.map_err(|error| format!("the client's key: {error}"))?);
+    // rustls cannot read a certificate of version 1, as `openssl x509 -req` makes it, but the server can.
+    if identity.keys_match() == Err(InconsistentKeys::KeyMismatch.into()) {
+        return Err("the client's key is not that of its certificate".to_owned());
+    }
+    Ok(builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity))))
+}
+
 /// Accepts every server.
 pub(crate) fn unverified_config() -> ClientConfig {
     let any = Arc::new(AnyCertificate(Arc::new(default_provider())));
@@ -55,10 +77,12 @@ fn config_builder() -> ConfigBuilder<ClientConfig, WantsVerifier> {
 }
 
 fn roots_in(path: &Path) -> Result<RootCertStore, TlsSetupError> {
+    roots_of(certificates(path, "authority")?).map_err(|error| TlsSetupError::Authority(path.to_owned(), error))
+}
+
+fn roots_of(authorities: Vec<CertificateDer<'static>>) -> Result<RootCertStore, rustls::Error> {
     let mut roots = RootCertStore::empty();
-    for certificate in certificates(path, "authority")? {
-        roots.add(certificate).map_err(|error| TlsSetupError::Authority(path.to_owned(), error))?;
-    }
+    authorities.into_iter().try_for_each(|certificate| roots.add(certificate))?;
     Ok(roots)
 }
 

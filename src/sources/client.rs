@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::header::{AUTHORIZATION, HOST};
+use http::header::{AUTHORIZATION, HOST, RETRY_AFTER};
 use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, Uri};
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
@@ -29,6 +29,9 @@ const BODY_SILENCE_MAX: Duration = Duration::from_secs(10);
 /// The most characters of a server's own error text that are shown.
 const REASON_CHARS_MAX: usize = 120;
 
+/// The longest wait that a server can ask for with `Retry-After`.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(300);
+
 const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
 
 /// Why a source cannot be read or written.
@@ -37,11 +40,12 @@ const TOKEN_FILE_BYTES_MAX: u64 = 64 * 1024;
 pub struct SourceError {
     text: String,
     status: Option<StatusCode>,
+    retry_after: Option<Duration>,
 }
 
 impl SourceError {
     pub(crate) fn new(text: impl Display) -> Self {
-        Self { text: text.to_string(), status: None }
+        Self { text: text.to_string(), status: None, retry_after: None }
     }
 
     /// The status with which the server has refused the request.
@@ -49,20 +53,36 @@ impl SourceError {
         self.status
     }
 
+    /// How long the server has asked to be left alone.
+    pub(crate) const fn retry_after(&self) -> Option<Duration> {
+        self.retry_after
+    }
+
     /// etcd and Kubernetes give their reason in JSON, and the others as text.
-    fn refusal(status: StatusCode, body: &[u8]) -> Self {
+    fn refusal(status: StatusCode, headers: &HeaderMap, body: &[u8]) -> Self {
         let json = serde_json::from_slice::<serde_json::Value>(body).unwrap_or_default();
         let body = String::from_utf8_lossy(body);
         let reason = match json["message"].as_str().unwrap_or(body.trim()) {
             "" if status == StatusCode::NOT_FOUND => "is this the right port?",
             reason => reason,
         };
-        Self { text: format!("status {}: {reason:.REASON_CHARS_MAX$}", status.as_u16()), status: Some(status) }
+        let retry_after = headers.get(RETRY_AFTER).and_then(|value| parse_retry_after(value.to_str().ok()?));
+        let text = format!("status {}: {reason:.REASON_CHARS_MAX$}", status.as_u16());
+        Self { text, status: Some(status), retry_after }
     }
 
     fn silence(within: Duration) -> Self {
         Self::new(format!("no answer within {within:?}"))
     }
+}
+
+/// Reads seconds or a date (RFC 9110, section 10.2.3).
+fn parse_retry_after(text: &str) -> Option<Duration> {
+    let until_date = || {
+        let date = jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text).ok()?;
+        Some(date.duration_since(jiff::Timestamp::now()).try_into().unwrap_or_default())
+    };
+    Some(text.trim().parse().map(Duration::from_secs).ok().or_else(until_date)?.min(RETRY_AFTER_MAX))
 }
 
 /// The address of a server: `http://HOST[:PORT]` or `https://HOST[:PORT]`.
@@ -143,7 +163,7 @@ impl SourceAccess {
         if !(1..=ADDRESSES_MAX).contains(&self.addresses.len()) {
             return Err(SourceError::new(format!("give 1 to {ADDRESSES_MAX} addresses, not {}", self.addresses.len())));
         }
-        self.token()?;
+        self.token().header()?;
         if self.authority.is_some() || self.identity.is_some() {
             self.tls()?;
         }
@@ -153,19 +173,11 @@ impl SourceAccess {
     /// A client for the address with this index, counted round.
     pub(crate) fn client(&self, index: usize) -> SourceClient {
         let url = self.addresses[index % self.addresses.len()].clone();
-        SourceClient { tls: url.is_tls.then(|| self.tls()), url, access: self.clone() }
+        SourceClient { tls: url.is_tls.then(|| self.tls()), url, server_name: None, token: self.token() }
     }
 
-    fn token(&self) -> Result<Option<HeaderValue>, SourceError> {
-        let Some(path) = &self.token_file else { return Ok(None) };
-        let failed = |why: &dyn Display| SourceError::new(format!("token file {path:?}: {why}"));
-        let text = read_text_file(path, TOKEN_FILE_BYTES_MAX).map_err(|error| failed(&error))?;
-        let token =
-            Some(text.trim()).filter(|token| !token.is_empty() && token.bytes().all(|one| one.is_ascii_graphic()));
-        let value = token.and_then(|token| HeaderValue::from_str(&format!("Bearer {token}")).ok());
-        let mut value = value.ok_or_else(|| failed(&"it must hold one token and nothing else"))?;
-        value.set_sensitive(true);
-        Ok(Some(value))
+    fn token(&self) -> BearerToken {
+        self.token_file.clone().map_or(BearerToken::None, BearerToken::InFile)
     }
 
     fn tls(&self) -> Result<Arc<ClientConfig>, SourceError> {
@@ -174,16 +186,57 @@ impl SourceAccess {
     }
 }
 
+/// The token that a client sends.
+#[derive(Clone, Debug)]
+pub(super) enum BearerToken {
+    None,
+    /// The file is read for each request.
+    InFile(PathBuf),
+    Given(HeaderValue),
+}
+
+impl BearerToken {
+    /// `None` if the text is not one token.
+    pub(super) fn given(text: &str) -> Option<Self> {
+        bearer_header(text).map(Self::Given)
+    }
+
+    pub(super) fn header(&self) -> Result<Option<HeaderValue>, SourceError> {
+        let path = match self {
+            Self::None => return Ok(None),
+            Self::Given(value) => return Ok(Some(value.clone())),
+            Self::InFile(path) => path,
+        };
+        let failed = |why: &dyn Display| SourceError::new(format!("token file {path:?}: {why}"));
+        let text = read_text_file(path, TOKEN_FILE_BYTES_MAX).map_err(|error| failed(&error))?;
+        bearer_header(&text).map(Some).ok_or_else(|| failed(&"it must hold one token and nothing else"))
+    }
+}
+
+fn bearer_header(text: &str) -> Option<HeaderValue> {
+    let token =
+        Some(text.trim()).filter(|token| !token.is_empty() && token.bytes().all(|one| one.is_ascii_graphic()))?;
+    let mut value = HeaderValue::from_str(&format!("Bearer {token}")).ok()?;
+    value.set_sensitive(true);
+    Some(value)
+}
+
 /// A client for one server.
 #[derive(Clone, Debug)]
 pub(crate) struct SourceClient {
     url: SourceUrl,
-    access: SourceAccess,
+    token: BearerToken,
     /// `None` for plain HTTP.
     tls: Option<Result<Arc<ClientConfig>, SourceError>>,
+    /// The name that the server's certificate must have; `None` for the host.
+    server_name: Option<String>,
 }
 
 impl SourceClient {
+    pub(super) fn new(url: SourceUrl, token: BearerToken, tls: ClientConfig, server_name: Option<String>) -> Self {
+        Self { tls: url.is_tls.then(|| Ok(Arc::new(tls))), url, token, server_name }
+    }
+
     pub(crate) const fn url(&self) -> &SourceUrl {
         &self.url
     }
@@ -196,7 +249,7 @@ impl SourceClient {
     ) -> Result<SourceResponse, SourceError> {
         let host = HeaderValue::from_str(&format!("{}:{}", self.url.host, self.url.port)).map_err(SourceError::new)?;
         request.headers_mut().insert(HOST, host);
-        request.headers_mut().extend(self.access.token()?.map(|token| (AUTHORIZATION, token)));
+        request.headers_mut().extend(self.token.header()?.map(|token| (AUTHORIZATION, token)));
         let response = timeout(within, self.exchange(request)).await;
         let (head, mut body) = response.map_err(|_| SourceError::silence(within))??.into_parts();
         if head.status.is_success() {
@@ -204,12 +257,14 @@ impl SourceClient {
         }
         // The status says enough if there is no text.
         let text = timeout(within.min(BODY_SILENCE_MAX), body.piece()).await.ok().and_then(Result::ok).flatten();
-        Err(SourceError::refusal(head.status, &text.unwrap_or_default()))
+        Err(SourceError::refusal(head.status, &head.headers, &text.unwrap_or_default()))
     }
 
     async fn exchange(&self, request: Request<Bytes>) -> Result<Response<ResponseBody>, SourceError> {
         let tls = self.tls.clone().transpose()?;
-        let stream = connector::connect(&self.url.host, self.url.port, tls.as_deref().map(ClientTls::http1)).await;
+        let server_name = self.server_name.as_deref();
+        let tls = tls.as_deref().map(|config| ClientTls { server_name, ..ClientTls::http1(config) });
+        let stream = connector::connect(&self.url.host, self.url.port, tls).await;
         let stream = stream.map_err(|error| match error {
             ConnectError::Tls(error) => no_tls(error),
             error => SourceError::new(error),
@@ -221,7 +276,7 @@ impl SourceClient {
 fn no_tls(error: std::io::Error) -> SourceError {
     let advice = match error.get_ref().and_then(|cause| cause.downcast_ref()) {
         Some(rustls::Error::InvalidCertificate(rustls::CertificateError::UnknownIssuer)) => {
-            "; give its authority with the source's flag that ends in -ca"
+            "; give its authority with the source's flag that ends in -ca, or in the kubeconfig"
         }
         Some(rustls::Error::InvalidMessage(_)) => "; does it serve plain HTTP?",
         _ => "",
@@ -310,6 +365,14 @@ mod tests {
         {
             assert!(read(wrong).is_err(), "{wrong}");
         }
+    }
+
+    #[test]
+    fn a_server_can_ask_for_a_wait_up_to_the_limit() {
+        let waits =
+            ["8", "99999999999", "Sun, 06 Nov 1994 08:49:37 GMT", "Fri, 01 Jan 9999 00:00:00 GMT", "-1", "soon"];
+        let seconds = waits.map(|text| parse_retry_after(text).map(|wait| wait.as_secs()));
+        assert_eq!(seconds, [Some(8), Some(300), Some(0), Some(300), None, None]);
     }
 
     proptest! {

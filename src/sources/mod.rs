@@ -25,7 +25,7 @@ pub use self::counters::SourceCounters;
 use self::etcd::EtcdSource;
 pub use self::etcd::{ETCD_EXPORTS_MAX, EtcdConfig, EtcdUser};
 pub use self::export::ExportedServices;
-pub use self::kubernetes::KubernetesImport;
+pub use self::kubernetes::{Kubeconfig, KubernetesImport};
 pub use self::mirror::REGISTRY_ENTRIES_MAX;
 use self::other_registry::{OtherRegistry, OwnCluster};
 pub use self::peer::PeerRegion;

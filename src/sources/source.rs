@@ -27,16 +27,20 @@ pub(super) async fn keep_following(source: impl Source, access: SourceAccess, fe
     let mut redial = Redial::new(access.addresses.len(), first);
     // The last failure of each address, so that one that is switched off does not hide a wrong token at another.
     let mut failures: Vec<(usize, String)> = Vec::new();
+    let mut not_before = vec![Instant::now(); access.addresses.len().max(1)];
     loop {
-        let (client, began) = (access.client(redial.address()), Instant::now());
+        let address = first_free(redial.address(), &not_before);
+        tokio::time::sleep_until(not_before[address]).await;
+        let (client, began) = (access.client(address), Instant::now());
         let error = tokio::select! {
             Err(error) = source.follow(&client, &feed) => error,
             () = feed.snapshot_wanted() => SourceError::new("reading it again, because there is room for more imports"),
         };
+        not_before[address] = Instant::now() + error.retry_after().unwrap_or_default();
         if began.elapsed() >= FAILURES_OUTDATED_AFTER {
             failures.clear();
         }
-        let failure = (redial.address(), format!("{}: {error}", client.url()));
+        let failure = (address, format!("{}: {error}", client.url()));
         match failures.iter_mut().find(|(address, _)| *address == failure.0) {
             Some(earlier) => *earlier = failure,
             None => failures.push(failure),
@@ -44,4 +48,10 @@ pub(super) async fn keep_following(source: impl Source, access: SourceAccess, fe
         feed.failed(failures.iter().map(|(_, text)| text.as_str()).collect::<Vec<_>>().join(". ")).await;
         tokio::time::sleep(redial.failed(began.elapsed())).await;
     }
+}
+
+/// The first address from `next` on that may be asked now, or else the one that may be asked soonest.
+fn first_free(next: usize, not_before: &[Instant]) -> usize {
+    let (now, in_turn) = (Instant::now(), (next..not_before.len()).chain(0..next));
+    in_turn.min_by_key(|address| not_before[*address].max(now)).unwrap_or(next)
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use tidings_agent::sources::{KubernetesImport, SourceAccess, SourceUrl};
+use tidings_agent::sources::{Kubeconfig, KubernetesImport, SourceAccess, SourceError, SourceUrl};
 
 use super::spelling::variable;
 use crate::cli::exit::{CliFailure, Exit};
@@ -27,7 +27,8 @@ pub(crate) struct KubernetesArgs {
     ///
     /// An endpoint is passing if it is ready, draining if it terminates but still serves, and otherwise critical. Its
     /// address has the port that the Service's label tidings/port names, or else the first for TCP by name, or 0
-    /// without any. A pod with IPv4 and IPv6 is one instance, with the tagged address lan_ipv6.
+    /// without any. A pod that lacks this port is critical. A pod with IPv4 and IPv6 is one instance, with the tagged
+    /// address lan_ipv6.
     #[arg(long, env = "TIDINGS_KUBERNETES")]
     kubernetes: bool,
 
@@ -44,6 +45,17 @@ pub(crate) struct KubernetesArgs {
     /// A PEM file with the authority of the API server; outside of a pod by default those of the system
     #[arg(long, env = "TIDINGS_KUBERNETES_CA", value_name = "FILE")]
     kubernetes_ca: Option<PathBuf>,
+
+    /// A kubeconfig with the API server, and a token or a client certificate
+    ///
+    /// No command that the file names is run, so a user with exec is refused. Renewed credentials are read without a
+    /// restart. The namespace of the context plays no part.
+    #[arg(long, env = "TIDINGS_KUBERNETES_CONFIG", value_name = "FILE")]
+    kubernetes_config: Option<PathBuf>,
+
+    /// The context of the kubeconfig; by default the one that is current when the agent starts
+    #[arg(long, env = "TIDINGS_KUBERNETES_CONTEXT", value_name = "NAME")]
+    kubernetes_context: Option<String>,
 
     /// Import only from this Kubernetes namespace, so that a Role there is enough
     #[arg(long, env = "TIDINGS_KUBERNETES_NAMESPACE", value_name = "NAME", value_parser = namespace)]
@@ -70,13 +82,32 @@ impl KubernetesArgs {
         if !self.kubernetes {
             return Ok(None);
         }
-        let access = self.access().map_err(|why| CliFailure::new(Exit::Usage, format!("--kubernetes: {why}")))?;
-        access.check().map_err(|error| CliFailure::new(Exit::Failed, format!("--kubernetes: {error}")))?;
+        let usage = |why: String| CliFailure::new(Exit::Usage, format!("--kubernetes: {why}"));
+        let failed = |error: SourceError| CliFailure::new(Exit::Failed, format!("--kubernetes: {error}"));
+        self.check_combination().map_err(|why| usage(why.to_owned()))?;
+        let open = |path: &PathBuf| Kubeconfig::open(path, self.kubernetes_context.as_deref());
+        let kubeconfig = self.kubernetes_config.as_ref().map(open).transpose().map_err(failed)?;
+        let access = kubeconfig.as_ref().map_or_else(|| self.access(), |config| Ok(config.access())).map_err(usage)?;
+        access.check().map_err(failed)?;
         let mut import = KubernetesImport::new(access);
+        import.kubeconfig = kubeconfig;
         import.cluster.clone_from(&self.kubernetes_cluster);
         import.namespace.clone_from(&self.kubernetes_namespace);
         import.default_namespace.clone_from(&self.kubernetes_default_namespace);
         Ok(Some(import))
+    }
+
+    fn check_combination(&self) -> Result<(), &'static str> {
+        let has_own_access =
+            !self.kubernetes_url.is_empty() || self.kubernetes_token_file.is_some() || self.kubernetes_ca.is_some();
+        match (&self.kubernetes_config, &self.kubernetes_context) {
+            (Some(_), _) if has_own_access => {
+                Err("--kubernetes-config names the server, the token and the authority; \
+                 leave out --kubernetes-url, --kubernetes-token-file and --kubernetes-ca")
+            }
+            (None, Some(_)) => Err("--kubernetes-context needs --kubernetes-config"),
+            _ => Ok(()),
+        }
     }
 
     fn access(&self) -> Result<SourceAccess, String> {
@@ -102,7 +133,9 @@ impl KubernetesArgs {
 fn server_of_pod() -> Result<SourceUrl, String> {
     let read = |name: &str| {
         let value = variable(name).map(|value| value.to_string_lossy().into_owned());
-        value.ok_or_else(|| format!("{name} is not set, so this is not a pod; add --kubernetes-url"))
+        value.ok_or_else(|| {
+            format!("{name} is not set, so this is not a pod; add --kubernetes-url or --kubernetes-config")
+        })
     };
     let host = read("KUBERNETES_SERVICE_HOST")?;
     let host = if host.contains(':') { format!("[{host}]") } else { host };

@@ -109,7 +109,14 @@ pub(crate) fn validate(args: &NodeArgs, shown: &[ConfigEntry]) -> Result<(Member
     sources.consul = others.consul(is_insecure).map_err(blame(shown, &["import_consul", "export_consul"]))?;
     sources.etcd =
         others.etcd(args.http.prefixes()?, is_insecure).map_err(blame(shown, &["import_etcd", "export_etcd"]))?;
-    let of_kubernetes = ["kubernetes", "kubernetes_url", "kubernetes_token_file", "kubernetes_ca"];
+    let of_kubernetes = [
+        "kubernetes",
+        "kubernetes_url",
+        "kubernetes_token_file",
+        "kubernetes_ca",
+        "kubernetes_config",
+        "kubernetes_context",
+    ];
     sources.kubernetes = args.kubernetes.plan().map_err(blame(shown, &of_kubernetes))?;
     let dns = args.dns.config(args.http.datacenter()).map_err(blame(shown, &["datacenter", "dns_ttl"]))?;
     let (builder, promise) = args.builder().map_err(blame(shown, &["profile", "detect_within", "tuning"]))?;

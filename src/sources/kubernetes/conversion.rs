@@ -21,6 +21,9 @@ const NO_NODE: &str = "kubernetes";
 /// The metadata key for the name of the pod.
 const POD_KEY: &str = "kubernetes-pod";
 
+/// The metadata key for the name of the Service's main port, if the pod lacks it.
+const MISSING_PORT_KEY: &str = "kubernetes-missing-port";
+
 /// The tag of a pod's IPv6 address if it has an IPv4 address too. Clients of Consul know it.
 const IPV6_TAG: &str = "lan_ipv6";
 
@@ -29,6 +32,17 @@ const IPV6_TAG: &str = "lan_ipv6";
 pub(super) struct Candidate {
     import: Import,
     pod_uid: Option<String>,
+    /// The port of its address; `None` if the Service names that.
+    port_rank: Option<PortRank>,
+}
+
+/// Unless a Service names its main port, that is the one with the lowest rank: the first for TCP by name, because a
+/// slice need not keep the order of the Service's ports.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum PortRank {
+    Tcp(Arc<str>),
+    Other(Arc<str>),
+    NoPort,
 }
 
 /// Converts each endpoint of a slice. An error says why the slice is left out.
@@ -38,28 +52,61 @@ pub(super) fn candidates(slice: &EndpointSlice, default_namespace: &str) -> Resu
     if endpoints.is_empty() {
         return Ok(Vec::new());
     }
-    let shared = shared_part(slice, default_namespace)?;
-    endpoints.iter().map(|endpoint| candidate(shared.clone(), &slice.metadata.namespace, endpoint)).collect()
+    let (shared, port_rank) = shared_part(slice, default_namespace)?;
+    let convert = |endpoint| candidate(shared.clone(), port_rank.clone(), &slice.metadata.namespace, endpoint);
+    endpoints.iter().map(convert).collect()
 }
 
 /// The imports of one service: one for each address, or for both addresses of a pod with IPv4 and IPv6. The order of
 /// the candidates does not matter, so all importers get the same.
 pub(super) fn merge<'a>(candidates: impl Iterator<Item = &'a Candidate>) -> Vec<Import> {
     let mut unique: Vec<_> = candidates.collect();
+    let main_ports = MainPorts::of(&unique);
     unique.sort_by(|a, b| a.precedence().cmp(&b.precedence()));
     unique.dedup_by_key(|candidate| candidate.import.instance.id.clone());
     let (ipv6, others): (Vec<_>, Vec<_>) = unique.into_iter().partition(|candidate| candidate.is_ipv6());
     let pods: BTreeMap<_, _> = others.iter().enumerate().filter_map(|(at, one)| Some((one.pod()?, at))).collect_tree();
-    let mut imports: Vec<_> = others.iter().map(|candidate| candidate.import.clone()).collect();
+    let mut imports: Vec<_> = others.iter().map(|candidate| main_ports.import_of(candidate)).collect();
     for candidate in ipv6 {
         match candidate.pod().and_then(|pod| pods.get(&pod)) {
             Some(&at) => {
                 imports[at].instance.addresses.insert(IPV6_TAG.into(), candidate.import.instance.address.clone());
             }
-            None => imports.push(candidate.import.clone()),
+            None => imports.push(main_ports.import_of(candidate)),
         }
     }
     imports
+}
+
+/// The main port of a service in each namespace. Pods that lack a named target port get slices without that port, so
+/// no single slice tells.
+struct MainPorts<'a>(BTreeMap<Option<&'a str>, &'a PortRank>);
+
+impl<'a> MainPorts<'a> {
+    /// Endpoints that serve count first, so that a starting pod with a further port cannot empty its service.
+    fn of(candidates: &[&'a Candidate]) -> Self {
+        let mut lowest = BTreeMap::new();
+        for (Candidate { import, .. }, rank) in candidates.iter().filter_map(|one| Some((one, one.port_rank.as_ref()?)))
+        {
+            let offer = (!import.instance.status.is_serving(), rank);
+            let main = lowest.entry(import.instance.namespace.as_deref()).or_insert(offer);
+            *main = offer.min(*main);
+        }
+        Self(lowest.into_iter().map(|(namespace, (_, rank))| (namespace, rank)).collect_tree())
+    }
+
+    /// An endpoint without the main port must get no calls at another one, such as that for metrics.
+    fn import_of(&self, candidate: &Candidate) -> Import {
+        let mut import = candidate.import.clone();
+        let main = self.0.get(&import.instance.namespace.as_deref()).copied();
+        if let Some(PortRank::Tcp(name) | PortRank::Other(name)) = main
+            && candidate.port_rank.as_ref().is_some_and(|own| Some(own) > main)
+        {
+            import.instance.status = InstanceStatus::Critical;
+            import.instance.meta.insert(MISSING_PORT_KEY.into(), Arc::clone(name));
+        }
+        import
+    }
 }
 
 impl Candidate {
@@ -68,7 +115,7 @@ impl Candidate {
     fn precedence(&self) -> impl Ord {
         let Import { node, instance } = &self.import;
         let gravity = (!instance.status.is_serving(), instance.status == InstanceStatus::Critical);
-        (&instance.id, gravity, node, &self.pod_uid)
+        (&instance.id, gravity, &self.port_rank, node, &self.pod_uid)
     }
 
     fn is_ipv6(&self) -> bool {
@@ -83,7 +130,7 @@ impl Candidate {
 }
 
 /// An instance with what all endpoints of a slice have in common.
-fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<Instance, String> {
+fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<(Instance, Option<PortRank>), String> {
     let meta = &slice.metadata;
     let service = meta.label(SERVICE_LABEL).ok_or_else(|| format!("it needs the label {SERVICE_LABEL}"))?;
     let mut ports = BTreeMap::new();
@@ -97,24 +144,31 @@ fn shared_part(slice: &EndpointSlice, default_namespace: &str) -> Result<Instanc
             other_than_tcp.insert(name);
         }
     }
-    let (port, protocol) = match meta.label(PORT_LABEL) {
+    let rank = |name: &str| {
+        if other_than_tcp.contains(name) { PortRank::Other(name.into()) } else { PortRank::Tcp(name.into()) }
+    };
+    let (port_rank, (port, protocol)) = match meta.label(PORT_LABEL) {
         Some(name) => {
-            *ports.get(name).ok_or_else(|| format!("it has no port {name:?}; change the label {PORT_LABEL}"))?
+            (None, *ports.get(name).ok_or_else(|| format!("it has no port {name:?}; change the label {PORT_LABEL}"))?)
         }
-        // The first for TCP by name, because a slice need not keep the order of the Service's ports.
         None => {
-            let first = ports.iter().min_by_key(|(name, _)| other_than_tcp.contains(*name));
-            first.map(|(_, port)| *port).unwrap_or_default()
+            let first = ports.iter().map(|(name, port)| (Some(rank(name)), *port)).min();
+            first.unwrap_or((Some(PortRank::NoPort), (0, None)))
         }
     };
     let mut instance = Instance::on_port(service, port).map_err(|error| error.to_string())?;
     instance.protocol = filled(protocol);
     instance.ports = ports.into_iter().filter_map(|(name, (port, _))| Some((filled(Some(name))?, port))).collect_tree();
     instance.namespace = (meta.namespace != default_namespace).then(|| meta.namespace.as_str().into());
-    Ok(instance)
+    Ok((instance, port_rank))
 }
 
-fn candidate(mut instance: Instance, namespace: &str, endpoint: &SliceEndpoint) -> Result<Candidate, String> {
+fn candidate(
+    mut instance: Instance,
+    port_rank: Option<PortRank>,
+    namespace: &str,
+    endpoint: &SliceEndpoint,
+) -> Result<Candidate, String> {
     let host = endpoint.addresses.iter().flatten().next().ok_or("an endpoint has no address")?;
     let host = host.parse().map_or_else(|_| Host::Name(host.as_str().into()), Host::Ip);
     instance.address = Endpoint { host, port: instance.address.port };
@@ -125,7 +179,7 @@ fn candidate(mut instance: Instance, namespace: &str, endpoint: &SliceEndpoint) 
     instance.meta.extend(filled(pod.and_then(|pod| pod.name.as_deref())).map(|name| (POD_KEY.into(), name)));
     let node = filled(endpoint.node_name.as_deref()).unwrap_or_else(|| NO_NODE.into());
     let pod_uid = pod.and_then(|pod| pod.uid.clone()).filter(|uid| !uid.is_empty());
-    Ok(Candidate { import: Import { node, instance }, pod_uid })
+    Ok(Candidate { import: Import { node, instance }, pod_uid, port_rank })
 }
 
 /// The API says that an absent `ready` or `serving` is true. `ready` alone is not enough, because it is always true for

@@ -1,6 +1,7 @@
 //! Kubernetes as a source: lists and watches the EndpointSlices of the Services that have opted in.
 
 mod conversion;
+mod kubeconfig;
 mod objects;
 mod slices;
 
@@ -13,6 +14,7 @@ use http::{Request, StatusCode};
 use tidings_core::sources::{IMPORTS_MAX, Rejections};
 use tokio::time::MissedTickBehavior;
 
+pub use self::kubeconfig::Kubeconfig;
 use self::objects::{EndpointSlice, SliceEvent, SliceList};
 use self::slices::KnownSlices;
 use super::client::{SourceAccess, SourceClient, SourceError, SourceResponse};
@@ -35,12 +37,17 @@ const PAGE_WAIT_MAX: Duration = Duration::from_secs(15);
 /// The shortest time from the start of one watch to that of the next, for a server that ends each at once.
 const WATCH_EVERY_MIN: Duration = Duration::from_millis(250);
 
+/// A request waits this long at most for a server that asks for it. After that, the link counts as failed.
+const THROTTLED_FOR_MAX: Duration = Duration::from_secs(30);
+
 /// What to import from a Kubernetes cluster.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct KubernetesImport {
     /// How its API servers are reached.
     pub access: SourceAccess,
+    /// If set, its credentials are used in place of those of `access`.
+    pub kubeconfig: Option<Kubeconfig>,
     /// Tells this cluster from other Kubernetes clusters that are imported.
     pub cluster: Option<String>,
     /// The only namespace to import, as one label of DNS; `None` for all.
@@ -59,7 +66,7 @@ impl KubernetesImport {
     /// Imports from all namespaces.
     pub fn new(access: SourceAccess) -> Self {
         let default_namespace = Self::NAMESPACE_DEFAULT.to_owned();
-        Self { access, cluster: None, namespace: None, default_namespace, watch_seconds: 5 }
+        Self { access, kubeconfig: None, cluster: None, namespace: None, default_namespace, watch_seconds: 5 }
     }
 
     /// `kubernetes[.CLUSTER][/NAMESPACE]`. Members follow only one importer of a source, so importers of different
@@ -73,6 +80,8 @@ impl KubernetesImport {
 
 impl Source for KubernetesImport {
     async fn follow(&self, client: &SourceClient, feed: &Feed) -> Result<Infallible, SourceError> {
+        let of_kubeconfig = self.kubeconfig.as_ref().map(Kubeconfig::client).transpose()?;
+        let client = of_kubeconfig.as_ref().unwrap_or(client);
         let mut pace = tokio::time::interval(WATCH_EVERY_MIN);
         pace.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
@@ -126,7 +135,7 @@ impl<'a> SliceWatcher<'a> {
         let mut next = String::new();
         for _ in 0..PAGES_MAX {
             let query = [("limit", PAGE_SLICES), ("continue", next.as_str())];
-            let page: SliceList = self.get(&query, PAGE_WAIT_MAX).await?.json().await?;
+            let page: SliceList = self.get_patiently(&query, PAGE_WAIT_MAX).await?.json().await?;
             if page.kind != "EndpointSliceList" || page.metadata.resource_version.is_empty() {
                 return Err(SourceError::new("the answer is not an EndpointSliceList with a version"));
             }
@@ -154,7 +163,7 @@ impl<'a> SliceWatcher<'a> {
             ("allowWatchBookmarks", "true"),
             ("timeoutSeconds", seconds.as_str()),
         ];
-        let mut events = match self.get(&query, silence_max).await {
+        let mut events = match self.get_patiently(&query, silence_max).await {
             Err(error) if error.status() == Some(StatusCode::GONE) => return Ok(WatchEnd::Expired),
             response => response?,
         };
@@ -202,6 +211,23 @@ impl<'a> SliceWatcher<'a> {
         Ok(service)
     }
 
+    /// Like [`get`](Self::get), but obeys `Retry-After`, because a new list would add to the load of a busy server. If
+    /// there is another server, that one is asked instead.
+    async fn get_patiently(
+        &self,
+        parameters: &[(&str, &str)],
+        within: Duration,
+    ) -> Result<SourceResponse, SourceError> {
+        let mut patience = if self.config.access.addresses.len() == 1 { THROTTLED_FOR_MAX } else { Duration::ZERO };
+        loop {
+            let result = self.get(parameters, within).await;
+            let wait = result.as_ref().err().and_then(SourceError::retry_after).map(|wait| wait.max(WATCH_EVERY_MIN));
+            let Some(wait) = wait.filter(|wait| *wait <= patience) else { return result };
+            patience -= wait;
+            tokio::time::sleep(wait).await;
+        }
+    }
+
     /// Asks for the slices that have opted in. Parameters without a value are left out.
     async fn get(&self, parameters: &[(&str, &str)], within: Duration) -> Result<SourceResponse, SourceError> {
         let given = parameters.iter().filter(|(_, value)| !value.is_empty());
@@ -211,22 +237,26 @@ impl<'a> SliceWatcher<'a> {
             .finish();
         let namespace = self.config.namespace.as_deref();
         let scope = namespace.map(|name| format!("namespaces/{name}/")).unwrap_or_default();
-        let request = Request::get(format!("/apis/discovery.k8s.io/v1/{scope}endpointslices?{query}"))
+        let prefix = self.config.kubeconfig.as_ref().map_or("", Kubeconfig::path_prefix);
+        let request = Request::get(format!("{prefix}/apis/discovery.k8s.io/v1/{scope}endpointslices?{query}"))
             .header(ACCEPT, "application/json")
             .header(USER_AGENT, concat!("tidings/", env!("CARGO_PKG_VERSION")))
             .body(Bytes::new());
-        self.client.send(request.map_err(SourceError::new)?, within).await.map_err(|error| explain(error, namespace))
+        self.client.send(request.map_err(SourceError::new)?, within).await.map_err(|error| explain(error, self.config))
     }
 }
 
 /// Says what to do about a refusal. The server's own text is JSON, and too long to be shown whole.
-fn explain(error: SourceError, namespace: Option<&str>) -> SourceError {
+fn explain(error: SourceError, config: &KubernetesImport) -> SourceError {
     match error.status() {
+        Some(StatusCode::UNAUTHORIZED) if config.kubeconfig.is_some() => SourceError::new(
+            "status 401: the token or the certificate is missing, wrong or has expired; renew it in the kubeconfig",
+        ),
         Some(StatusCode::UNAUTHORIZED) => {
             SourceError::new("status 401: the token is missing, wrong or has expired; see --kubernetes-token-file")
         }
         Some(StatusCode::FORBIDDEN) => {
-            let scope = namespace.unwrap_or("all namespaces, or set --kubernetes-namespace");
+            let scope = config.namespace.as_deref().unwrap_or("all namespaces, or set --kubernetes-namespace");
             SourceError::new(format!("status 403: allow the account to list and watch endpointslices in {scope}"))
         }
         _ => error,

@@ -257,6 +257,23 @@ class Trial:
         refused = Host(self.network, "10.9.2.2").start("refused", *outside)
         until("the log names the missing right", lambda: "list and watch endpointslices" in refused.agent.log())
 
+    def a_kubeconfig_of_kubectl_works_with_a_token_and_with_a_certificate(self) -> None:
+        kubernetes = self.kubernetes
+        kubernetes.issue_certificate("carol")
+        kubernetes.kubectl("create", "clusterrolebinding", "carol", "--clusterrole=tidings-importer", "--user=carol")
+        certificate = ["--client-certificate=carol.crt", "--client-key=carol.key"]
+        users = {
+            "token": ["--token", kubernetes.kubectl("create", "token", "tidings-importer")],
+            "files": certificate,
+            "embedded": [*certificate, "--embed-certs"],
+        }
+        for number, (user, credentials) in enumerate(users.items(), 1):
+            kubernetes.kubectl("config", "set-credentials", user, *credentials)
+            kubernetes.kubectl("config", "set-context", user, "--cluster=test", f"--user={user}")
+            options = ["--kubernetes", f"--kubernetes-config={kubernetes.dir}/config", f"--kubernetes-context={user}"]
+            importer = Host(self.network, f"10.9.3.{number}").start(user, *options)
+            until(f"the user {user} imports", lambda at=importer: at.passing("web") == WEB)
+
 
 def main() -> None:
     isolate()
@@ -276,6 +293,7 @@ def main() -> None:
             trial.a_silent_server_removes_nothing,
             trial.the_death_of_either_importer_changes_nothing,
             trial.a_role_is_enough_for_one_namespace,
+            trial.a_kubeconfig_of_kubectl_works_with_a_token_and_with_a_certificate,
         ]:
             print(f"== {step.__name__.replace('_', ' ')}")
             step()

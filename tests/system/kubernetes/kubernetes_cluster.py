@@ -26,6 +26,7 @@ class ControlPlane:
         self.authority, self.admin = self.dir / "apiserver.crt", os.urandom(16).hex()
         (self.dir / "tokens").write_text(f"{self.admin},admin,1,system:masters\n")
         subprocess.run(["openssl", "genrsa", "-out", self.dir / "key"], check=True, capture_output=True)
+        self.openssl("req", "-x509", "-key", "key", "-subj", "/CN=clients", "-out", "clients.crt")
         cluster = {"server": f"https://{host.ip}:{API_PORT}", "certificate-authority": str(self.authority)}
         config = {
             "current-context": "test",
@@ -39,6 +40,15 @@ class ControlPlane:
         self.start_api_server()
         self.wait_until_ready()
 
+    def openssl(self, *words: str) -> None:
+        subprocess.run(["openssl", *words], cwd=self.dir, check=True, capture_output=True)
+
+    def issue_certificate(self, user: str) -> None:
+        """Writes USER.crt and USER.key, with which a client is that user. OpenSSL 3.0 gives it version 1."""
+        self.openssl("req", "-newkey", "rsa:2048", "-noenc", "-subj", f"/CN={user}", "-keyout", f"{user}.key",
+                     "-out", f"{user}.csr")
+        self.openssl("x509", "-req", "-in", f"{user}.csr", "-CA", "clients.crt", "-CAkey", "key", "-out", f"{user}.crt")
+
     def spawn(self, *command: str) -> Process:
         with inside(self.host.namespace):
             return self.host.network.enter_context(Process(command, self.dir / f"{command[0]}.log", cwd=self.dir))
@@ -49,7 +59,7 @@ class ControlPlane:
             f"--secure-port={API_PORT}", "--cert-dir=.", "--token-auth-file=tokens", "--authorization-mode=RBAC",
             "--service-account-issuer=test", "--service-account-key-file=key", "--service-account-signing-key-file=key",
             "--service-cluster-ip-range=10.78.0.0/24", "--disable-admission-plugins=ServiceAccount",
-            "--shutdown-watch-termination-grace-period=1s")
+            "--shutdown-watch-termination-grace-period=1s", "--client-ca-file=clients.crt")
 
     def start_controller(self) -> Process:
         return self.spawn("kube-controller-manager", "--kubeconfig=config", "--controllers=endpointslice",

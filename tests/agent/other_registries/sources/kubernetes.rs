@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::process::Stdio;
+use std::time::Duration;
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
@@ -13,6 +14,7 @@ use tidings_agent::sources::{KubernetesImport, SourceAccess, Sources, SourcesCon
 use tidings_core::records::Instance;
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
+use tokio::time::Instant;
 
 use crate::support::members::{member, soon};
 use crate::support::polling::poll;
@@ -61,6 +63,13 @@ impl ApiCall {
         self.stream.set_nodelay(true).unwrap();
         self.stream.write_all(format!("HTTP/1.1 {status} X\r\nconnection: close\r\n\r\n").as_bytes()).await.unwrap();
         self
+    }
+
+    /// Asks the client to wait, and returns a time before the wait begins.
+    async fn throttle(mut self, seconds: u32) -> Instant {
+        let asked_at = Instant::now();
+        self.stream.write_all(format!("HTTP/1.1 429 X\r\nretry-after: {seconds}\r\n\r\n").as_bytes()).await.unwrap();
+        asked_at
     }
 
     async fn write(&mut self, line: &Value) {
@@ -249,6 +258,65 @@ async fn a_server_that_fails_or_is_not_ready_removes_nothing() {
 }
 
 #[tokio::test]
+async fn a_throttled_watch_waits_and_goes_on_without_a_new_list() {
+    let a = ImportingMember::start(|_| {}).await;
+    a.server.list(200, page("1", "", &[])).await;
+    let asked_at = a.server.call("&watch=true").await.throttle(1).await;
+    let mut watch = a.server.watch("1").await;
+    assert!(asked_at.elapsed() >= Duration::from_secs(1));
+    watch.event("ADDED", slice("1", &[at("10.0.0.1")])).await;
+    a.has("web", &["web.default@10.0.0.1:80 passing"]).await;
+}
+
+#[tokio::test]
+async fn each_of_several_servers_is_left_alone_for_as_long_as_it_asks() {
+    let a = ImportingMember::start(|import| import.access.addresses.push(import.access.addresses[0].clone())).await;
+    let first_asked_at = a.server.call("&limit=100 HTTP").await.throttle(1).await;
+    a.server.call("&limit=100 HTTP").await.throttle(300).await;
+    a.server.list(500, Value::Null).await;
+    assert!(first_asked_at.elapsed() >= Duration::from_secs(1));
+    // The first server is asked again, although it is the turn of the second.
+    a.server.call("&limit=100 HTTP").await;
+}
+
+#[tokio::test]
+async fn a_pod_without_the_main_port_of_its_service_gets_no_calls() {
+    let a = ImportingMember::start(|_| {}).await;
+    let (mut whole, mut lacking) = (slice("whole", &[at("10.0.0.1")]), slice("lacking", &[at("10.0.0.2")]));
+    whole["ports"] = json!([{ "name": "http", "port": 80 }, { "name": "metrics", "port": 90 }]);
+    lacking["ports"] = json!([{ "name": "metrics", "port": 90 }]);
+    let mut starting = slice("starting", &[json!({ "addresses": ["10.0.0.3"], "conditions": { "ready": false } })]);
+    starting["ports"] = json!([{ "name": "admin", "port": 70 }, { "name": "http", "port": 80 }]);
+    a.server.list(200, page("1", "", &[lacking, whole, starting])).await;
+    a.has("web", &["1:80 passing", "2:90 critical", "3:70 critical"].map(|end| format!("web.default@10.0.0.{end}")))
+        .await;
+    assert_eq!(&*a.instances("web")[1].meta["kubernetes-missing-port"], "http");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_agent_keeps_its_context_of_a_kubeconfig_and_reads_a_renewed_token() {
+    let (server, dir) = (MockApiServer::open().await, tempfile::tempdir().unwrap());
+    let file = dir.path().join("config");
+    let write = |current: &str, token: &str| {
+        let config = json!({
+            "current-context": current,
+            "contexts": [{ "name": "east", "context": { "cluster": "k", "user": "u" } }],
+            "clusters": [{ "name": "k", "cluster": { "server": format!("{}/k8s/c-1", server.url()) } }],
+            "users": [{ "name": "u", "user": { "token": token } }],
+        });
+        std::fs::write(&file, config.to_string()).unwrap();
+    };
+    write("east", "first");
+    let mut command = node("a", &["--kubernetes", "--kubernetes-config", file.to_str().unwrap()]);
+    let _agent = Process::start(command.stdin(Stdio::piped()));
+    let call = server.call("Bearer first\r").await;
+    assert!(call.head.starts_with("GET /k8s/c-1/apis/discovery.k8s.io/"), "{}", call.head);
+    write("west", "second");
+    call.answer(401).await;
+    server.call("Bearer second\r").await;
+}
+
+#[tokio::test]
 async fn a_silent_watch_is_given_up() {
     let a = ImportingMember::start(|import| import.watch_seconds = 1).await;
     a.server.list(200, page("1", "", &[slice("1", &[at("10.0.0.1")])])).await;
@@ -337,6 +405,9 @@ fn wrong_settings_are_refused_before_the_start() {
         ("", "this is not a pod; add --kubernetes-url"),
         ("kubernetes_url = ['http://server.invalid']", "loopback only"),
         ("kubernetes_url = ['https://server.invalid']\nkubernetes_token_file = 'missing'", "token file"),
+        ("kubernetes_config = 'missing'", "kubeconfig"),
+        ("kubernetes_config = 'missing'\nkubernetes_ca = 'ca'", "leave out --kubernetes-url"),
+        ("kubernetes_context = 'east'", "needs --kubernetes-config"),
         ("kubernetes_namespace = 'a/b'", "lower-case letters"),
     ] {
         std::fs::write(&file, format!("kubernetes = true\n{settings}\n")).unwrap();
