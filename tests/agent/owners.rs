@@ -283,3 +283,39 @@ async fn the_settings_of_other_members_are_shown_without_secrets_and_compared() 
     let found = a.run(0, "doctor");
     assert!(found.contains("slow: probe_interval is 5s, not "), "{found}");
 }
+
+#[tokio::test]
+async fn an_address_means_all_instances_of_its_process_in_every_service_namespace_and_group() {
+    let at = |id: &str, more: &str| format!("--service=name={id},id={id},{more}");
+    let a = Agent::start("a", &[&at("app", "addr=192.0.2.7:80"), &at("other", "addr=192.0.2.7:81")]);
+    let _b = a.joining("b", &[&at("api", "addr=192.0.2.7:80,namespace=prod,group=g")]);
+    let states = || {
+        let all = a.done("GET", "/v2/instances?namespace=*&group=*", Value::Null);
+        let state =
+            |one: &Value| json!([one["record"]["id"], one["record"]["status"]["state"], one["record"]["weight"]]);
+        all["instances"].as_array().expect("a list").iter().map(state).collect::<Value>()
+    };
+    eventually("a knows all", async || states()[2].is_array()).await;
+    let other = json!(["other", "passing", 1]);
+
+    assert_eq!(a.run(0, "maint on 192.0.2.7:80").lines().count(), 2);
+    assert_eq!(states(), json!([["api", "maintenance", 1], ["app", "maintenance", 1], other]));
+    a.run(0, "maint off 192.0.2.7:80");
+    a.run(0, "weight 192.0.2.7:80 5 --member b");
+    assert_eq!(states(), json!([["api", "passing", 5], ["app", "passing", 1], other]));
+    assert!(a.run(3, "drain 192.0.2.7:82").contains("with the id or the address"));
+    let drained: Value = serde_json::from_str(&a.run(0, "drain 192.0.2.7:80 --output json")).expect("JSON");
+    assert_eq!(drained["done"], "changed 2 of 2 instances at 192.0.2.7:80");
+    assert_eq!(states(), json!([other]));
+}
+
+#[tokio::test]
+async fn an_address_names_what_has_failed_and_on_loopback_it_needs_a_member() {
+    let a = Agent::start("a", &[&service("a1"), "--service=name=db,id=a2,addr=192.0.2.7:80"]);
+    let _b = a.joining("b", &[&service("b1"), "--service=name=db,id=b2,addr=192.0.2.7:80", "--remote-changes=false"]);
+    a.wait_for_instances(4).await;
+    assert!(a.run(7, "maint on 127.0.0.1:80").contains("name one member with --member"));
+    assert_eq!([a.shows("a", "a1"), a.shows("b", "b1")], ["1 passing", "1 passing"]);
+    assert!(a.run(7, "maint on 192.0.2.7:80").contains("changed 1 of 2 instances at 192.0.2.7:80"));
+    assert_eq!([a.shows("a", "a2"), a.shows("b", "b2")], ["1 maintenance", "1 passing"]);
+}

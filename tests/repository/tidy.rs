@@ -123,7 +123,7 @@ const COMPAT_CALLERS: &[&str] = &[
     "src/cli/client/debug.rs",
     "src/cli/client/read.rs",
     "src/cli/client/template/template_data.rs",
-    "src/cli/client/write.rs",
+    "src/cli/client/instance_request.rs",
     "src/cli/output/printer.rs",
     "src/api/metrics/table.rs",
     "src/http/listener.rs",

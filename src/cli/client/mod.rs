@@ -9,6 +9,7 @@ mod filter;
 #[cfg(test)]
 mod fixture;
 mod http;
+mod instance_request;
 mod keys;
 mod outages;
 mod read;

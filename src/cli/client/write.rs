@@ -4,14 +4,12 @@ use std::time::Duration;
 
 use hyper::Method;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tidings_agent::checks::Check;
-use tidings_agent::compat;
 use tidings_agent::services::ServiceDefinition;
 use tidings_agent::v2::{
-    ChangedInstanceJson, DrainRequestJson, DrainedJson, InstancesJson, JoinRequestJson, JoinedJson,
-    MaintenanceRequestJson, OneRegistrationJson, RegistrationsJson, WeightJson, millis,
+    ChangedInstanceJson, DoneJson, DrainRequestJson, DrainedJson, JoinRequestJson, JoinedJson, MaintenanceRequestJson,
+    OneRegistrationJson, WeightJson, millis,
 };
 use tidings_core::records::Instance;
 
@@ -20,7 +18,8 @@ use super::super::output::Output;
 use super::super::parse_span;
 use super::Common;
 use super::answer::Answer;
-use super::http::{AgentClient, member_query, percent_encoded};
+use super::http::percent_encoded;
+use super::instance_request::{InstanceRequest, show_result};
 use super::read::member_result;
 use super::registration_body::registration;
 use super::show::joined;
@@ -32,9 +31,6 @@ const FORGET_ALL_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Extra time to wait for requests that involve other members, such as to leave or to forget a member.
 const EXTRA_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Extra time to wait while the agent asks the owner of an instance.
-const OWNER_TIMEOUT: Duration = Duration::from_secs(6);
 
 /// The time that the agent's own settings may add to a drain: its delay, and its timeout if the command sets none.
 const DRAIN_DEFAULT: Duration = Duration::from_secs(600);
@@ -94,6 +90,18 @@ struct OwnerArg {
     member: Option<String>,
 }
 
+impl OwnerArg {
+    fn request<'a>(
+        &'a self,
+        method: Method,
+        target: &'a str,
+        route: &'static str,
+        body: Option<&'a Value>,
+    ) -> InstanceRequest<'a> {
+        InstanceRequest { method, target, member: self.member.as_deref(), route, body, patience: Duration::ZERO }
+    }
+}
+
 /// Deregister an instance of any member.
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct DeregisterArgs {
@@ -120,7 +128,7 @@ pub(in crate::cli) struct MaintArgs {
     #[arg(value_enum)]
     switch: MaintenanceSwitch,
 
-    /// The id of the instance; without an id, all instances of this agent
+    /// The id of an instance, or HOST:PORT for all instances at that address; without it, all instances of this agent
     instance: Option<String>,
 
     /// The reason; every client of the cluster can read it
@@ -149,7 +157,7 @@ pub(in crate::cli) struct WeightArgs {
     #[command(flatten)]
     owner: OwnerArg,
 
-    /// The id of the instance; tidings get SERVICE lists them
+    /// The id of an instance, or HOST:PORT for all instances at that address; tidings get SERVICE lists both
     instance: String,
 
     /// The share of the traffic, 0 to 65535; with 0 the instance gets no traffic
@@ -169,7 +177,7 @@ pub(in crate::cli) struct DrainArgs {
     #[command(flatten)]
     owner: OwnerArg,
 
-    /// The id of an instance to drain; the agent continues to run
+    /// The id of an instance to drain, or HOST:PORT for all instances at that address; the agent continues to run
     instance: Option<String>,
 
     /// How long the drain may take; a longer drain is cut off, and this command ends with code 8
@@ -233,72 +241,6 @@ pub(super) async fn register(args: RegisterArgs, output: &Output) -> Result<(), 
     show_result(&answer, &format!("registered {}, {}{kept}", record.id.as_str(), record.status.as_str()), &screen).await
 }
 
-/// Shows `line` in a table format, and otherwise the answer.
-async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &super::Screen<'_>) -> Result<(), CliFailure> {
-    screen.result(line, &compat::json::add_to_answer(answer.json.clone())).await
-}
-
-/// A request that changes one instance.
-struct InstanceRequest<'a> {
-    method: Method,
-    id: &'a str,
-    /// What follows the id in the path.
-    route: &'static str,
-    body: Option<&'a Value>,
-    patience: Duration,
-}
-
-impl<'a> InstanceRequest<'a> {
-    fn new(method: Method, id: &'a str, route: &'static str, body: Option<&'a Value>) -> Self {
-        Self { method, id, route, body, patience: Duration::ZERO }
-    }
-
-    /// Without `--member`, the agent's own instance is meant, or else the only one with this id. The first request has
-    /// no parameter, because older agents refuse it.
-    async fn send<T: DeserializeOwned>(&self, api: &AgentClient, owner: &OwnerArg) -> Result<T, CliFailure> {
-        match self.send_to(api, owner.member.as_deref()).await {
-            Err(failure) if failure.exit == Exit::NotFound && owner.member.is_none() => {}
-            answer => return answer,
-        }
-        let id = self.id;
-        let (found, list) = match self.send_to(api, Some("*")).await {
-            Err(failure) if failure.exit == Exit::NotFound => {
-                (format!("no member has an instance {id:?}"), "get SERVICE")
-            }
-            Err(failure) if failure.to_string().contains(r#"has no parameter "member""#) => (
-                format!("no instance {id:?} is registered at this agent, which is too old to ask others"),
-                "registrations",
-            ),
-            answer => return answer,
-        };
-        let next = match similar_id(api, id).await {
-            Some(meant) => format!("did you mean {meant}?"),
-            None => format!("tidings {list} lists the ids"),
-        };
-        Err(CliFailure::new(Exit::NotFound, format!("{found}; {next}")))
-    }
-
-    async fn send_to<T: DeserializeOwned>(&self, api: &AgentClient, member: Option<&str>) -> Result<T, CliFailure> {
-        let path = format!("/v2/registrations/{}{}{}", percent_encoded(self.id), self.route, member_query(member));
-        let patience = self.patience + member.map_or(Duration::ZERO, |_| OWNER_TIMEOUT);
-        api.send(self.method.clone(), &path, self.body, patience).await
-    }
-}
-
-/// The known id that an unknown one probably means. Those of the agent come first.
-async fn similar_id(api: &AgentClient, id: &str) -> Option<String> {
-    let nearest = |records: Vec<&Instance>| {
-        let others = records.into_iter().map(|record| record.id.as_str()).filter(|known| *known != id);
-        spec::nearest(id, others).map(str::to_owned)
-    };
-    let own = api.read::<RegistrationsJson>("/v2/registrations").await.map(|own| own.registrations).unwrap_or_default();
-    if let Some(meant) = nearest(own.iter().map(|one| &*one.record).collect()) {
-        return Some(meant);
-    }
-    let all: InstancesJson = api.read("/v2/instances?namespace=*").await.ok()?;
-    nearest(all.instances.iter().map(|one| &*one.record).collect())
-}
-
 /// The answer to a change of an instance that stays registered.
 #[derive(Deserialize)]
 #[serde(untagged)]
@@ -307,21 +249,19 @@ enum ChangeAnswer {
     OfMember(ChangedInstanceJson),
 }
 
-/// Shows what was done. `line` says it for an instance of the agent itself.
-async fn show_change(
-    answer: &Answer<ChangeAnswer>,
-    line: impl FnOnce(&Instance) -> String,
-    screen: &super::Screen<'_>,
-) -> Result<(), CliFailure> {
-    match &**answer {
-        ChangeAnswer::Own(own) => show_result(answer, &line(&own.registration.record), screen).await,
-        ChangeAnswer::OfMember(changed) => show_result(answer, &changed.done, screen).await,
+impl ChangeAnswer {
+    /// What was done. `own` says it for an instance of the agent itself.
+    fn line(&self, own: impl FnOnce(&Instance) -> String) -> String {
+        match self {
+            Self::Own(answer) => own(&answer.registration.record),
+            Self::OfMember(changed) => changed.done.clone(),
+        }
     }
 }
 
 pub(super) async fn deregister(args: DeregisterArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
-    screen.done(&InstanceRequest::new(Method::DELETE, &args.instance, "", None).send(&api, &args.owner).await?).await
+    screen.done(&args.owner.request(Method::DELETE, &args.instance, "", None).send(&api).await?).await
 }
 
 pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFailure> {
@@ -338,20 +278,19 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
     let Some(id) = &args.instance else {
         return screen.done(&api.send(method, "/v2/maintenance", body, Duration::ZERO).await?).await;
     };
-    let changed = InstanceRequest::new(method, id, "/maintenance", body).send(&api, &args.owner).await?;
     let line = |record: &Instance| match args.switch {
         MaintenanceSwitch::On => format!("{id} is out of service"),
         MaintenanceSwitch::Off => format!("{id} is {}", record.status.as_str()),
     };
-    show_change(&changed, line, &screen).await
+    let request = args.owner.request(method, id, "/maintenance", body);
+    request.change(&api, &screen, |answer: &ChangeAnswer| answer.line(line)).await
 }
 
 pub(super) async fn weight(args: WeightArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
     let wish = json!(WeightJson { weight: args.weight });
-    let changed =
-        InstanceRequest::new(Method::PUT, &args.instance, "/weight", Some(&wish)).send(&api, &args.owner).await?;
-    show_change(&changed, |_| format!("{} has weight {}", args.instance, args.weight), &screen).await
+    let line = |answer: &ChangeAnswer| answer.line(|_| format!("{} has weight {}", args.instance, args.weight));
+    args.owner.request(Method::PUT, &args.instance, "/weight", Some(&wish)).change(&api, &screen, line).await
 }
 
 pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFailure> {
@@ -359,8 +298,8 @@ pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFai
     let wish = json!(DrainRequestJson { timeout_ms: args.drain_timeout.map(millis) });
     let patience = args.drain_timeout.unwrap_or_default() + DRAIN_DEFAULT + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
-        let request = InstanceRequest { patience, ..InstanceRequest::new(Method::POST, id, "/drain", Some(&wish)) };
-        return screen.done(&request.send(&api, &args.owner).await?).await;
+        let request = InstanceRequest { patience, ..args.owner.request(Method::POST, id, "/drain", Some(&wish)) };
+        return request.change(&api, &screen, |answer: &DoneJson| answer.done.clone()).await;
     }
     let drained: Answer<DrainedJson> = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
     let silent = joined(drained.unconfirmed.iter().map(|one| format!("{} ({})", one.member, one.reason)), ", ");
