@@ -40,7 +40,7 @@ const EUREKA_ROUTES: [&str; 4] =
 pub(super) fn writes_only_instances(request: &Request) -> bool {
     let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
     match route.strip_prefix("/eureka") {
-        Some(rest) => EUREKA_ROUTES.contains(&rest.trim_start_matches("/{parameters}")),
+        Some(rest) => EUREKA_ROUTES.contains(&rest.trim_start_matches("/{parameters}").trim_end_matches('/')),
         None => INSTANCE_ROUTES.contains(&route),
     }
 }

@@ -15,7 +15,7 @@ use axum::Router;
 use axum::extract::{Path, RawQuery, State};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::Response;
-use axum::routing::{get, put};
+use axum::routing::{MethodRouter, get, put};
 use serde::Deserialize;
 
 use self::listing::{EurekaListing, listed};
@@ -25,7 +25,7 @@ use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::regions::region_named;
-use crate::http::content_negotiation::quality;
+use crate::http::content_negotiation::{quality, ranges};
 use crate::http::error_response::{ErrorResponse, json, with_type};
 use crate::http::query::QueryString;
 use tidings_core::collect::CollectTree as _;
@@ -36,18 +36,22 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let routes = || {
         let app = get(app).post(write::register);
         let instance = get(instance).put(write::heartbeat).delete(write::cancel);
-        Router::new()
-            .route("/apps", get(apps))
-            // Netflix's own client asks with a slash at the end.
-            .route("/apps/", get(apps))
-            .route("/apps/delta", get(delta))
-            .route("/apps/{app}", app)
-            .route("/apps/{app}/{id}", instance)
-            .route("/apps/{app}/{id}/status", put(write::set_override).delete(write::remove_override))
-            .route("/apps/{app}/{id}/metadata", put(write::change_metadata))
-            .route("/instances/{id}", get(instance_alone))
-            .route("/vips/{app}", get(vip::<false>))
-            .route("/svips/{app}", get(vip::<true>))
+        let all = [
+            ("/apps", get(apps)),
+            ("/apps/delta", get(delta)),
+            ("/apps/{app}", app),
+            ("/apps/{app}/{id}", instance),
+            ("/apps/{app}/{id}/status", put(write::set_override).delete(write::remove_override)),
+            ("/apps/{app}/{id}/metadata", put(write::change_metadata)),
+            ("/instances/{id}", get(instance_alone)),
+            ("/vips/{app}", get(vip::<false>)),
+            ("/svips/{app}", get(vip::<true>)),
+        ];
+        // Eureka ignores a slash at the end, and Netflix's own client sends one.
+        let add = |router: Router<_>, (path, methods): (&str, MethodRouter<_>)| {
+            router.route(&format!("{path}/"), methods.clone()).route(path, methods)
+        };
+        all.into_iter().fold(Router::new(), add)
     };
     let api =
         Arc::new(EurekaApi { http: Arc::clone(http), listings: Mutex::default(), warnings: WarningLog::default() });
@@ -150,11 +154,14 @@ enum EurekaFormat {
 }
 
 impl EurekaFormat {
-    /// XML, which is Eureka's default, unless the client prefers JSON.
+    /// XML, which is Eureka's default, unless the client prefers JSON, or names it and wants XML no more. Spring names
+    /// both if it has Jackson's XML module, but cannot read Eureka's XML.
     fn of(headers: &HeaderMap) -> Self {
         let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let xml = quality(accepted, "application/xml").max(quality(accepted, "text/xml"));
-        if quality(accepted, "application/json") > xml { Self::Json } else { Self::Xml }
+        let json = quality(accepted, "application/json");
+        let names_json = ranges(accepted).any(|range| range.kind.eq_ignore_ascii_case("application/json"));
+        if json > xml || (json == xml && json > 0 && names_json) { Self::Json } else { Self::Xml }
     }
 }
 
@@ -275,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn xml_is_the_answer_unless_json_is_wanted_more() {
+    fn xml_is_the_answer_unless_json_is_named_and_wanted_as_much() {
         let form = |accept: Option<&'static str>| {
             let mut headers = HeaderMap::new();
             if let Some(accept) = accept {
@@ -286,7 +293,8 @@ mod tests {
         for accept in [None, Some("*/*"), Some("application/xml"), Some("application/xml, application/json;q=0.9")] {
             assert_eq!(form(accept), EurekaFormat::Xml, "{accept:?}");
         }
-        for accept in ["application/json", "application/json, application/*+json", "application/json, */*;q=0.1"] {
+        let of_spring = "application/json, application/xml, application/*+json, text/xml, application/*+xml";
+        for accept in ["application/json", "application/json, application/*+json", "application/json, */*", of_spring] {
             assert_eq!(form(Some(accept)), EurekaFormat::Json, "{accept}");
         }
     }

@@ -44,9 +44,19 @@ pub(super) async fn register(
     for vip in details.vip.split(',').chain(details.secure_vip.split(',')).filter(|vip| !vip.is_empty()) {
         require_service(&vip.to_lowercase())?;
     }
+    if http.services.instance(&instance.id).is_some_and(|local| is_newer(&local.instance, &details)) {
+        http.services.renew_lease(&instance.id).await?;
+        return Ok(StatusCode::NO_CONTENT);
+    }
     let lease = Lease { ttl: Duration::from_secs(details.duration_s), deregister_after: http.apis.deregister_after };
     http.services.register_leased(instance, lease).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+/// As in Eureka, a delayed registration does not undo a later one of a client that still runs.
+fn is_newer(present: &Instance, stated: &EurekaDetails) -> bool {
+    let is_later = |present: EurekaDetails| stated.dirty_ms > 0 && present.dirty_ms > stated.dirty_ms;
+    !has_lost_its_lease(present) && EurekaDetails::of(present).is_some_and(is_later)
 }
 
 /// Renews a lease. Status 404 makes the client register again.

@@ -121,3 +121,13 @@ async fn status_404_has_no_body_and_an_unknown_virtual_address_has_an_empty_list
         assert_eq!((status, &list["applications"]["application"]), (200, &json!([])));
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn a_delayed_registration_changes_nothing_and_a_slash_at_the_end_is_ignored() {
+    let a = agent("a", &[]).await;
+    a.register_in_eureka("UP");
+    let delayed = json!({ "instanceId": "i", "hostName": "h", "status": "STARTING", "lastDirtyTimestamp": "4" });
+    assert_eq!(a.eureka("POST", "apps/WEB/", &json!({ "instance": delayed })).0, 204);
+    assert_eq!(a.in_eureka("apps/delta/", "status"), ["UP"]);
+    assert_eq!(a.eureka("DELETE", "v2/apps/WEB/i/", &Value::Null).0, 200);
+}
