@@ -109,6 +109,15 @@ impl HttpState {
         Arc::clone(self.dubbo_mapping.get_or_init(|| DubboMapping::start(self.services.clone(), &self.changes)))
     }
 
+    /// Counts a definition of a service that Dubbo has reported. Dubbo would log a refusal every 3 s, for minutes.
+    #[cfg(any(feature = "zookeeper", feature = "nacos"))]
+    pub(crate) fn note_dropped_definition(&self) {
+        if self.counters.dubbo_definitions_dropped.fetch_add(1, std::sync::atomic::Ordering::Relaxed) == 0 {
+            let text = "Dubbo's definitions of services are accepted and not stored; only its console reads them";
+            tracing::info!(target: crate::http::config::HTTP_LOG, "{text}");
+        }
+    }
+
     /// What a client with this token may do; `None` if nothing.
     pub(crate) fn access_of(&self, token: Option<&str>) -> TokenAccess {
         let open = TokenAccess { scope: Some(TokenScope::Write), ..TokenAccess::default() };

@@ -4,7 +4,8 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use tidings_core::collect::CollectTree as _;
-use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA, GUARDED, HOLDER_ONLY, OPERATOR_CHANGES, RANK};
+use tidings_core::ledger::OperatorChanges;
+use tidings_core::ledger::metadata::{ETCD_LEASE, EUREKA, GUARDED, HOLDER_ONLY, OPERATOR_CHANGES, RANK, WEIGHT_SET};
 pub(crate) use tidings_core::ledger::metadata::{NACOS, ZOOKEEPER};
 use tidings_core::records::{Instance, limits};
 
@@ -21,8 +22,11 @@ pub(crate) const NACOS_WEIGHT: &str = "tidings-nacos-weight";
 /// The key with the value that an import has in etcd. It is the only private one that an import keeps.
 pub(crate) const IMPORTED_ETCD_VALUE: &str = "tidings-etcd-imported";
 
+/// The key from which the balancers of Spring Cloud, Dubbo and kratos read a weight.
+pub(crate) const WEIGHT: &str = "weight";
+
 /// The keys of private metadata. Members of 0.1.1 write and read the first three.
-const PRIVATE_KEYS: [&str; 14] = [
+const PRIVATE_KEYS: [&str; 15] = [
     "tidings-etcd-value",
     ETCD_LEASE,
     EUREKA,
@@ -37,6 +41,7 @@ const PRIVATE_KEYS: [&str; 14] = [
     NACOS,
     NACOS_WEIGHT,
     IMPORTED_ETCD_VALUE,
+    WEIGHT_SET,
 ];
 
 /// The keys that decide which write of a shared instance counts. No client may set them.
@@ -58,6 +63,19 @@ pub(crate) fn public_meta(instance: &Instance) -> impl Iterator<Item = (&str, &s
     instance.meta.iter().map(|(key, value)| (&**key, &**value)).filter(|(key, _)| !is_private(key))
 }
 
+/// The weight of an instance, if an operator has set it.
+pub(crate) fn operator_weight(instance: &Instance) -> Option<u32> {
+    OperatorChanges::has_set_weight(instance).then_some(instance.weight)
+}
+
+/// The metadata for the clients of other registries. An operator's weight replaces the one that the instance states.
+pub(crate) fn client_meta(instance: &Instance) -> BTreeMap<&str, Cow<'_, str>> {
+    let weight = operator_weight(instance).map(|weight| (WEIGHT, weight.to_string().into()));
+    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.into())).collect_tree();
+    all.extend(weight);
+    all
+}
+
 /// Sets a metadata entry that a client has stated. Spring Cloud and Dubbo keep the zone, the version and the weight
 /// there.
 pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
@@ -66,7 +84,7 @@ pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
         _ if key.starts_with("tidings-") => return,
         "zone" if !value.is_empty() => instance.zone = Some(value.into()),
         "version" if !value.is_empty() => instance.version = Some(value.into()),
-        "weight" => instance.weight = value.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
+        WEIGHT => instance.weight = value.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
         _ => {}
     }
     instance.meta.insert(key.into(), value.into());
@@ -75,9 +93,10 @@ pub(crate) fn set_metadata(instance: &mut Instance, key: &str, value: &str) {
 /// The metadata for a client that has no fields for the zone and the weight. The default weight is left out, so that
 /// the default of the client's framework applies, as for its own instances.
 pub(crate) fn meta_with_fields(instance: &Instance) -> BTreeMap<&str, String> {
-    let mut all: BTreeMap<_, _> = public_meta(instance).map(|(key, value)| (key, value.to_owned())).collect_tree();
+    let mut all: BTreeMap<_, _> =
+        client_meta(instance).into_iter().map(|(key, value)| (key, value.into())).collect_tree();
     all.extend(instance.zone.as_deref().map(|zone| ("zone", zone.to_owned())));
-    all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| ("weight", instance.weight.to_string())));
+    all.extend((instance.weight != Instance::WEIGHT_DEFAULT).then(|| (WEIGHT, instance.weight.to_string())));
     all
 }
 
@@ -101,6 +120,8 @@ pub(crate) fn public_record(instance: &Instance) -> Cow<'_, Instance> {
 
 /// Removes what only this cluster's own agents may say of an instance, before it is exported or imported.
 pub(crate) fn remove_private_meta(instance: &mut Instance) {
+    // This takes the place of the private key that says so.
+    instance.meta.extend(operator_weight(instance).map(|weight| (WEIGHT.into(), weight.to_string().into())));
     instance
         .meta
         .retain(|key, _| **key == *IMPORTED_ETCD_VALUE || (!is_private(key) && **key != *Instance::LEASE_EXPIRED));

@@ -1,12 +1,12 @@
 //! Turns a service in Consul's JSON into an instance, and gives an instance its metadata for Consul's clients.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::consul_original::{ConsulAddress, ConsulOriginal, nearest_name};
 use super::json_body::{BodyError, JsonBody};
-use crate::catalog::metadata::public_meta;
-use tidings_core::collect::CollectTree as _;
+use crate::catalog::metadata::client_meta;
 use tidings_core::records::{Instance, InstanceError, InstanceStatus};
 
 /// Id of the check that a member has while it is in maintenance.
@@ -22,8 +22,8 @@ const META_GROUP: &str = "tidings-group";
 const META_PROTOCOL: &str = "tidings-protocol";
 
 /// The metadata of an instance, with the fields that Consul lacks.
-pub(crate) fn consul_meta(instance: &Instance) -> BTreeMap<&str, &str> {
-    let mut meta: BTreeMap<&str, &str> = public_meta(instance).collect_tree();
+pub(crate) fn consul_meta(instance: &Instance) -> BTreeMap<&str, Cow<'_, str>> {
+    let mut meta = client_meta(instance);
     for (key, value) in [
         (META_VERSION, &instance.version),
         (META_ZONE, &instance.zone),
@@ -31,7 +31,7 @@ pub(crate) fn consul_meta(instance: &Instance) -> BTreeMap<&str, &str> {
         (META_PROTOCOL, &instance.protocol),
     ] {
         if let Some(value) = value {
-            meta.entry(key).or_insert(value);
+            meta.entry(key).or_insert(Cow::Borrowed(value));
         }
     }
     meta

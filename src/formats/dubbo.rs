@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::catalog::metadata::{meta_with_fields, set_metadata};
+use crate::catalog::metadata::{WEIGHT, meta_with_fields, set_metadata};
 use tidings_core::records::{Endpoint, Instance};
 
 /// An instance with one of these protocols is a provider, however it was registered.
@@ -13,6 +13,10 @@ const PROTOCOLS: [&str; 2] = ["dubbo", "tri"];
 
 /// Only an application has this metadata. Consumers fetch its interfaces by the value.
 const REVISION: &str = "dubbo.metadata.revision";
+
+/// Why an application cannot store its metadata in the registry.
+pub(crate) const NO_REMOTE_METADATA: &str =
+    "tidings stores no metadata of Dubbo's applications; set dubbo.application.metadata-type=local, the default";
 
 /// What a URL registers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -111,6 +115,21 @@ pub(crate) fn provider_url(instance: &Instance) -> String {
     format!("{protocol}://{}/{path}?{}", instance.address, pairs.join("&"))
 }
 
+/// A URL with another weight, and otherwise as its provider wrote it.
+pub(crate) fn url_with_weight(url: &str, weight: u32) -> String {
+    let (before, parameters) = url.split_once('?').unwrap_or((url, ""));
+    let others = parameters.split('&').filter(|pair| !pair.is_empty() && pair.split('=').next() != Some(WEIGHT));
+    let others: String = others.flat_map(|pair| [pair, "&"]).collect();
+    format!("{before}?{others}{WEIGHT}={weight}")
+}
+
+/// Whether a key names the definition of a service: `INTERFACE`, perhaps a version and a group, the side, and
+/// `APPLICATION`. Every provider reports its definitions, but only Dubbo's console reads them.
+pub(crate) fn is_definition_key(key: &str, separator: char) -> bool {
+    let mut parts = key.rsplit(separator).skip(1);
+    matches!(parts.next(), Some("provider" | "consumer")) && parts.next().is_some()
+}
+
 /// Dubbo decodes nothing within a URL, so only what would begin another parameter is escaped.
 fn escaped(text: &str) -> String {
     text.replace('&', "%26").replace('=', "%3D").replace('?', "%3F")
@@ -128,6 +147,12 @@ mod tests {
         assert_eq!((provider.version.as_deref(), provider.weight), (Some("2"), 30));
         assert!(is_provider(&provider));
         assert_eq!(provider_url(&provider), url);
+    }
+
+    #[test]
+    fn a_weight_replaces_only_the_weight_of_a_url() {
+        let weighted = ["tri://h:1/a", "tri://h:1/a?weight=30&add.weight=2&b"].map(|url| url_with_weight(url, 5));
+        assert_eq!(weighted, ["tri://h:1/a?weight=5", "tri://h:1/a?add.weight=2&b&weight=5"]);
     }
 
     #[test]

@@ -9,8 +9,8 @@ use tidings_core::records::Instance;
 #[cfg(feature = "etcd")]
 use tidings_core::records::InstanceStatus;
 
-/// Maximum size of a value, in bytes.
-const ETCD_VALUE_BYTES_MAX: usize = 15 * 1024;
+/// Maximum size of a value, in bytes. It must fit into the metadata of an instance with a lease.
+const ETCD_VALUE_BYTES_MAX: usize = 50 * 1024;
 
 /// The metadata key with the value as the client wrote it.
 const VALUE: &str = "tidings-etcd-value";
@@ -66,7 +66,11 @@ impl<'a> EtcdEntry<'a> {
     pub fn to_instance(&self) -> Result<Instance, String> {
         let parts = KeyParts::of(self.key).ok_or("it must end in SERVICE/INSTANCE, such as /services/web/1")?;
         if self.value.len() > ETCD_VALUE_BYTES_MAX {
-            return Err(format!("its value has {} bytes, the limit is {ETCD_VALUE_BYTES_MAX}", self.value.len()));
+            return Err(format!(
+                "its value has {} bytes, the limit is {ETCD_VALUE_BYTES_MAX}; store less, or with go-micro use its \
+                 registry for Consul, which compresses the schemas of methods",
+                self.value.len()
+            ));
         }
         let instance = stored_value::instance(parts.service, parts.instance, self.value).ok_or(
             "it holds no address, and tidings stores only service instances; end the key in HOST:PORT, or write as its \

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::etcd_entry::{EtcdEntry, NO_LEASE, service_of};
 use super::prefixes::{PrefixTable, ValueFormat};
+use super::stored_value::with_operator_weight;
 use crate::catalog::metadata::IMPORTED_ETCD_VALUE;
 use tidings_core::records::Instance;
 use tidings_core::sources::SourceKind;
@@ -43,7 +44,10 @@ impl<'a> KeySource<'a> {
 
     pub(crate) fn value_and_lease(self) -> (Cow<'a, str>, i64) {
         match self {
-            Self::Put(instance, entry) => (entry.value_for_readers(instance), entry.lease),
+            Self::Put(instance, entry) => {
+                let value = entry.value_for_readers(instance);
+                (with_operator_weight(value.as_bytes(), "/metadata", instance).map_or(value, Cow::Owned), entry.lease)
+            }
             Self::Generated(instance, format) => (format.value_of(instance).into(), NO_LEASE),
             Self::Imported(value) => (value.into(), NO_LEASE),
         }

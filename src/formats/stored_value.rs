@@ -1,10 +1,11 @@
-//! Reads an instance from the value that a client stores under a key or a path.
+//! Reads an instance from the value that a client stores under a key or a path, and writes a weight into such a value.
 
 use std::net::IpAddr;
 
 use serde_json::Value;
 
 use super::json_body::{JsonBody, as_text};
+use crate::catalog::metadata::{WEIGHT, operator_weight};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Endpoint, Instance, InstanceStatus, limits};
 
@@ -34,6 +35,16 @@ pub(super) fn status(value: &str) -> InstanceStatus {
     JsonBody::of(&json).map_or(InstanceStatus::Passing, |fields| health(&fields))
 }
 
+/// A value in JSON with an operator's weight, in the metadata that `pointer` names. `None` if no operator has set one,
+/// or the value has no such metadata: its readers then know no weights.
+pub(crate) fn with_operator_weight(value: &[u8], pointer: &str, instance: &Instance) -> Option<String> {
+    let weight = operator_weight(instance)?;
+    let mut json: Value = serde_json::from_slice(value).ok()?;
+    let metadata = json.pointer_mut(pointer).filter(|metadata| metadata.is_object() || metadata.is_null())?;
+    metadata[WEIGHT] = if metadata[WEIGHT].is_number() { weight.into() } else { weight.to_string().into() };
+    Some(json.to_string())
+}
+
 /// Reads `health`: a word, a boolean, or an object that has one of these as its `status`.
 fn health(fields: &JsonBody<'_>) -> InstanceStatus {
     let stated = fields.object("health").map_or(fields.field("health"), |health| health?.field("status"));
@@ -49,7 +60,7 @@ fn with_metadata(mut instance: Instance, fields: &JsonBody<'_>) -> Instance {
         let text = as_text(value);
         match key {
             _ if key.starts_with("tidings-") => continue,
-            "weight" => instance.weight = text.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
+            WEIGHT => instance.weight = text.parse().unwrap_or(instance.weight).min(limits::WEIGHT_MAX),
             "zone" if !text.is_empty() => instance.zone = Some(text.as_str().into()),
             _ => {}
         }

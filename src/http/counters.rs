@@ -64,6 +64,8 @@ counters! {
         nacos_refused: "nacos_refused" => Counter,
         /// Lists of instances that were pushed to Nacos clients.
         nacos_pushes: "nacos_pushes" => Counter,
+        /// Definitions of services that Dubbo has reported. They are accepted, and not stored.
+        dubbo_definitions_dropped: "dubbo_definitions_dropped" => Counter,
         /// HTTP/2 responses that were refused because the client has not read earlier ones.
         responses_limited: "http_responses_limited" => Limit("http_responses"),
         /// HTTP connections that clients opened.

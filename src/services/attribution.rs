@@ -71,7 +71,7 @@ impl InstanceChange {
 
 pub(super) fn field_change_in_words(change: &FieldChange) -> String {
     match change {
-        FieldChange::Weight(weight) => InstanceChange::Weight(*weight).in_words(),
+        FieldChange::Weight(weight) | FieldChange::WeightField(weight) => InstanceChange::Weight(*weight).in_words(),
         FieldChange::Maintenance(set) => InstanceChange::Maintenance(set.clone().map(Into::into)).in_words(),
         FieldChange::Override(Some(_)) => "had its status overridden".to_owned(),
         FieldChange::Override(None) => "had the override of its status removed".to_owned(),

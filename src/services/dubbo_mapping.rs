@@ -2,17 +2,24 @@
 //!
 //! It only grows, so the union of all writes is right without consensus. An agent publishes the interfaces of an
 //! application as the metadata of one record. A provider that finds its name does not write it again. So each agent
-//! with an instance of the application publishes them too, and they outlive the agent that got the write.
+//! with an instance of the application publishes them too, and they outlive the agent that got the write. If an
+//! application has instances and no record, as after a restart of its only agent, any agent that knows them does so.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep_until};
 
 use super::access::MAPPING_GROUP;
 use super::requester::{require_service, run_for};
 use super::{ExistingInstance, LocalServiceError, LocalServices, Origin, SERVICES_LOG, ServiceDefinition};
-use crate::catalog::changes::{ChangeCursor, Changes, Topic};
+use crate::catalog::changes::{ChangeCursor, ChangedServices, Changes, Subscription, Topic};
+use crate::catalog::listing::owner_answers;
 use crate::catalog::metadata::id_for;
 use tidings_core::collect::CollectTree as _;
+use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Instance;
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -25,6 +32,10 @@ const NEW_APPLICATIONS_MAX: usize = 16;
 
 /// The service of a record is this and the name of the application. Its group hides it from ordinary lookups.
 const SERVICE_PREFIX: &str = "mapping:";
+
+/// An agent waits for a random part of this time before it publishes a record that is missing. So the first one is
+/// usually known to the others before their turn, and there are few copies.
+const ADOPTION_WITHIN: Duration = Duration::from_secs(2);
 
 /// An interface or an application, within its namespace.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -65,13 +76,7 @@ impl DubboMapping {
             publishing: tokio::sync::Mutex::default(),
         });
         let wakes = changes.subscribe([Topic::Any].into());
-        let following = Arc::clone(&mapping);
-        tokio::spawn(panics.fatal("publishes Dubbo's mapping", async move {
-            following.publish_for_local_applications().await;
-            while wakes.changed().await.is_ok() {
-                following.publish_for_local_applications().await;
-            }
-        }));
+        tokio::spawn(panics.fatal("publishes Dubbo's mapping", Arc::clone(&mapping).keep_published(wakes)));
         mapping
     }
 
@@ -113,24 +118,59 @@ impl DubboMapping {
         Ok(())
     }
 
-    async fn publish_for_local_applications(&self) {
-        let changed = std::mem::take(&mut self.pairs().changed_applications);
-        for application in changed.into_iter().filter(|application| self.runs_here(application)) {
-            if let Err(error) = self.publish(&application, None).await
-                && !error.is_shutdown()
-            {
-                let application = &*application.name;
-                tracing::warn!(target: SERVICES_LOG, application, %error, "Dubbo's mapping cannot be published");
+    async fn keep_published(self: Arc<Self>, wakes: Subscription) {
+        let (mut orphans, mut adopt_at) = (BTreeSet::new(), Instant::now());
+        loop {
+            let changed = std::mem::take(&mut self.pairs().changed_applications);
+            if orphans.is_empty() {
+                adopt_at = Instant::now() + ADOPTION_WITHIN.mul_f64(random_share());
+            }
+            for application in changed {
+                if self.runs_at(&application, |member| member.peer.id == self.services.registry().id()) {
+                    self.publish_known(&application).await;
+                } else if self.is_orphan(&application) {
+                    orphans.insert(application);
+                }
+            }
+            tokio::select! {
+                changed = wakes.changed() => if changed.is_err() {
+                    return;
+                },
+                () = sleep_until(adopt_at), if !orphans.is_empty() => {
+                    for application in std::mem::take(&mut orphans).iter().filter(|one| self.is_orphan(one)) {
+                        self.publish_known(application).await;
+                    }
+                }
             }
         }
     }
 
-    fn runs_here(&self, application: &MappedName) -> bool {
-        let me = self.services.registry().id();
+    fn runs_at(&self, application: &MappedName, is_such: impl Fn(&Member) -> bool) -> bool {
         self.reader.peek(&application.name).is_some_and(|service| {
-            let mut own = service.packed().filter(|one| one.member.peer.id == me);
-            own.any(|one| one.instance.namespace() == application.namespace.as_deref())
+            let mut instances = service.packed().filter(|one| one.is_present && is_such(&one.member));
+            instances.any(|one| one.instance.namespace() == application.namespace.as_deref())
         })
+    }
+
+    /// Whether an application runs, and has a known interface that no running agent publishes.
+    fn is_orphan(&self, application: &MappedName) -> bool {
+        if !self.runs_at(application, |member| member.state == MemberState::Reachable) {
+            return false;
+        }
+        let service = self.reader.peek(&format!("{SERVICE_PREFIX}{}", application.name));
+        let records = service.iter().flat_map(|service| service.all()).filter(|one| owner_answers(one));
+        let records: Vec<_> = records.filter(|one| one.instance.namespace == application.namespace).collect();
+        let is_published = |interface| records.iter().any(|one| one.instance.meta.contains_key(interface));
+        !self.pairs().interfaces.get(application).into_iter().flatten().all(is_published)
+    }
+
+    async fn publish_known(&self, application: &MappedName) {
+        if let Err(error) = self.publish(application, None).await
+            && !error.is_shutdown()
+        {
+            let application = &*application.name;
+            tracing::warn!(target: SERVICES_LOG, application, %error, "Dubbo's mapping cannot be published");
+        }
     }
 
     /// Publishes the known interfaces of an application and a new one, unless this agent's record has them all.
@@ -154,7 +194,9 @@ impl DubboMapping {
     /// The pairs, with all changes of the view so far.
     fn pairs(&self) -> MutexGuard<'_, MappingPairs> {
         let mut pairs = self.pairs.lock().unwrap_or_else(PoisonError::into_inner);
-        for service in self.changes.since(&mut pairs.cursor).peek(&self.reader) {
+        let changed = self.changes.since(&mut pairs.cursor);
+        pairs.note_changed(&changed);
+        for service in changed.peek(&self.reader) {
             pairs.read(&service);
         }
         pairs
@@ -167,16 +209,25 @@ struct MappingPairs {
     interfaces: BTreeMap<MappedName, BTreeSet<Arc<str>>>,
     /// The interface of each pair, in the order in which the pairs became known.
     in_order: Vec<MappedName>,
-    /// The applications whose instances or interfaces have changed, so that a record may be due.
+    /// The applications whose instances, records or interfaces have changed, so that a record may be due.
     changed_applications: BTreeSet<MappedName>,
     cursor: ChangeCursor,
 }
 
 impl MappingPairs {
+    fn note_changed(&mut self, changed: &ChangedServices) {
+        let ChangedServices::These(services) = changed else {
+            return self.changed_applications.extend(self.interfaces.keys().cloned());
+        };
+        for service in services.iter().filter(|_| !self.interfaces.is_empty()) {
+            let first =
+                MappedName { name: service.strip_prefix(SERVICE_PREFIX).unwrap_or(service).into(), namespace: None };
+            let named = self.interfaces.range(&first..).map(|(name, _)| name).take_while(|one| one.name == first.name);
+            self.changed_applications.extend(named.cloned());
+        }
+    }
+
     fn read(&mut self, service: &Service) {
-        let first = MappedName { name: Arc::clone(service.name()), namespace: None };
-        let of_service = self.interfaces.range(&first..).map(|(name, _)| name).take_while(|one| one.name == first.name);
-        self.changed_applications.extend(of_service.cloned());
         let Some(application) = service.name().strip_prefix(SERVICE_PREFIX).map(Arc::<str>::from) else { return };
         for record in service.all().iter().filter(|one| one.instance.group.as_deref() == Some(MAPPING_GROUP)) {
             let named = |name| MappedName { name: Arc::clone(name), namespace: record.instance.namespace.clone() };
@@ -193,4 +244,9 @@ impl MappingPairs {
             self.changed_applications.insert(application);
         }
     }
+}
+
+/// A random number from 0 to 1.
+fn random_share() -> f64 {
+    RandomState::new().hash_one(()) as f64 / u64::MAX as f64
 }

@@ -21,6 +21,9 @@ use tidings_core::records::{Instance, Key};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum InstanceChange {
     Weight(u32),
+    /// See [`FieldChange::WeightField`](tidings_core::ledger::FieldChange::WeightField).
+    #[cfg_attr(not(feature = "nacos"), allow(dead_code, reason = "only Nacos has such updates"))]
+    WeightField(u32),
     /// `None` ends the maintenance.
     Maintenance(Option<Maintenance>),
     /// Drain the instance within this time, and withdraw it.
@@ -110,7 +113,7 @@ impl LocalServices {
             None => Err(LocalServiceError::unknown(id)),
         };
         match change {
-            InstanceChange::Weight(weight) => self.set_weight(id, weight).await?,
+            InstanceChange::Weight(weight) | InstanceChange::WeightField(weight) => self.set_weight(id, weight).await?,
             InstanceChange::Maintenance(maintenance) => self.set_maintenance(id, maintenance).await?,
             InstanceChange::Edit(edit) => self.edit(id.clone(), edit).await?,
             InstanceChange::WithdrawCopy(which) => {
@@ -159,7 +162,7 @@ impl LocalServices {
 impl From<InstanceChange> for OperatorChange {
     fn from(change: InstanceChange) -> Self {
         match change {
-            InstanceChange::Weight(weight) => Self::Weight(weight),
+            InstanceChange::Weight(weight) | InstanceChange::WeightField(weight) => Self::Weight(weight),
             InstanceChange::Maintenance(Some(Maintenance { reason, until_ms })) => {
                 Self::Maintenance { reason, for_ms: until_ms.map(|until| until.saturating_sub(unix_ms())) }
             }

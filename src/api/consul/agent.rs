@@ -127,6 +127,18 @@ pub(super) async fn agent_self(State(api): State<ConsulApi>, query: ConsulQuery)
     })))
 }
 
+/// go-micro asks this only to see whether an agent lives. Consul too gives null for what it has not collected.
+pub(super) async fn host(query: ConsulQuery) -> Response {
+    query.local(&json!({
+        "Memory": null,
+        "CPU": null,
+        "Host": { "os": std::env::consts::OS },
+        "Disk": null,
+        "CollectionTime": tidings::driver::unix_ms().saturating_mul(1_000_000),
+        "Errors": null,
+    }))
+}
+
 pub(super) async fn metrics(
     State(http): State<Arc<HttpState>>,
     query: QueryString,

@@ -339,7 +339,7 @@ fn tagged_addresses(instance: &Instance) -> BTreeMap<Cow<'_, str>, ConsulAddress
 }
 
 /// The metadata of an instance, without what its node shows.
-fn service_meta(instance: &Instance) -> BTreeMap<&str, &str> {
+fn service_meta(instance: &Instance) -> BTreeMap<&str, Cow<'_, str>> {
     let mut meta = consul_meta(instance);
     for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
         meta.remove(mark);

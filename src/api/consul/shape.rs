@@ -35,7 +35,7 @@ pub(super) struct ConsulService<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) namespace: Option<&'a str>,
     pub(super) tags: Vec<Cow<'a, str>>,
-    pub(super) meta: BTreeMap<&'a str, &'a str>,
+    pub(super) meta: BTreeMap<&'a str, Cow<'a, str>>,
     pub(super) port: u16,
     pub(super) address: String,
     pub(super) tagged_addresses: BTreeMap<Cow<'a, str>, ConsulAddress>,
@@ -102,7 +102,7 @@ pub(super) struct CatalogService<'a> {
     service_address: String,
     service_tagged_addresses: BTreeMap<Cow<'a, str>, ConsulAddress>,
     service_weights: ConsulWeights,
-    service_meta: BTreeMap<&'a str, &'a str>,
+    service_meta: BTreeMap<&'a str, Cow<'a, str>>,
     service_port: u16,
     service_enable_tag_override: bool,
     create_index: u64,

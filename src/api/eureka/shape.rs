@@ -8,10 +8,9 @@ use serde_json::{Value, json};
 use super::EurekaResponse;
 use super::registration::EurekaDetails;
 use crate::api::state::HttpState;
-use crate::catalog::metadata::public_meta;
+use crate::catalog::metadata::client_meta;
 use crate::services::{EXTERNAL_ADDRESS, EXTERNAL_ID, EXTERNAL_NODE};
 use tidings::driver::unix_ms;
-use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Host, Instance, InstanceStatus};
 use tidings_core::view::ServiceInstance;
 
@@ -171,8 +170,7 @@ impl<'a> EurekaInstance<'a> {
 /// The metadata of an instance, with its properties for which Eureka has no field. The instance's own keys take
 /// precedence.
 fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMap<&'a str, Cow<'a, str>> {
-    let mut all: BTreeMap<&str, Cow<'_, str>> =
-        public_meta(instance).map(|(key, value)| (key, Cow::Borrowed(value))).collect_tree();
+    let mut all = client_meta(instance);
     for mark in [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID] {
         all.remove(mark);
     }

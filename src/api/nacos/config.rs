@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::grpc::{CONFIG_NOT_FOUND, GrpcCall};
 use super::messages::ConfigName;
 use super::name::parse_namespace;
+use crate::formats::dubbo::is_definition_key;
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
 use tidings_core::records::limits::META_KEY_BYTES_MAX;
@@ -16,6 +17,9 @@ pub(super) const MAPPING_GROUP: &str = "mapping";
 const DUBBO_GROUPS: [&str; 3] = [MAPPING_GROUP, "dubbo", "DUBBO_SERVICEDISCOVERY_MIGRATION"];
 const DUBBO_DATA_IDS: [&str; 2] = ["Dubbo-Nacos-Test", "dubbo.properties"];
 
+/// `INTERFACE:VERSION:GROUP:SIDE:APPLICATION`; the version and the group may be empty.
+const DEFINITION_ID_PARTS: usize = 5;
+
 impl ConfigName {
     /// The interface whose applications this lists; `None` if it is no part of the mapping.
     fn interface(&self) -> Result<Option<MappedName>, ErrorResponse> {
@@ -26,8 +30,13 @@ impl ConfigName {
         Ok(Some(MappedName { name: self.data_id.as_str().into(), namespace }))
     }
 
+    /// The group does not tell, because Dubbo takes that of its registry.
+    fn is_definition(&self) -> bool {
+        self.data_id.split(':').count() == DEFINITION_ID_PARTS && is_definition_key(&self.data_id, ':')
+    }
+
     fn is_read_by_dubbo(&self) -> bool {
-        DUBBO_GROUPS.contains(&&*self.group) || DUBBO_DATA_IDS.contains(&&*self.data_id)
+        DUBBO_GROUPS.contains(&&*self.group) || DUBBO_DATA_IDS.contains(&&*self.data_id) || self.is_definition()
     }
 }
 
@@ -49,6 +58,10 @@ impl GrpcCall<'_> {
 
     /// Every write adds to the mapping, so `casMd5` needs no comparison.
     pub(super) async fn publish_config(&self) -> Result<Value, ErrorResponse> {
+        if self.request.config.is_definition() {
+            self.api.http.note_dropped_definition();
+            return Ok(json!({}));
+        }
         let interface = self.request.config.interface()?.ok_or_else(|| self.api.refuse_configuration())?;
         match self.api.mapping.add(&interface, &self.request.content).await {
             Ok(()) => Ok(json!({})),

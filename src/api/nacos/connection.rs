@@ -21,6 +21,7 @@ use super::config::MAPPING_GROUP;
 use super::connection_instances::ConnectionInstances;
 use super::listing::{HostQuery, NacosHost};
 use super::messages::NacosPayload;
+use super::ref_time::RefTime;
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Topic};
 use crate::catalog::pace::Pace;
 use crate::connections::ClientOrigin;
@@ -90,6 +91,7 @@ struct ConnectionWishes {
 struct HostSubscription {
     /// The hash of the hosts that the client has got.
     sent: Option<u64>,
+    pushed_at: RefTime,
     push_again_at: Option<Instant>,
 }
 
@@ -124,11 +126,13 @@ impl NacosConnection {
         if wishes.subscriptions.len() >= SUBSCRIPTIONS_MAX && begins {
             return Err(api.limited("subscriptions on a connection", SUBSCRIPTIONS_MAX));
         }
-        let hosts = api.listing.discover(&query)?;
-        let info = api.listing.service_info(&query, &hosts);
+        let (time, hosts) = api.listing.discover(&query)?;
+        let info = api.listing.service_info(&query, time, &hosts);
         if begins {
             let push_again_at = Some(Instant::now() + PUSH_AGAIN_AFTER);
-            wishes.subscriptions.insert(query, HostSubscription { sent: Some(hash_of(&hosts)), push_again_at });
+            wishes
+                .subscriptions
+                .insert(query, HostSubscription { sent: Some(hash_of(&hosts)), pushed_at: time, push_again_at });
         }
         self.wishes_changed.notify_one();
         Ok(info)
@@ -172,8 +176,10 @@ impl NacosConnection {
             let Some(hosts) = hosts else { continue };
             if subscription.sent.replace(hash_of(&hosts)) != subscription.sent {
                 let last = api.listing.last_host(query).filter(|_| hosts.is_empty());
-                lists.extend(last.map(|last| api.listing.service_info(query, &[last])));
-                lists.push(api.listing.service_info(query, &hosts));
+                for hosts in last.map(|last| vec![last]).into_iter().chain([hosts]) {
+                    let time = api.listing.clock.for_push(&mut subscription.pushed_at);
+                    lists.push(api.listing.service_info(query, time, &hosts));
+                }
             }
         }
         lists

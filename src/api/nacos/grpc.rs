@@ -131,9 +131,9 @@ impl GrpcCall<'_> {
             }
             "ServiceQueryRequest" => {
                 let query = HostQuery::new(self.name()?, &request.clusters)?;
-                let mut hosts = api.listing.discover(&query)?;
+                let (time, mut hosts) = api.listing.discover(&query)?;
                 hosts.retain(|host| host.healthy || !request.healthy_only);
-                Ok(json!({ "serviceInfo": api.listing.service_info(&query, &hosts) }))
+                Ok(json!({ "serviceInfo": api.listing.service_info(&query, time, &hosts) }))
             }
             "ServiceListRequest" => {
                 let (count, names) = api.listing.services(

@@ -204,7 +204,7 @@ async fn instance(State(api): NacosState, parameters: NacosParameters) -> Result
 
 async fn instances(State(api): NacosState, parameters: NacosParameters) -> Result<Response, ErrorResponse> {
     let query = HostQuery::new(parameters.name()?, parameters.text("clusters"))?;
-    let mut hosts = api.listing.discover(&query)?;
+    let (time, mut hosts) = api.listing.discover(&query)?;
     let is_subscriber = !matches!(parameters.text("udpPort"), "" | "0");
     if hosts.is_empty() && is_subscriber {
         hosts.extend(api.listing.last_host(&query));
@@ -212,7 +212,7 @@ async fn instances(State(api): NacosState, parameters: NacosParameters) -> Resul
     if parameters.flag("healthyOnly")? == Some(true) {
         hosts.retain(|host| host.healthy);
     }
-    let mut info = api.listing.service_info(&query, &hosts);
+    let mut info = api.listing.service_info(&query, time, &hosts);
     info["name"] = query.name.with_group().into();
     Ok(json(StatusCode::OK, &info))
 }

@@ -1,7 +1,6 @@
 //! The instances and services that clients of Nacos are given.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
@@ -9,15 +8,16 @@ use serde_json::{Value, json};
 
 use super::instance::{DEFAULT_CLUSTER, NacosDetails, exact_weight};
 use super::name::{NacosName, parse_group, parse_namespace};
+use super::ref_time::{RefClock, RefTime};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
-use crate::catalog::metadata::public_meta;
+use crate::catalog::metadata::client_meta;
 use crate::formats::dubbo::{DubboRole, is_application, is_provider, provider_parameters};
 use crate::http::error_response::ErrorResponse;
-use tidings::driver::unix_ms;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::records::{Instance, InstanceStatus};
+use tidings_core::view::ServiceInstance;
 
 /// Clients without a stream ask again after this time, because nothing is pushed over UDP.
 const CACHE_MILLIS: u64 = 1_000;
@@ -94,8 +94,11 @@ impl NacosHost {
 /// calls all that are listed as enabled.
 fn is_only_unhealthy(listed: ListedInstance<'_>) -> bool {
     let is_failing = matches!(listed.instance.status, InstanceStatus::Critical | InstanceStatus::Starting);
-    let is_for_dubbo = is_provider(&listed.instance) || is_application(&listed.instance);
-    is_failing && !is_for_dubbo && listed.is_accounted_for() && !has_lost_its_lease(&listed.instance)
+    is_failing && !is_for_dubbo(&listed.instance) && listed.is_accounted_for() && !has_lost_its_lease(&listed.instance)
+}
+
+fn is_for_dubbo(instance: &Instance) -> bool {
+    is_provider(instance) || is_application(instance)
 }
 
 fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMap<String, String> {
@@ -103,25 +106,25 @@ fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMa
         return provider_parameters(instance).into_iter().map(|(key, value)| (key.to_owned(), value)).collect_tree();
     }
     let fields = [("version", &instance.version), ("zone", &instance.zone)].into_iter().filter(|_| !is_of_nacos);
-    let fields = fields.filter_map(|(key, value)| Some((key, value.as_deref()?)));
-    fields.chain(public_meta(instance)).map(|(key, value)| (key.to_owned(), value.to_owned())).collect_tree()
+    let fields = fields.filter_map(|(key, value)| Some((key, value.as_deref()?.into())));
+    fields.chain(client_meta(instance)).map(|(key, value)| (key.to_owned(), value.into_owned())).collect_tree()
 }
 
 pub(super) struct NacosListing {
     http: Arc<HttpState>,
-    last_ref_time: AtomicU64,
-    last_hosts: Mutex<BTreeMap<HostQuery, NacosHost>>,
+    pub(super) clock: RefClock,
+    last_hosts: Mutex<BTreeMap<HostQuery, ServiceInstance>>,
 }
 
 impl NacosListing {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
-        Self { http, last_ref_time: AtomicU64::new(0), last_hosts: Mutex::default() }
+        Self { http, clock: RefClock::new(), last_hosts: Mutex::default() }
     }
 
-    /// Like [`hosts`](Self::hosts), and counts the request.
-    pub(super) fn discover(&self, query: &HostQuery) -> Result<Vec<NacosHost>, ErrorResponse> {
+    /// The [`hosts`](Self::hosts) for an answer, with its time. Counts the request.
+    pub(super) fn discover(&self, query: &HostQuery) -> Result<(RefTime, Vec<NacosHost>), ErrorResponse> {
         self.http.note_discovery(WatchedSubject::Service(&query.name.service));
-        self.hosts(query)
+        Ok((self.clock.for_answer(), self.hosts(query)?))
     }
 
     /// The hosts that are enabled, each address once.
@@ -131,31 +134,34 @@ impl NacosListing {
         }
         let service = self.http.reader.service(&query.name.service);
         let instances = service.iter().flat_map(listed).filter(|one| query.name.takes(&one.instance));
-        let mut hosts: Vec<_> =
-            instances.map(|one| NacosHost::of(one, &query.name)).filter(|host| query.takes(host)).collect();
-        hosts.sort_by(|a, b| (a.identity(), b.healthy, b.enabled).cmp(&(b.identity(), a.healthy, a.enabled)));
-        hosts.dedup_by(|a, b| a.identity() == b.identity());
-        hosts.iter().min_by_key(|host| !host.enabled).inspect(|host| self.remember(query, host));
-        hosts.retain(|host| host.enabled);
-        Ok(hosts)
+        let hosts = instances.map(|listed| (NacosHost::of(listed, &query.name), listed.one));
+        let mut hosts: Vec<_> = hosts.filter(|(host, _)| query.takes(host)).collect();
+        hosts.sort_by(|(a, _), (b, _)| (a.identity(), b.healthy, b.enabled).cmp(&(b.identity(), a.healthy, a.enabled)));
+        hosts.dedup_by(|(a, _), (b, _)| a.identity() == b.identity());
+        if let Some((host, one)) = hosts.iter().min_by_key(|(host, _)| !host.enabled) {
+            self.remember(query, one, host.enabled);
+        }
+        Ok(hosts.into_iter().map(|(host, _)| host).filter(|host| host.enabled).collect())
     }
 
-    /// A host that the query has had, disabled and unhealthy. Subscribers for Python and Node ignore an empty
-    /// list, and would go on calling the last instance. So they get this one in its place.
+    /// A host that the query has had, disabled and unhealthy. Subscribers for Python, Node and Go ignore an empty list,
+    /// and would go on calling the last instance. So they get this one in its place. Dubbo accepts empty lists, and
+    /// dubbo-go would take a disabled host for a provider.
     pub(super) fn last_host(&self, query: &HostQuery) -> Option<NacosHost> {
-        self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner).get(query).cloned()
+        let last = self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner).get(query).cloned()?;
+        let host = NacosHost::of(ListedInstance { one: &last, gets_calls: false }, &query.name);
+        (!is_for_dubbo(&last.instance)).then_some(NacosHost { enabled: false, ..host })
     }
 
-    /// The `serviceInfo` of a response. Clients ignore one whose time is not after that of the last.
-    pub(super) fn service_info(&self, query: &HostQuery, hosts: &[NacosHost]) -> Value {
-        self.last_ref_time.fetch_max(unix_ms(), Ordering::Relaxed);
+    /// The `serviceInfo` of a response.
+    pub(super) fn service_info(&self, query: &HostQuery, time: RefTime, hosts: &[NacosHost]) -> Value {
         json!({
             "name": query.name.name,
             "groupName": query.name.group_name(),
             "clusters": query.clusters,
             "cacheMillis": CACHE_MILLIS,
             "hosts": hosts,
-            "lastRefTime": self.last_ref_time.fetch_add(1, Ordering::Relaxed),
+            "lastRefTime": time,
             "checksum": "",
             // Without this, the client for Rust ignores a list that has nothing to call.
             "allIPs": !hosts.iter().any(|host| host.healthy && host.weight > 0.0),
@@ -186,16 +192,15 @@ impl NacosListing {
         Ok((names.len(), names.into_iter().skip(skipped).take(size).collect()))
     }
 
-    fn remember(&self, query: &HostQuery, host: &NacosHost) {
+    fn remember(&self, query: &HostQuery, one: &ServiceInstance, is_enabled: bool) {
         let mut last_hosts = self.last_hosts.lock().unwrap_or_else(PoisonError::into_inner);
         if last_hosts.contains_key(query) {
-            if !host.enabled {
+            if !is_enabled {
                 return;
             }
         } else if last_hosts.len() >= LAST_HOSTS_MAX {
             last_hosts.pop_first();
         }
-        let gone = NacosHost { healthy: false, enabled: false, metadata: BTreeMap::new(), ..host.clone() };
-        last_hosts.insert(query.clone(), gone);
+        last_hosts.insert(query.clone(), one.clone());
     }
 }

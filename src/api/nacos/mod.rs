@@ -11,6 +11,7 @@ pub mod instance;
 mod listing;
 pub mod messages;
 mod name;
+mod ref_time;
 mod write;
 
 use std::sync::Arc;

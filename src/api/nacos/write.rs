@@ -10,7 +10,7 @@ use super::NacosApi;
 use super::instance::{DEFAULT_CLUSTER, DISABLED, NacosDetails, NacosInstance, whole_weight};
 use super::name::NacosName;
 use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::metadata::{NACOS, NACOS_WEIGHT};
+use crate::catalog::metadata::{NACOS, NACOS_WEIGHT, WEIGHT, operator_weight};
 use crate::checks::{Check, Level};
 use crate::http::error_response::ErrorResponse;
 use crate::http::grpc::limited;
@@ -192,14 +192,17 @@ fn changes(
     update: &InstanceUpdate,
     takes_override: bool,
 ) -> Result<Vec<InstanceChange>, ErrorResponse> {
-    let entries = stated.metadata_entries().filter(|(key, _)| !key.starts_with("tidings-"));
+    // A client may send back what an agent has added to the metadata.
+    let added_weight = operator_weight(instance).map(|weight| weight.to_string());
+    let is_added = |key: &str, value| key.starts_with("tidings-") || (key == WEIGHT && Some(value) == added_weight);
+    let entries = stated.metadata_entries().filter(|(key, value)| !is_added(key, value.clone()));
     let mut edit = InstanceEdit {
         meta: entries.map(|(key, value)| (key.into(), value.into())).collect(),
         ..InstanceEdit::default()
     };
     let mut changes = Vec::new();
     if let Some(weight) = update.weight {
-        changes.push(InstanceChange::Weight(whole_weight(weight)?));
+        changes.push(InstanceChange::WeightField(whole_weight(weight)?));
         if weight.fract() != 0.0 || instance.meta.contains_key(NACOS_WEIGHT) {
             edit.meta.push((NACOS_WEIGHT.into(), weight.to_string().into()));
         }

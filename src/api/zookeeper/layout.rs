@@ -18,6 +18,7 @@ const DEFAULT_ROOTS: [&str; 2] = ["/services/", "/dubbo/"];
 const SERVER_LIST: &str = "/zookeeper/config";
 
 const MAPPING: &str = "mapping";
+const METADATA_REPORT: &str = "metadata";
 
 /// What Java's `URLEncoder` encodes.
 const URL_ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'*');
@@ -31,6 +32,8 @@ pub(super) enum PathPlace<'a> {
     Folder,
     Instance(InstancePlace<'a>),
     Mapping(MappedName),
+    /// A part of Dubbo's metadata report. Nothing is stored there.
+    Report,
     Outside,
 }
 
@@ -92,6 +95,7 @@ impl TreeLayout {
         match (is_for_dubbo(root), &parts[..]) {
             (true, [MAPPING, interface]) => PathPlace::Mapping(MappedName { name: (*interface).into(), namespace }),
             (_, [_]) | (true, [_, _]) => PathPlace::Folder,
+            (true, [METADATA_REPORT, second, ..]) if DubboRole::of_category(second).is_none() => PathPlace::Report,
             (false, [service, name]) => {
                 PathPlace::Instance(InstancePlace { namespace, folder: (*service).to_owned(), role: None, name })
             }
@@ -158,7 +162,7 @@ pub(super) fn url_decoded(name: &str) -> String {
     percent_decode_str(&name.replace('+', " ")).decode_utf8_lossy().into_owned()
 }
 
-fn url_encoded(text: &str) -> String {
+pub(super) fn url_encoded(text: &str) -> String {
     utf8_percent_encode(text, URL_ENCODED).to_string()
 }
 
@@ -199,6 +203,8 @@ mod tests {
             ("/dubbo/a.Cart/routers/x", "Outside"),
             ("/prod/dubbo/a.Cart/consumers/x", "Instance(InstancePlace { namespace: Some(\"prod\")"),
             ("/dubbo/mapping/a.Cart", "Mapping"),
+            ("/dubbo/metadata/a.Cart/1.0/provider/shop", "Report"),
+            ("/dubbo/metadata/providers/x", "Instance"),
         ] {
             assert!(format!("{:?}", layout.place(path)).starts_with(place), "{path}");
         }

@@ -15,6 +15,7 @@ mod session_id;
 mod tree;
 mod tree_node;
 mod watches;
+mod weighted;
 pub mod wire;
 mod writes;
 

@@ -9,6 +9,7 @@ use super::node::{path_of, stated_status};
 use super::replies::NodeEvent;
 use super::tree_node::{NodeContent, TreeNode, zxid_at};
 use super::watches::WatchTable;
+use super::weighted::weighted_path;
 use crate::api::state::HttpState;
 use crate::catalog::changes::{ChangeCursor, Changes, Topic};
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
@@ -148,9 +149,10 @@ impl NodeTree {
                 }
                 continue;
             };
+            let mut paths = weighted_path(path, instance).into_iter().chain([path.to_owned()]);
             // What a client has created hides a generated node.
-            if self.layout.is_path_of(path, service.name()) {
-                wanted.insert(path.to_owned(), NodeContent::Ephemeral(Arc::clone(instance)));
+            if let Some(path) = paths.find(|path| self.layout.is_path_of(path, service.name())) {
+                wanted.insert(path, NodeContent::Ephemeral(Arc::clone(instance)));
             }
         }
         let before = self.paths_by_service.remove(service.name()).unwrap_or_default();
@@ -174,10 +176,8 @@ impl NodeTree {
             self.watches.fire(path, NodeEvent::Created);
             return self.note_children(path);
         };
-        let is_changed = !node.content.reads_like(&content);
-        node.content = content;
-        if is_changed {
-            (node.modified, self.zxid) = (zxid, zxid);
+        if node.replace(content, zxid) {
+            self.zxid = zxid;
             self.watches.fire(path, NodeEvent::DataChanged);
         }
     }

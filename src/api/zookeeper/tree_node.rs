@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use super::node::{EphemeralNode, NodeHead};
+use super::node::NodeHead;
 use super::replies::NodeStat;
+use super::weighted::{shown_data, shown_version};
+use crate::catalog::metadata::operator_weight;
 use crate::formats::prefixes::ValueFormat;
 use tidings_core::records::Instance;
 
@@ -20,13 +22,35 @@ pub(super) struct TreeNode {
     pub(super) children: BTreeSet<Arc<str>>,
     /// The zxids at which this agent saw these changes.
     created: i64,
-    pub(super) modified: i64,
+    modified: i64,
     pub(super) children_changed: i64,
+    /// When this agent saw an operator change the weight of an ephemeral node; 0 if never.
+    reweighted: i64,
 }
 
 impl TreeNode {
     pub(super) const fn new(content: NodeContent, zxid: i64) -> Self {
-        Self { content, children: BTreeSet::new(), created: zxid, modified: zxid, children_changed: zxid }
+        Self {
+            content,
+            children: BTreeSet::new(),
+            created: zxid,
+            modified: zxid,
+            children_changed: zxid,
+            reweighted: 0,
+        }
+    }
+
+    /// Replaces the content. Returns whether clients see a difference, which then has this zxid.
+    pub(super) fn replace(&mut self, content: NodeContent, zxid: i64) -> bool {
+        if self.content.operator_weight() != content.operator_weight() {
+            self.reweighted = zxid;
+        }
+        let is_changed = !self.content.reads_like(&content);
+        self.content = content;
+        if is_changed {
+            self.modified = zxid;
+        }
+        is_changed
     }
 
     /// Whether the node shows an instance that no client of ZooKeeper has registered.
@@ -44,7 +68,11 @@ impl TreeNode {
         let data = self.data().unwrap_or_default();
         let positive = |number: i64| (number & i64::from(i32::MAX)) as i32;
         let version = match &self.content {
-            NodeContent::Ephemeral(instance) => return stat_of(NodeHead::of(instance).unwrap_or_default(), &data),
+            NodeContent::Ephemeral(instance) => {
+                let written = stat_of(NodeHead::of(instance).unwrap_or_default(), &data);
+                let mzxid = written.mzxid.max(self.reweighted);
+                return NodeStat { version: shown_version(instance), mzxid, ..written };
+            }
             NodeContent::Folder => 0,
             NodeContent::Mapping(applications) => applications.matches(',').count() as i32,
             NodeContent::Generated(..) => positive(xxhash_rust::xxh3::xxh3_64(&data).cast_signed()),
@@ -91,7 +119,7 @@ impl NodeContent {
     fn data(&self) -> Option<Vec<u8>> {
         match self {
             Self::Folder => Some(Vec::new()),
-            Self::Ephemeral(instance) => EphemeralNode::of(instance)?.data.map(Into::into),
+            Self::Ephemeral(instance) => shown_data(instance),
             Self::Generated(instance, format) => Some(format.value_of(instance).into()),
             Self::Mapping(applications) => Some(applications.clone().into()),
         }
@@ -103,9 +131,16 @@ impl NodeContent {
         NodeHead::of(instance).map(|head| (head.session, head.created_ms))
     }
 
-    pub(super) fn reads_like(&self, other: &Self) -> bool {
+    fn operator_weight(&self) -> Option<u32> {
+        let Self::Ephemeral(instance) = self else { return None };
+        operator_weight(instance)
+    }
+
+    fn reads_like(&self, other: &Self) -> bool {
         match (self, other) {
-            (Self::Ephemeral(a), Self::Ephemeral(b)) => NodeHead::of(a) == NodeHead::of(b),
+            (Self::Ephemeral(a), Self::Ephemeral(b)) => {
+                NodeHead::of(a) == NodeHead::of(b) && operator_weight(a) == operator_weight(b)
+            }
             (Self::Generated(a, _), Self::Generated(b, _)) if Arc::ptr_eq(a, b) => true,
             _ => self.data() == other.data(),
         }

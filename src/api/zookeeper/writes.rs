@@ -12,8 +12,10 @@ use super::node::{EphemeralNode, NodeHead, path_of};
 use super::reads::valid;
 use super::replies::{ErrorCode, NodeStat, ReplyBody, ZooKeeperReply};
 use super::tree_node::{TreeNode, stat_of};
+use super::weighted::shown_version;
 use super::wire::{CreateMode, CreateRequest, WriteRequest};
 use crate::catalog::metadata::id_for;
+use crate::formats::dubbo::{NO_REMOTE_METADATA, is_definition_key};
 use crate::http::error_response::ErrorResponse;
 use crate::services::dubbo_mapping::{MappedName, MappingError};
 use crate::services::requester::require_service;
@@ -78,6 +80,7 @@ impl TreeWrite<'_> {
             (PathPlace::Instance(place), CreateMode::Ephemeral | CreateMode::EphemeralSequential) => {
                 self.create_ephemeral(&path, &place, create.data).await?
             }
+            (PathPlace::Report, CreateMode::Persistent) => self.drop_report(&path, create.data)?,
             (PathPlace::Instance(_), _) | (_, CreateMode::Other) => return Err(self.api.refuse(&path, NO_STORAGE)),
             _ if self.has_ephemeral_parent(&path) => return Err(ErrorCode::NoChildrenForEphemerals),
             _ => return Err(self.api.refuse(&path, NOT_SERVED)),
@@ -139,6 +142,7 @@ impl TreeWrite<'_> {
         let place = match self.api.layout.place(path) {
             PathPlace::Instance(place) => place,
             PathPlace::Mapping(interface) => return self.map(path, &interface, data).await,
+            PathPlace::Report => return self.drop_report(path, data),
             PathPlace::FixedFolder | PathPlace::Folder => return Err(self.api.refuse(path, NO_STORAGE)),
             PathPlace::Outside => return Err(ErrorCode::NoNode),
         };
@@ -158,7 +162,7 @@ impl TreeWrite<'_> {
             PathPlace::Instance(place) => self.delete_ephemeral(path, &place, version).await,
             PathPlace::FixedFolder | PathPlace::Folder => self.delete_folder(path, version),
             PathPlace::Mapping(_) => Err(self.api.refuse(path, "Dubbo's mapping only grows")),
-            PathPlace::Outside => Err(ErrorCode::NoNode),
+            PathPlace::Report | PathPlace::Outside => Err(ErrorCode::NoNode),
         }
     }
 
@@ -194,6 +198,16 @@ impl TreeWrite<'_> {
         Ok(())
     }
 
+    /// Accepts a definition of a service, or one of its folders. Consumers need all other data of the report.
+    fn drop_report(&self, path: &str, data: Option<&[u8]>) -> Result<NodeStat, ErrorCode> {
+        if is_definition_key(path, '/') {
+            self.api.http.note_dropped_definition();
+        } else if !data.is_none_or(is_default_data) {
+            return Err(self.api.refuse(path, NO_REMOTE_METADATA));
+        }
+        Ok(NodeStat::default())
+    }
+
     /// Every write adds to the mapping, so no version needs to be compared.
     async fn map(&self, path: &str, interface: &MappedName, data: Option<&[u8]>) -> Result<NodeStat, ErrorCode> {
         let applications = str::from_utf8(data.unwrap_or_default()).map_err(|_| ErrorCode::BadArguments)?;
@@ -226,7 +240,7 @@ impl TreeWrite<'_> {
         };
         let instance = copy.instance.unpack();
         let head = NodeHead::of(&instance).ok_or(ErrorCode::NoNode)?;
-        check_version(version, head.version)?;
+        check_version(version, head.version).or_else(|_| check_version(version, shown_version(&instance)))?;
         Ok((instance, head))
     }
 

@@ -11,7 +11,7 @@ use tidings_core::records::{Instance, Key};
 
 /// Maximum size of the metadata of an instance with a lease, in bytes. The record must keep room for
 /// [`Instance::LEASE_EXPIRED`].
-pub const LEASED_META_BYTES_MAX: usize = 32 * 1024;
+pub const LEASED_META_BYTES_MAX: usize = 52 * 1024;
 
 /// The metadata that an agent adds to an instance with a lease.
 const ADDED_KEYS: [&str; 5] = [Instance::LEASE_EXPIRED, OPERATOR_CHANGES, RANK, GUARDED, HOLDER_ONLY];

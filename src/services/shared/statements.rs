@@ -74,6 +74,7 @@ impl LocalServices {
         let change = match change {
             InstanceChange::Deregister | InstanceChange::Drain(_) => return self.take_out(copy, change, asker).await,
             InstanceChange::Weight(weight) if copy.is_holder_bound => FieldChange::Weight(weight),
+            InstanceChange::WeightField(weight) if copy.is_holder_bound => FieldChange::WeightField(weight),
             InstanceChange::Maintenance(set) if copy.is_holder_bound => FieldChange::Maintenance(set.map(Into::into)),
             // Only the holder can edit its copy, and one of an earlier release reads no statements.
             _ if copy.has_departed() => {
@@ -184,7 +185,9 @@ impl LocalServicesInner {
         require_service(&instance.service)?;
         self.check_right_to_change()?;
         match &change {
-            FieldChange::Weight(weight) => instance.clone().with_weight(*weight).check()?,
+            FieldChange::Weight(weight) | FieldChange::WeightField(weight) => {
+                instance.clone().with_weight(*weight).check()?
+            }
             FieldChange::Maintenance(Some(set)) => Maintenance::from(set.clone()).check()?,
             FieldChange::Maintenance(None) | FieldChange::Override(_) => {}
         }

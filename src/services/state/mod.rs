@@ -27,7 +27,7 @@ use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use tidings::driver::name_counters::NameCounters;
 use tidings::store::state_file::StateFileContent;
 use tidings_core::collect::CollectTree as _;
-use tidings_core::ledger::{IdSpace, Rank, WeightOverride};
+use tidings_core::ledger::{IdSpace, OperatorChanges, Rank, WeightOverride};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
@@ -105,6 +105,8 @@ impl LocalServicesState {
         let mut instance = entry.effective(self.maintenance.applying_to(id), self.table.member_level());
         if entry.is_shared() {
             self.applied_changes(entry).write(&mut instance);
+        } else if self.set_weights.contains_key(id) {
+            OperatorChanges::note_weight(&mut instance);
         }
         Some(self.marked(entry, instance))
     }
@@ -502,13 +504,12 @@ impl LocalServicesState {
         self.table.note_started(&id);
     }
 
-    /// Remembers a weight set at run time, if the registration states another one. Returns the weight that was
-    /// remembered before.
+    /// Remembers a weight set at run time. Returns the weight that was remembered before.
     pub(super) fn set_weight(&mut self, id: &Key, weight: u32) -> Option<WeightOverride> {
         let before = self.set_weights.get(id).copied();
         if let Some(entry) = self.table.instances().get(id) {
             let instead_of = before.map_or(entry.stated.weight, |before| before.instead_of);
-            self.restore_weight(id, (weight != instead_of).then_some(WeightOverride { weight, instead_of }));
+            self.restore_weight(id, Some(WeightOverride { weight, instead_of }));
         }
         before
     }
@@ -908,7 +909,8 @@ mod tests {
         };
         assert_eq!((weight_after(1), weight_after(5)), (0, 5));
         before.set_weight(&id, 1);
-        assert!(before.to_saved(LOCALHOST).is_empty(), "as the configuration says");
+        let saved: Vec<_> = before.to_saved(LOCALHOST).iter().map(|entry| entry.set_weight).collect();
+        assert_eq!(saved, [Some(WeightOverride { weight: 1, instead_of: 1 })], "clients may have another default");
     }
 
     #[test]

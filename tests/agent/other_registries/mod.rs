@@ -7,6 +7,7 @@ mod registries;
 mod same_answer;
 mod sources;
 mod watchers;
+mod weights;
 
 use std::net::SocketAddr;
 use std::time::Duration;

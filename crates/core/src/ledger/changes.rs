@@ -5,8 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::metadata::{EUREKA, NACOS, OPERATOR_CHANGES, text};
+use super::metadata::{EUREKA, NACOS, OPERATOR_CHANGES, WEIGHT_SET, text};
+use super::shared_id::IdSpace;
 use crate::records::{Instance, InstanceStatus};
+use crate::wire::encode_instance;
 
 /// An operator's changes of one instance. The holder of a copy applies them, and publishes them with it.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
@@ -85,6 +87,23 @@ impl OperatorChanges {
         Self::of(instance).weight.map_or(instance.weight, |set| set.instead_of)
     }
 
+    /// Whether an operator has set the weight of an instance.
+    pub fn has_set_weight(instance: &Instance) -> bool {
+        let set = instance.meta.contains_key(OPERATOR_CHANGES).then(|| Self::of(instance).weight).flatten();
+        // Only in Consul's catalog can a shared instance have a weight for warnings.
+        let is_set =
+            |set: WeightOverride| set.weight != set.instead_of || IdSpace::of(instance) != Some(IdSpace::Catalog);
+        set.is_some_and(is_set) || instance.meta.contains_key(WEIGHT_SET)
+    }
+
+    /// Notes an operator's weight in an instance that is not shared, if its record has room for that.
+    pub fn note_weight(instance: &mut Instance) {
+        let noted = instance.clone().with_meta(WEIGHT_SET, "true");
+        if noted.check().is_ok() && encode_instance(&noted).is_ok() {
+            *instance = noted;
+        }
+    }
+
     /// Notes in a copy that these changes are applied.
     pub fn write(&self, instance: &mut Instance) {
         if self.weight.is_some() || self.maintenance.is_some() || self.is_draining {
@@ -120,8 +139,12 @@ impl OperatorChanges {
         // The end of a maintenance is not compared, because each agent has its own clock.
         let maintenance = |of: &Self| of.maintenance.as_ref().map(|one| (one.reason.clone(), one.until_ms.is_some()));
         let has_status = self.status == applied.status || !self.apply_status(&mut instance.clone());
-        let weight = applied.weight.filter(|set| set.weight != set.instead_of);
-        has_status && self.weight == weight && maintenance(self) == maintenance(&applied)
+        has_status && self.has_weight_of(&applied) && maintenance(self) == maintenance(&applied)
+    }
+
+    /// Whether a holder has applied this weight. One with a weight for warnings notes the registered one by itself.
+    pub(super) fn has_weight_of(&self, applied: &Self) -> bool {
+        self.weight == applied.weight || self.weight == applied.weight.filter(|set| set.weight != set.instead_of)
     }
 
     /// The copy as callers must see it until its holder, which may not be running, has applied these changes. This

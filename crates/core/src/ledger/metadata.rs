@@ -14,6 +14,9 @@ pub const RANK: &str = "tidings-taken-over";
 /// The key with the operator's changes that the holder of a copy has applied.
 pub const OPERATOR_CHANGES: &str = "tidings-operator";
 
+/// The key that marks an operator's weight in an instance that is not shared.
+pub const WEIGHT_SET: &str = "tidings-weight-set";
+
 /// The key that marks a copy whose holder requires a token for changes.
 pub const GUARDED: &str = "tidings-guarded";
 

@@ -46,8 +46,10 @@ pub enum Removal {
 /// What an operator sets.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum FieldChange {
-    /// The weight.
+    /// The weight. Clients find it in the metadata even if it is the registered one, because theirs may be another.
     Weight(u32),
+    /// The weight, by a protocol that sends it with every update. The registered one only ends an earlier change.
+    WeightField(u32),
     /// A maintenance, or its end.
     Maintenance(Option<AppliedMaintenance>),
     /// An override, or its end.
@@ -170,10 +172,11 @@ impl Ledger {
         let copy = self.current(id).ok_or(WriteRefusal::NotRegistered)?.clone();
         self.check_rights(std::slice::from_ref(&copy), has_token)?;
         let instance = copy.instance.unpack();
+        let instead_of = OperatorChanges::registered_weight(&instance);
         let claim = match change {
-            FieldChange::Weight(weight) => {
-                let instead_of = OperatorChanges::registered_weight(&instance);
-                Claim::Weight((weight != instead_of).then_some(WeightOverride { weight, instead_of }))
+            FieldChange::WeightField(weight) if weight == instead_of => Claim::Weight(None),
+            FieldChange::Weight(weight) | FieldChange::WeightField(weight) => {
+                Claim::Weight(Some(WeightOverride { weight, instead_of }))
             }
             FieldChange::Maintenance(maintenance) => self.maintenance_claim(maintenance.as_ref(), rank),
             FieldChange::Override(status) => Claim::Override(status),
@@ -214,7 +217,7 @@ impl Ledger {
         let reason = |changes: &OperatorChanges| changes.maintenance.as_ref().map(|one| Arc::clone(&one.reason));
         let weight = applied.weight.filter(|set| set.weight != set.instead_of);
         let differences = [
-            (weight != stated.weight).then_some(Claim::Weight(weight)),
+            (!stated.has_weight_of(&applied)).then_some(Claim::Weight(weight)),
             (reason(&applied) != reason(&stated)).then(|| self.maintenance_claim(applied.maintenance.as_ref(), rank)),
             stated.apply_status(&mut copy.clone()).then_some(Claim::Override(applied.status)),
         ];

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tidings_core::ledger::OperatorChanges;
 use tidings_core::records::{Instance, InstanceStatus, Key};
 use tidings_core::time::Time;
 
@@ -19,7 +20,10 @@ pub(super) struct InstanceOverride {
 
 impl InstanceOverride {
     pub(super) fn apply(&self, instance: &mut Instance) {
-        instance.weight = self.weight.unwrap_or(instance.weight);
+        if let Some(weight) = self.weight {
+            instance.weight = weight;
+            OperatorChanges::note_weight(instance);
+        }
         if let Some((reason, _)) = self.maintenance.as_ref().filter(|_| instance.status != InstanceStatus::Draining) {
             instance.status = InstanceStatus::Maintenance(Arc::clone(reason));
         }

@@ -598,3 +598,15 @@ async fn health_and_version_need_no_token() {
     soon(a.registry.leave()).await.unwrap();
     eventually("it is unhealthy", async || get("/health").0 == 503).await;
 }
+
+#[tokio::test]
+async fn a_value_of_go_micro_with_the_schemas_of_many_methods_reaches_another_agent() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let value = |bytes| json!({ "endpoints": [{ "name": "m".repeat(bytes) }], "nodes": [{ "address": "h:1" }] });
+    let largest = value(50 * 1024 - value(0).to_string().len()).to_string();
+    a.put("/micro/registry/web/1", &largest, a.grant(60).await).await.unwrap();
+    b.until_web_at(&["a"]).await;
+    assert_eq!(b.keys().await, [format!("/micro/registry/web/1={largest}")]);
+    assert_refused(a.put("/micro/registry/web/1", &format!("{largest} "), 0).await, "the limit is 51200; store less");
+}

@@ -1,5 +1,6 @@
 //! The tests of each API by itself.
 
+mod dubbo;
 mod etcd;
 mod eureka;
 pub(crate) mod nacos;

@@ -245,3 +245,22 @@ async fn dubbo_gets_each_protocol_of_a_port_with_its_weight_and_no_failing_provi
         hosts.iter().map(|host| json!([host["port"], host["metadata"]["protocol"], host["weight"]])).collect();
     assert_eq!(found, json!([[1, "dubbo", 200.0], [1, "tri", 200.0]]));
 }
+
+#[tokio::test]
+async fn lookups_do_not_move_the_time_of_lists_ahead_and_each_push_is_newer_than_all_before() {
+    let a = agent("a", &[]).await;
+    let (provider, mut consumer) = (NacosClient::open(&a).await, NacosClient::open(&a).await);
+    let time_of = |message: &Value| message["serviceInfo"]["lastRefTime"].as_u64().unwrap();
+    let query = || consumer.call("ServiceQueryRequest", json!({ "serviceName": "other" }));
+    let times: Vec<_> = futures_util::future::join_all((0..100).map(|_| query())).await.iter().map(time_of).collect();
+    // The clock of the lists is rounded apart from the wall clock.
+    assert!(times.iter().all(|time| *time <= tidings::driver::unix_ms() + 1), "{times:?}");
+
+    let subscribe = json!({ "serviceName": "web", "subscribe": true });
+    let mut last = time_of(&consumer.call("SubscribeServiceRequest", subscribe).await);
+    for port in 1..20 {
+        provider.register("web", json!([{ "ip": "h", "port": port }])).await;
+        let time = time_of(&serde_json::from_slice(next(&mut consumer.pushes).await.json()).unwrap());
+        assert!(time > std::mem::replace(&mut last, time));
+    }
+}
