@@ -42,6 +42,8 @@ class Row:
     start_s: float = 10
     # The sum of the periods at which the client polls and its caches expire. Chance moves its figures by that much.
     poll_s: float = 0
+    # Whether calls fail if the consumer's cache expires while its agent restarts.
+    needs_its_agent: bool = False
     # The events that the client does not get over by its own design, each with the reason. See results.EVENTS.
     misses: Mapping[str, str] = field(default_factory=dict)
 

@@ -20,7 +20,7 @@ CACHE_S = 35
 # Eureka's client fetches the list, and renews its lease, once in this time. Eureka's server renews its cache as often.
 FETCH_S = 30
 
-CALLS_ALL = dict.fromkeys(("maintenance", "kill"), "without `query-passing`, the consumer also calls critical instances")
+CALLS_ALL = dict.fromkeys(("maintenance", "kill"), "without `query-passing`, the consumer calls critical instances")
 
 
 class Eureka(Server):
@@ -46,7 +46,14 @@ class Eureka(Server):
 # How long Spring Cloud takes with each API. Eureka's server removes an instance only after twice its lease of 90 s.
 SPRING: dict[str, dict[str, Any]] = {
     "eureka": {"original": Eureka, "poll_s": FETCH_S + CACHE_S, "hold_s": 100, "limit_s": 300},
-    "consul": {"original": Consul, "poll_s": CACHE_S, "hold_s": 40, "limit_s": 55, "misses": LOST_WITH_THE_DATA | CALLS_ALL},
+    "consul": {
+        "original": Consul,
+        "poll_s": CACHE_S,
+        "hold_s": 40,
+        "limit_s": 55,
+        "misses": LOST_WITH_THE_DATA | CALLS_ALL,
+        "needs_its_agent": True,
+    },
     "zookeeper": {"original": ZooKeeper, "poll_s": CACHE_S, "hold_s": 50, "limit_s": 100},
     "nacos": {"poll_s": CACHE_S, "hold_s": 45, "limit_s": 70},
 }
@@ -74,9 +81,10 @@ def spring_row(line: int, starters: str, api: str) -> Row:
 
 
 def tuned_row(api: str) -> Row:
-    """The settings of the guide for Java. They are not the defaults, so the row has no control."""
-    misses = LOST_WITH_THE_DATA if api == "consul" else {}
-    more: dict[str, Any] = {"poll_s": 2, "misses": misses, "reads_weights": True}
+    """The settings of the guide for Java. Only Consul's client pays a price for them, so only it has a control."""
+    more: dict[str, Any] = {"poll_s": 2, "reads_weights": True}
+    if api == "consul":
+        more |= {"original": Consul, "misses": LOST_WITH_THE_DATA, "needs_its_agent": True}
     return java_row(f"spring5-{api}-tuned", api, spring(5, api), "spring.profiles.active=tuned", **more)
 
 

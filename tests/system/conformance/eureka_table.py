@@ -145,7 +145,8 @@ ACCEPTS = {
     "a browser's": f"text/html,application/xhtml+xml,{XML};q=0.9,*/*;q=0.8",
 }
 
-TIMES = "registrationTimestamp lastRenewalTimestamp serviceUpTimestamp lastUpdatedTimestamp versions__delta".split()
+TIMES = ["registrationTimestamp", "lastRenewalTimestamp", "serviceUpTimestamp", "lastUpdatedTimestamp"]
+TIMES += ["versions__delta"]
 
 
 def send(port: int, method: str, path: str, body: str | None = None, **headers: str | None) -> Answer:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Gives the same requests to tidings and to a real Consul, etcd or Eureka, and compares the answers. Each table lists its
-# intended differences; any other one fails, and so does a listed one that has vanished. The tables beside_consul and
-# beside_etcd run a migration with both registries, and take six minutes.
+# Gives the same requests to tidings and to a real Consul, etcd or Eureka, and compares the answers. Each table lists
+# its intended differences; any other one fails, and so does a listed one that has vanished. The tables beside_consul
+# and beside_etcd run a migration with both registries, and take six minutes.
 #
 #   tests/system/conformance/run.sh [NAME ...]     runs NAME_table.py; by default all tables
 #

@@ -24,7 +24,9 @@ public class Gateway {
 
     @Bean
     RouteLocator routes(RouteLocatorBuilder builder) {
-        return builder.routes().route(to -> to.path("/hello").filters(with -> with.setPath("/")).uri("lb://hello")).build();
+        return builder.routes()
+            .route(to -> to.path("/hello").filters(with -> with.setPath("/")).uri("lb://hello"))
+            .build();
     }
 
     public static void main(String[] args) throws Exception {
