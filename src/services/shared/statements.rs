@@ -186,7 +186,7 @@ impl LocalServicesInner {
         self.check_right_to_change()?;
         match &change {
             FieldChange::Weight(weight) | FieldChange::WeightField(weight) => {
-                instance.clone().with_weight(*weight).check()?
+                instance.clone().with_weight(*weight).check()?;
             }
             FieldChange::Maintenance(Some(set)) => Maintenance::from(set.clone()).check()?,
             FieldChange::Maintenance(None) | FieldChange::Override(_) => {}
