@@ -316,6 +316,23 @@ async fn an_address_names_what_has_failed_and_on_loopback_it_needs_a_member() {
     a.wait_for_instances(4).await;
     assert!(a.run(7, "maint on 127.0.0.1:80").contains("name one member with --member"));
     assert_eq!([a.shows("a", "a1"), a.shows("b", "b1")], ["1 passing", "1 passing"]);
-    assert!(a.run(7, "maint on 192.0.2.7:80").contains("changed 1 of 2 instances at 192.0.2.7:80"));
+    let printed = a.run(7, "maint on 192.0.2.7:80");
+    assert!(printed.contains("changed 1 of 2") && printed.contains(r#"instance "b2" of b has failed"#), "{printed}");
+    assert!(a.run(3, "deregister 192.0.2.7:80").contains("takes only an id"));
     assert_eq!([a.shows("a", "a2"), a.shows("b", "b2")], ["1 maintenance", "1 passing"]);
+}
+
+#[tokio::test]
+async fn many_instances_of_another_member_get_no_calls_while_their_drains_take_turns() {
+    let a = Agent::start("a", &[]);
+    let mut options: Vec<_> = (0..40).map(|number| service(&format!("b{number}"))).collect();
+    options.push("--drain-delay=1s".to_owned());
+    let _b = a.joining("b", &options.iter().map(String::as_str).collect::<Vec<_>>());
+    a.wait_for_instances(40).await;
+    let mut drain = tidings_at(&a.http, &["drain", "127.0.0.1:80"]);
+    let drain = std::thread::spawn(move || output(&mut drain));
+    let all = poll(async || Some(a.instances()).filter(|all| all.len() < 40).ok_or("none is gone".to_owned())).await;
+    assert!(all.iter().all(|one| one["healthy"] == false), "{all:?}");
+    let (code, _, error) = drain.join().expect("the command runs");
+    assert_eq!((code, a.instances().len()), (Some(0), 0), "{error}");
 }

@@ -1,8 +1,9 @@
 //! A request that changes the instance with an id, or all instances at an address, at whichever members have them.
 
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
+use futures_util::{Stream, StreamExt as _};
 use hyper::Method;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -20,9 +21,11 @@ use crate::cli::settings::spec;
 /// Extra time to wait while the agent asks the owner of an instance.
 const OWNER_TIMEOUT: Duration = Duration::from_secs(6);
 
-/// The most instances at one address that are changed at the same time. Their drains should begin together, but each
-/// takes a connection, and a process may be limited to 256 descriptors.
-const CHANGES_AT_ONCE: usize = 200;
+/// The most instances at one address that are changed at the same time. An owner serves only 32 at once.
+const CHANGES_AT_ONCE: usize = 16;
+
+pub(super) const DRAIN_ROUTE: &str = "/drain";
+pub(super) const MAINTENANCE_ROUTE: &str = "/maintenance";
 
 #[derive(Clone)]
 pub(super) struct InstanceRequest<'a> {
@@ -40,6 +43,10 @@ impl InstanceRequest<'_> {
     /// Changes the instance with the id, and returns the answer.
     pub(super) async fn send<T: DeserializeOwned>(&self, api: &AgentClient) -> Result<T, CliFailure> {
         match self.send_by_id(api).await {
+            Err(failure) if failure.exit == Exit::NotFound && self.target.parse::<SocketAddr>().is_ok() => {
+                let next = "this command takes only an id, and tidings drain also an address";
+                Err(CliFailure::new(Exit::NotFound, format!("{failure}; {next}")))
+            }
             Err(failure) => Err(self.with_advice(api, failure).await),
             answer => answer,
         }
@@ -59,11 +66,15 @@ impl InstanceRequest<'_> {
         let address = self.target.parse::<Endpoint>().ok().filter(|_| failure.exit == Exit::NotFound);
         let Some(address) = address else { return Err(self.with_advice(api, failure).await) };
         let instances = self.instances_at(api, &address).await?;
-        match self.member {
-            _ if !instances.is_empty() => self.change_all(api, screen, &instances).await,
-            Some(_) => Err(failure),
-            None => Err(self.with_advice(api, CliFailure::new(Exit::NotFound, no_such_address(self.target))).await),
+        if !instances.is_empty() {
+            return self.change_all(api, screen, &instances).await;
         }
+        let wanted = format!("instance with the id or the address {:?}", self.target);
+        let text = match self.member {
+            Some(member) => format!("{member} is no member, or has no {wanted}; try it without --member"),
+            None => format!("no member has an {wanted}"),
+        };
+        Err(self.with_advice(api, CliFailure::new(Exit::NotFound, text)).await)
     }
 
     /// Without `--member`, the agent's own instance is meant, or else the only one with this id. The first request has
@@ -98,6 +109,7 @@ impl InstanceRequest<'_> {
         let list = if failure.to_string().ends_with(TOO_OLD) { "registrations" } else { "get SERVICE" };
         let next = match similar_id(api, self.target).await {
             Some(meant) => format!("did you mean {meant}?"),
+            None if self.target.parse::<IpAddr>().is_ok() => "an address must be HOST:PORT".to_owned(),
             None => format!("tidings {list} lists the ids"),
         };
         CliFailure::new(Exit::NotFound, format!("{failure}; {next}"))
@@ -129,27 +141,62 @@ impl InstanceRequest<'_> {
 
     /// Tries every instance, even if one fails, and shows what was done.
     async fn change_all(&self, api: &AgentClient, screen: &Screen<'_>, all: &[InstanceJson]) -> Result<(), CliFailure> {
-        let change = async |one: &InstanceJson| {
-            let request = InstanceRequest { target: one.record.id.as_str(), ..self.clone() };
-            request.send_to::<Answer<DoneJson>>(api, Some(&one.member_id)).await
-        };
-        let mut results = futures_util::stream::iter(all).map(change).buffered(CHANGES_AT_ONCE);
-        let (mut changed, mut first_failure) = (Vec::new(), None);
-        while let Some(result) = results.next().await {
-            match result {
-                Ok(answer) if screen.is_table() => {
-                    screen.line(printable(&answer.done)).await;
-                    changed.push(answer.json);
+        if self.route == DRAIN_ROUTE && all.len() > CHANGES_AT_ONCE {
+            self.take_out_of_service(api, all).await;
+        }
+        let (mut changed, mut failed, mut first_failure) = (Vec::new(), Vec::new(), None);
+        let mut results = self.send_to_each(api, all).zip(futures_util::stream::iter(all));
+        while let Some((result, one)) = results.next().await {
+            let (id, member) = (one.record.id.as_str(), &one.member);
+            let line = match result {
+                Ok(answer) => {
+                    changed.push(answer.json.clone());
+                    answer.done.clone()
                 }
-                Ok(answer) => changed.push(answer.json),
-                Err(failure) => drop(first_failure.get_or_insert(failure)),
+                Err(failure) => {
+                    failed.push(json!({ "instance": id, "member": member, "error": failure.to_string() }));
+                    let line = format!("instance {id:?} of {member} has failed: {failure}");
+                    first_failure.get_or_insert(failure);
+                    line
+                }
+            };
+            if screen.is_table() {
+                screen.line(printable(&line)).await;
             }
         }
         let done = format!("changed {} of {} instances at {}", changed.len(), all.len(), self.target);
         if !screen.is_table() {
-            screen.show_data(&json!({ "done": done, "instances": changed }), &changed).await?;
+            let whole = json!({ "done": done, "instances": changed, "failed": failed });
+            screen.show_data(&whole, &[changed, failed].concat()).await?;
         }
         first_failure.map_or(Ok(()), |failure| Err(CliFailure::new(failure.exit, format!("{done}: {failure}"))))
+    }
+
+    /// Drains take turns, and instances must get no calls while they wait. If this fails, the drain says why.
+    async fn take_out_of_service(&self, api: &AgentClient, all: &[InstanceJson]) {
+        let reason = json!({ "reason": "its process is being drained" });
+        let (method, route, body, patience) = (Method::PUT, MAINTENANCE_ROUTE, Some(&reason), Duration::ZERO);
+        InstanceRequest { method, route, body, patience, ..*self }.send_to_each(api, all).count().await;
+    }
+
+    /// The results, in the order of the instances.
+    fn send_to_each(
+        &self,
+        api: &AgentClient,
+        all: &[InstanceJson],
+    ) -> impl Stream<Item = Result<Answer<DoneJson>, CliFailure>> {
+        let change = move |one| self.send_to_owner(api, one);
+        futures_util::stream::iter(all).map(change).buffered(CHANGES_AT_ONCE)
+    }
+
+    async fn send_to_owner(&self, api: &AgentClient, one: &InstanceJson) -> Result<Answer<DoneJson>, CliFailure> {
+        if let Some(origin) = &one.origin {
+            return Err(CliFailure::new(
+                Exit::Refused,
+                format!("it is imported from {}; change it there", origin.source),
+            ));
+        }
+        InstanceRequest { target: one.record.id.as_str(), ..self.clone() }.send_to(api, Some(&one.member_id)).await
     }
 }
 
@@ -160,10 +207,6 @@ pub(super) async fn show_result<T>(answer: &Answer<T>, line: &str, screen: &Scre
 
 /// The end of the error from an agent of 0.1.1.
 const TOO_OLD: &str = "which is too old to ask others";
-
-fn no_such_address(address: &str) -> String {
-    format!("no member has an instance with the id or the address {address:?}")
-}
 
 /// Port 0 means that an instance has none.
 fn has_port(instance: &Instance, port: u16) -> bool {

@@ -19,7 +19,7 @@ use super::super::parse_span;
 use super::Common;
 use super::answer::Answer;
 use super::http::percent_encoded;
-use super::instance_request::{InstanceRequest, show_result};
+use super::instance_request::{DRAIN_ROUTE, InstanceRequest, MAINTENANCE_ROUTE, show_result};
 use super::read::member_result;
 use super::registration_body::registration;
 use super::show::joined;
@@ -282,7 +282,7 @@ pub(super) async fn maint(args: MaintArgs, output: &Output) -> Result<(), CliFai
         MaintenanceSwitch::On => format!("{id} is out of service"),
         MaintenanceSwitch::Off => format!("{id} is {}", record.status.as_str()),
     };
-    let request = args.owner.request(method, id, "/maintenance", body);
+    let request = args.owner.request(method, id, MAINTENANCE_ROUTE, body);
     request.change(&api, &screen, |answer: &ChangeAnswer| answer.line(line)).await
 }
 
@@ -298,7 +298,7 @@ pub(super) async fn drain(args: DrainArgs, output: &Output) -> Result<(), CliFai
     let wish = json!(DrainRequestJson { timeout_ms: args.drain_timeout.map(millis) });
     let patience = args.drain_timeout.unwrap_or_default() + DRAIN_DEFAULT + EXTRA_TIMEOUT;
     if let Some(id) = &args.instance {
-        let request = InstanceRequest { patience, ..args.owner.request(Method::POST, id, "/drain", Some(&wish)) };
+        let request = InstanceRequest { patience, ..args.owner.request(Method::POST, id, DRAIN_ROUTE, Some(&wish)) };
         return request.change(&api, &screen, |answer: &DoneJson| answer.done.clone()).await;
     }
     let drained: Answer<DrainedJson> = api.send(Method::POST, "/v2/drain", Some(&wish), patience).await?;
