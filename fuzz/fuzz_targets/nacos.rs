@@ -8,7 +8,12 @@ use tidings_agent::http::nacos::messages::NacosPayload;
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let Ok(Ok(request)) = NacosPayload::decode(bytes).map(|payload| payload.request()) else { return };
     for stated in request.instance.iter().chain(&request.instances) {
-        if let Ok(instance) = stated.to_instance(&request.service_name) {
+        // Dubbo leaves the field at 1, and states its weight in the metadata.
+        let is_dubbos =
+            stated.weight == 1.0 && ["providers:", "consumers:"].iter().any(|role| request.service_name.contains(role));
+        if let Ok(instance) = stated.to_instance(&request.service_name)
+            && !is_dubbos
+        {
             assert_eq!(exact_weight(&instance), stated.weight);
         }
     }
