@@ -139,13 +139,22 @@ class Member:
 
     def rotate_key(self) -> None:
         """Gives the whole cluster a new key, and removes the one in use."""
-        file = Path(f"{time.monotonic_ns()}.key")
-        file.write_text(run(self.program, "keygen"))
         [old] = [key["id"] for key in self.get("/v2/keys")["keys"]]
-        run(self.program, "keys", "--api", self.http, "add", "--key-file", str(file))
+        try:
+            self.add_new_key()
+        except subprocess.CalledProcessError:
+            # One new key in 256 has the id of the old one, and the error asks for another key.
+            if len(self.get("/v2/keys")["keys"]) > 1:
+                raise
+            self.add_new_key()
         [new] = [key["id"] for key in self.get("/v2/keys")["keys"] if key["id"] != old]
         run(self.program, "keys", "--api", self.http, "use", str(new))
         run(self.program, "keys", "--api", self.http, "remove", str(old))
+
+    def add_new_key(self) -> None:
+        file = Path(f"{time.monotonic_ns()}.key")
+        file.write_text(run(self.program, "keygen"))
+        run(self.program, "keys", "--api", self.http, "add", "--key-file", str(file))
 
     def stop(self) -> None:
         self.process.terminate()
