@@ -154,8 +154,8 @@ enum EurekaFormat {
 }
 
 impl EurekaFormat {
-    /// XML, which is Eureka's default, unless the client prefers JSON, or names it and wants XML no more. Spring names
-    /// both if it has Jackson's XML module, but cannot read Eureka's XML.
+    /// XML, which is Eureka's default, unless `Accept` ranks JSON higher, or names JSON and ranks both the same. Spring
+    /// names both if it has Jackson's XML module, but cannot read Eureka's XML.
     fn of(headers: &HeaderMap) -> Self {
         let accepted = headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
         let xml = quality(accepted, "application/xml").max(quality(accepted, "text/xml"));
@@ -293,6 +293,7 @@ mod tests {
         for accept in [None, Some("*/*"), Some("application/xml"), Some("application/xml, application/json;q=0.9")] {
             assert_eq!(form(accept), EurekaFormat::Xml, "{accept:?}");
         }
+        assert_eq!(form(Some("application/json, */*;q=0.1")), EurekaFormat::Json);
         let of_spring = "application/json, application/xml, application/*+json, text/xml, application/*+xml";
         for accept in ["application/json", "application/json, application/*+json", "application/json, */*", of_spring] {
             assert_eq!(form(Some(accept)), EurekaFormat::Json, "{accept}");
