@@ -120,7 +120,7 @@ pub(crate) fn public_record(instance: &Instance) -> Cow<'_, Instance> {
 
 /// Removes what only this cluster's own agents may say of an instance, before it is exported or imported.
 pub(crate) fn remove_private_meta(instance: &mut Instance) {
-    // This takes the place of the private key that says so.
+    // The operator's weight is in a private key, which is removed below, so it is copied to the public one first.
     instance.meta.extend(operator_weight(instance).map(|weight| (WEIGHT.into(), weight.to_string().into())));
     instance
         .meta

@@ -30,7 +30,7 @@ impl ConfigName {
         Ok(Some(MappedName { name: self.data_id.as_str().into(), namespace }))
     }
 
-    /// The group does not tell, because Dubbo takes that of its registry.
+    /// Only the data id marks a service definition: Dubbo stores it in whatever group its registry has.
     fn is_definition(&self) -> bool {
         self.data_id.split(':').count() == DEFINITION_ID_PARTS && is_definition_key(&self.data_id, ':')
     }

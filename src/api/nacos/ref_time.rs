@@ -1,5 +1,5 @@
 //! The `lastRefTime` of lists. Clients ignore a list whose time is not after that of their last one, also if that came
-//! from another agent or from before a restart. So the time must follow the clock, and never run ahead of it.
+//! from another agent or from before a restart. So the time must stay close to the clock.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

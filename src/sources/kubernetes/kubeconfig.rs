@@ -24,7 +24,7 @@ const USE_OWN_CREDENTIALS: &str = "give the user a token, a tokenFile or a clien
 #[derive(Clone, Debug)]
 pub struct Kubeconfig {
     path: PathBuf,
-    /// It stays the same if somebody changes the current context, so that no other cluster is imported by accident.
+    /// A later change of `current-context` in the file is ignored, so that no other cluster is imported by accident.
     context: String,
     server: ApiServer,
 }
