@@ -17,7 +17,8 @@ const COMMANDS: &str = "\
 # Commands
 
 This page has every command of `tidings` with its options, as their help describes them.
-[The command line](../interfaces/cli.md) says which command to use for what. For example:
+[The command line](../interfaces/cli.md) says which command to use for what, and has
+[all exit codes](../interfaces/cli.md#exit-codes). A command looks like this:
 
 ```sh
 tidings get web --healthy --output json

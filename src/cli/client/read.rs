@@ -70,7 +70,8 @@ Examples:
   tidings get web --selector 'tags contains canary and meta.rack == \"b7\"'
   tidings get web --check || echo no healthy instance
 
-Exit codes: 3 if no instance is known, 4 with --check if none of them is healthy; others: tidings --help.";
+Exit codes: 3 if no instance is known, 4 with --check if none of them is healthy, 5 if the agent cannot be reached, \
+6 if it does not answer in time, and 7 if it refuses the token.";
 
 /// Show the instances of a service, the healthy ones first.
 #[derive(Debug, clap::Args)]

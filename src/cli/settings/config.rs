@@ -83,7 +83,8 @@ enum ConfigCommand {
 /// The option that names the configuration file.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FileArg {
-    /// The configuration file; `tidings config --help` lists the default locations
+    /// The configuration file; without this option, `tidings node` takes the first `tidings.toml` that it finds in
+    /// the current directory, `$XDG_CONFIG_HOME/tidings` (by default `~/.config/tidings`) and `/etc/tidings`
     #[arg(long, env = FILE_ENV, value_name = "FILE", help_heading = None::<&str>)]
     config: Option<PathBuf>,
 }

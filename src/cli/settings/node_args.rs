@@ -73,7 +73,8 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
                               show or change the cluster keys of all members;
                               the answer names members without a key
 
-Exit codes: see tidings --help.";
+Exit codes: 2 if a setting is wrong, 6 if no member answers the join, 7 if the member is refused, as for a name that \
+is in use, 8 if its drain timed out, 9 after --exit-after-isolation, and 1 for other failures.";
 
 /// The default address of a member.
 pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
