@@ -1,4 +1,4 @@
-"""The control plane of Kubernetes on one host of the harness: etcd, the API server, and the controller of slices."""
+"""The control plane of Kubernetes on one host of the harness: etcd, the API server, and controllers."""
 
 import contextlib
 import http.client
@@ -61,8 +61,8 @@ class ControlPlane:
             "--service-cluster-ip-range=10.78.0.0/24", "--disable-admission-plugins=ServiceAccount",
             "--shutdown-watch-termination-grace-period=1s", "--client-ca-file=clients.crt")
 
-    def start_controller(self) -> Process:
-        return self.spawn("kube-controller-manager", "--kubeconfig=config", "--controllers=endpointslice",
+    def start_controller(self, names: str = "endpointslice") -> Process:
+        return self.spawn("kube-controller-manager", "--kubeconfig=config", f"--controllers={names}",
                           "--secure-port=0", "--leader-elect=false")
 
     def wait_until_ready(self) -> None:
