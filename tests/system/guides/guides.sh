@@ -10,7 +10,6 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$(cd "$here/../../.." && pwd)
 
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
-readonly NO_KUBERNETES="there is no Kubernetes here; tests/system/kubernetes/kubernetes.sh runs the pods without it"
 not_run=(
     "README: Run and test 1 = .ci/run runs all tests, and the demo is one of them"
     "README: Run and test 3 = tests/system/install/install_from_source.sh runs it"
@@ -19,15 +18,16 @@ not_run=(
     "README: In the simulator 1 = sim/tests/simulator/tune.rs asks the same with fewer members, and .ci/full as it stands"
     "install: Installing tidings 1 = tests/system/install/install.sh runs contrib/release.sh"
     "install: From source 1 = tests/system/install/install_from_source.sh runs it"
+    "install: From source 2 = tests/system/install/install_from_source.sh runs it"
     "embedding: On your laptop 1 = tests/system/guides/embedding.py runs it"
     "embedding: Make a key 1 = tests/system/guides/embedding.py runs it"
     "embedding: Start on each machine 1 = tests/system/guides/embedding.py runs it"
     "embedding: Look at the cluster 1 = tests/system/guides/embedding.py runs it"
-    "upgrade: Kubernetes 1 = $NO_KUBERNETES"
-    "kubernetes: Prepare 1 = $NO_KUBERNETES"
-    "kubernetes: An agent on each node 1 = $NO_KUBERNETES"
-    "kubernetes: An agent in the pod 1 = $NO_KUBERNETES"
-    "kubernetes: Import Services 1 = tests/system/kubernetes/kubernetes_api.sh does the same with a real API server"
+    "upgrade: Kubernetes 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
+    "kubernetes: Prepare 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
+    "kubernetes: An agent on each node 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
+    "kubernetes: An agent in the pod 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
+    "kubernetes: Import Services 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
 )
 
 # The newest version of Debian with a package for Consul is 11.

@@ -1,11 +1,20 @@
 #!/usr/bin/env bash
-# Runs the install command of README.md, into a temporary directory, and tests the programs that it installs. Takes
-# about ten minutes unless the release profile is built already. The first failure ends the test with exit code 1.
+# Runs the install commands of README.md and docs/operations/install.md, into a temporary directory, and tests the
+# programs that they install. The first failure ends the test with exit code 1.
+#
+#   tests/system/install/install_from_source.sh [path] [git]
+#
+# `path` installs this checkout, and `git` its last commit, from a file:// URL. By default both run. They share the
+# dependencies that are built in CARGO_TARGET_DIR, by default target/. Each takes up to ten minutes.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
-root="$(mktemp -d)"
-trap 'rm -rf "$root"' EXIT
+readonly PAGE=docs/operations/install.md
+# Without this variable, `cargo install --git` builds everything in a temporary directory.
+CARGO_TARGET_DIR="$(realpath -m "${CARGO_TARGET_DIR:-target}")"
+export CARGO_TARGET_DIR
+work="$(mktemp -d)"
+trap 'rm -rf "$work"' EXIT
 
 failed() {
     echo "FAIL $1" >&2
@@ -14,7 +23,7 @@ failed() {
 
 # check PROGRAM MEGABYTES_MAX ARGUMENT ...: tests an installed program, which must succeed with these arguments.
 check() {
-    local program="$root/bin/$1" sections bytes
+    local program="$CARGO_INSTALL_ROOT/bin/$1" sections bytes
     [ -x "$program" ] || failed "$1 is not installed"
     sections="$(readelf --sections --wide "$program")"
     [[ "$sections" != *.debug_info* ]] || failed "$1 has debug information"
@@ -24,8 +33,31 @@ check() {
     echo "ok   $1, $bytes bytes"
 }
 
-command="$(grep -m 1 '^cargo install ' README.md)" || failed "README.md has no install command"
-grep -qxF "$command" docs/operations/install.md || failed "docs/operations/install.md has another command than: $command"
-CARGO_INSTALL_ROOT="$root" sh -c "$command"
-check tidings 35 demo
-check tidings-sim 15 run single-crash
+from_path() {
+    local command
+    command="$(grep -m 1 '^cargo install ' README.md)" || failed "README.md has no install command"
+    grep -qxF "$command" "$PAGE" || failed "$PAGE has another command than: $command"
+    sh -c "$command"
+}
+
+from_git() {
+    local command commit url="file://$PWD"
+    command="$(grep -m 1 '^cargo install .*--git URL ' "$PAGE")" || failed "$PAGE has no command with --git URL"
+    commit="$(git rev-parse --short=12 HEAD)"
+    # As for a user without a checkout: in another directory, and the build must find its commit by itself.
+    (cd "$work" && env -u TIDINGS_COMMIT URL="$url" sh -c "${command/URL/\"\$URL\"}")
+    [[ "$("$CARGO_INSTALL_ROOT/bin/tidings" --version)" == *"$commit"* ]] || failed "--version does not name $commit"
+}
+
+[ $# -gt 0 ] || set -- path git
+for origin in "$@"; do
+    echo "== from $origin"
+    export CARGO_INSTALL_ROOT="$work/$origin"
+    case "$origin" in
+    path) from_path ;;
+    git) from_git ;;
+    *) failed "an argument must be path or git, not $origin" ;;
+    esac
+    check tidings 35 demo
+    check tidings-sim 15 run single-crash
+done
