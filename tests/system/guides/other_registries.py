@@ -3,10 +3,11 @@
 
     tests/system/guides/other_registries.py BINARY
 
-A client then uses the address that the guide names. tests/system/conformance/run.sh tests the moves beside a real etcd
-or Consul. Needs Linux, unshare and ip (iproute2). Takes a few seconds.
+A client then uses the address that the guide names. tests/system/conformance/run.sh tests faults during a move from etcd
+or Consul. Needs Linux, unshare, ip (iproute2) and etcd, which root installs with apt. Takes a few seconds.
 """
 
+import base64
 import contextlib
 import re
 import subprocess
@@ -21,15 +22,17 @@ sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 from harness import etcd
-from harness.agents import Agent, Process, ask
+from harness.agents import Agent, Answer, Process, ask
 from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint
-from harness.hosts import only_loopback
+from harness.hosts import only_loopback, shell
 from harness.nacos import NacosConnection
 from harness.waiting import until
 from harness.zookeeper import Session
 
 GUIDES = Path(__file__).resolve().parents[3] / "docs/guides"
+NEED = Path(__file__).resolve().parents[1] / "harness/need.sh"
 SERVER = "127.0.0.1:8080"
+ETCD_PORT = 2379
 
 
 class Guide:
@@ -54,12 +57,11 @@ class Guide:
 
     @contextlib.contextmanager
     def agent(self, *options: str) -> Iterator[None]:
-        """Checks all settings of the guide, and runs an agent with those of the first block."""
+        """Checks all settings of the guide, and runs an agent with them."""
         settings = self.work / "tidings.toml"
         settings.write_text("".join(self.blocks("toml")))
         check = [self.program, "config", "check", "--config", str(settings)]
         subprocess.run(check, env={"TIDINGS_HTTP": "127.0.0.1:8500"}, stdout=subprocess.DEVNULL, timeout=20, check=True)
-        settings.write_text(self.blocks("toml")[0])
         words = ["--cluster", "demo", "--config", "tidings.toml", "--data-dir", "data", *options]
         with Agent(self.program, "a", *words, log=self.work / "agent.log", cwd=self.work) as agent:
             agent.wait_until_ready()
@@ -75,9 +77,21 @@ class Guide:
 
 
 def from_etcd(guide: Guide) -> None:
-    with guide.agent():
-        etcd.put(guide.client(8500), "/services/web/1", f'{{"Addr": "{SERVER}"}}')
-        guide.lists_the_server()
+    def at_etcd(call: str, **fields: str) -> Answer:
+        encoded = {name: base64.b64encode(text.encode()).decode() for name, text in fields.items()}
+        return ask(ETCD_PORT, f"/v3/kv/{call}", "POST", encoded)
+
+    # One server answers at all addresses that the guide imports from.
+    for host in re.findall(rf"http://([\d.]+):{ETCD_PORT}", guide.text):
+        shell(f"ip address add {host}/32 dev lo")
+    command = ["etcd", *(f"--{kind}-client-urls=http://0.0.0.0:{ETCD_PORT}" for kind in ["listen", "advertise"])]
+    with Process(command, guide.work / "etcd.log", cwd=guide.work) as server:
+        value = f'{{"Addr": "{SERVER}"}}'
+        server.wait_until("etcd takes a key", lambda: at_etcd("put", key="/services/web/1", value=value).status == 200)
+        with guide.agent():
+            guide.lists_the_server()
+            etcd.put(guide.client(8500), "/services/moved/1", value)
+            until("the agent's key is in etcd", lambda: "kvs" in at_etcd("range", key="/services/moved/1").body)
 
 
 def from_eureka(guide: Guide) -> None:
@@ -108,9 +122,16 @@ def from_zookeeper(guide: Guide) -> None:
         session.close()
 
 
+def install_etcd() -> None:
+    with tempfile.TemporaryDirectory() as work:
+        script = 'work="$1" TIDINGS_REQUIRE_PEERS=1; . "$0"; need etcd etcd-server'
+        subprocess.run(["bash", "-c", script, NEED, work], check=True)
+
+
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
+    install_etcd()
     only_loopback()
     program = str(Path(sys.argv[1]).resolve())
     with tempfile.TemporaryDirectory() as work:
