@@ -189,7 +189,7 @@ impl LocalServicesState {
         self.limit("checks", self.table.owners().len() - had + checks.len(), LOCAL_CHECKS_MAX)?;
         let mut stated = definition.instance;
         if !is_shared {
-            stated.registered_at = before.as_ref().map_or(0, |before| before.stated.registered_at);
+            stated.registered_at = before.as_ref().map_or(unix_ms, |before| before.stated.registered_at);
         }
         let set_weight = self.set_weights.remove(&id);
         if let Some(set) = set_weight.filter(|set| set.instead_of == stated.weight) {
@@ -263,8 +263,13 @@ impl LocalServicesState {
     /// Replaces the entry of an instance, or removes it if `entry` is `None`.
     fn replace_entry(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
         let both = self.table.instances().get(id).into_iter().chain(&entry);
-        let checks: Vec<_> = both.flat_map(|entry| entry.checks.keys().cloned()).collect();
-        checks.iter().for_each(|check| self.note_redefined(check));
+        for (id, check) in both.flat_map(|entry| &entry.checks) {
+            self.redefined_checks.insert(Arc::clone(id));
+            // The level of a client's check is saved with its instance.
+            if self.has_data_dir && check.origin == Origin::Program {
+                self.unsaved_levels.insert(Arc::clone(id));
+            }
+        }
         self.table.replace(id, entry);
         self.note_unsaved(Some(id));
         self.schedule.invalidate();
@@ -525,7 +530,9 @@ impl LocalServicesState {
 
     /// Stores the time at which the member registered the instance, in milliseconds since the Unix epoch.
     pub(super) fn was_registered(&mut self, id: &Key, at_ms: u64) {
-        if let Some(entry) = self.table.get_mut(id).filter(|entry| !entry.is_shared()) {
+        if let Some(entry) =
+            self.table.get_mut(id).filter(|entry| entry.stated.registered_at != at_ms && !entry.is_shared())
+        {
             entry.stated.registered_at = at_ms;
             self.note_unsaved(Some(id));
         }
