@@ -1,8 +1,10 @@
 //! What a registration at this agent states: the instance, its checks, and who registers it.
 
+use std::sync::Arc;
+
 use super::error::LocalServiceError;
 use super::external_node::ExternalNode;
-use crate::checks::Check;
+use crate::checks::{Check, Level};
 use tidings_core::records::Instance;
 
 /// An instance to register, with its checks.
@@ -21,12 +23,14 @@ pub struct ServiceDefinition {
     pub external: Option<ExternalNode>,
     /// The weight of the instance while its status is warning; `None` if a warning does not change the weight.
     pub warning_weight: Option<u32>,
+    /// Levels that the registration reports for its checks, by check id. They are published together with it.
+    pub(crate) reports: Vec<(Arc<str>, Level)>,
 }
 
 impl ServiceDefinition {
     /// A registration without checks.
     pub fn new(instance: Instance, origin: Origin) -> Self {
-        Self { instance, checks: Vec::new(), origin, external: None, warning_weight: None }
+        Self { instance, checks: Vec::new(), origin, external: None, warning_weight: None, reports: Vec::new() }
     }
 
     /// Adds a check.

@@ -19,7 +19,7 @@ use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{listed, services_with};
 use crate::catalog::regions::other_regions;
-use crate::checks::{Check, CheckKind, CheckOutcome};
+use crate::checks::{Check, CheckKind};
 use crate::formats::consul_original::nearest_name;
 use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
@@ -175,18 +175,15 @@ pub(super) async fn register(
 ) -> Result<Response, ErrorResponse> {
     let query = query?;
     let body = JsonBody::of(&said)?;
-    let definition = register::catalog(&http, body, query.parameters.value("ns"))?;
+    let mut definition = register::catalog(&http, body, query.parameters.value("ns"))?;
     warnings.examine_node(body);
     // A check that is registered again keeps its level. But clients of the catalog report a new level by registering
-    // the check again, so the level is applied separately.
+    // the check again.
     let told = |check: &Check| {
         (check.kind == CheckKind::Told && !check.id.is_empty()).then(|| (check.id.clone(), check.initial))
     };
-    let words: Vec<_> = definition.checks.iter().filter_map(told).collect();
+    definition.reports = definition.checks.iter().filter_map(told).collect();
     http.services.register(definition, ExistingInstance::KeepChecks).await?;
-    for (check, level) in words {
-        http.services.report(&check, CheckOutcome::new(level, "")).await?;
-    }
     Ok(query.local(&true))
 }
 

@@ -214,6 +214,9 @@ impl LocalServicesState {
         };
         self.replace_entry(&id, Some(entry));
         self.table.note_started(&id);
+        for (check, level) in definition.reports {
+            self.apply_result(&check, None, CheckOutcome::new(level, ""), now, unix_ms);
+        }
         let maintenance = self.maintenance.of_instance(&id).cloned();
         Ok(ReplacedInstance { entry: before, checks_without_instance: waiting, set_weight, maintenance })
     }

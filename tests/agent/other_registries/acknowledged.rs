@@ -2,6 +2,7 @@
 
 use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
+use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
 use tidings_core::ledger::{CopyDuty, SavedStatement};
 
@@ -193,4 +194,22 @@ async fn an_agent_removes_what_another_has_registered_in_the_catalog_under_its_n
     a.until_web_at(&["b"]).await;
     assert_eq!(a.call("PUT", "/v1/catalog/deregister", json!({ "Node": "a", "ServiceID": "web" })).await.0, 200);
     b.until_it_holds_nothing().await;
+}
+
+#[tokio::test]
+async fn a_registration_in_the_catalog_is_published_together_with_the_status_of_its_check() {
+    for node in ["a", "external"] {
+        let a = agent("a", &[]).await;
+        let mut events = a.registry.events();
+        for (port, status) in [(1, "passing"), (2, "critical"), (3, "passing")] {
+            let mut entry = on_external_node(port);
+            (entry["Node"], entry["Check"]) = (json!(node), json!({ "CheckID": "web", "Status": status }));
+            assert_eq!(a.call("PUT", "/v1/catalog/register", entry).await.0, 200);
+            let published = std::iter::from_fn(|| events.try_next_report()).filter_map(|report| match report {
+                Ok(Report::Up { instance, .. } | Report::Changed { instance, .. }) => Some(instance.status_word()),
+                _ => None,
+            });
+            assert_eq!(published.collect::<Vec<_>>(), [status], "{node}");
+        }
+    }
 }
