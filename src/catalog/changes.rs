@@ -207,6 +207,7 @@ impl Changes {
 #[cfg_attr(not(feature = "zookeeper"), allow(dead_code, reason = "only optional interfaces keep a copy of the view"))]
 impl ChangedServices {
     /// The present snapshots of the services, for a reader that has `known` ones. One that has gone is empty.
+    /// They are the view's own, so decode them only with `packed::unpack`: otherwise the view keeps them decoded.
     pub(crate) fn snapshots<'k>(
         self,
         reader: &ViewReader,
@@ -219,7 +220,7 @@ impl ChangedServices {
         names.iter().map(|name| reader.service(name).unwrap_or_else(|| Arc::new(Service::empty(name)))).collect()
     }
 
-    /// The services that still exist. Unlike [`snapshots`](Self::snapshots), this leaves them packed in the view.
+    /// The services that still exist. Decoding them leaves them packed in the view.
     pub(crate) fn peek(self, reader: &ViewReader) -> Vec<Arc<Service>> {
         match self {
             Self::These(names) => names.iter().filter_map(|name| reader.peek(name)).collect(),

@@ -6,16 +6,21 @@
 //! - [`regions`] says which region a question is about.
 //! - [`spellings`] finds services by their name in any case.
 //! - [`summaries`] remembers something of every service, and leaves its instances packed.
+//! - `packed` decodes instances in passing, and `lazy_store` keeps keys and nodes only of the services that are read.
 //! - [`changes`] says which services have changed, and wakes the tasks that wait for them.
 //! - [`index`] has the numbers of blocking queries, and [`index_updater`] keeps them current.
 
 pub(crate) mod changes;
 pub(crate) mod index;
 pub(crate) mod index_updater;
+#[cfg(any(feature = "etcd", feature = "zookeeper"))]
+pub(crate) mod lazy_store;
 pub(crate) mod listing;
 pub(crate) mod metadata;
 pub(crate) mod outages;
 pub(crate) mod pace;
+#[cfg(any(feature = "etcd", feature = "eureka", feature = "zookeeper"))]
+pub(crate) mod packed;
 pub(crate) mod regions;
 pub(crate) mod spellings;
 pub(crate) mod summaries;

@@ -75,6 +75,10 @@ impl KeyWatch {
         watch
     }
 
+    pub(super) const fn range(&self) -> &KeyRange {
+        &self.range
+    }
+
     pub(super) const fn wants_progress(&self) -> bool {
         self.wants_progress
     }
@@ -189,10 +193,11 @@ pub(super) fn response(header: Option<ResponseHeader>, watch_id: i64) -> WatchRe
 mod tests {
     use std::collections::BTreeSet;
 
+    use super::super::keyspace::KeyContent;
     use super::*;
-    use crate::formats::etcd_keys::KeySource;
 
-    const VALUE: Option<KeySource<'_>> = Some(KeySource::Imported("h:1"));
+    const CONTENT: &KeyContent = &KeyContent { value: Vec::new(), lease: 0, is_generated: true };
+    const VALUE: Option<&KeyContent> = Some(CONTENT);
 
     /// One hour, as a distance between revisions.
     const HOUR: i64 = 3_600_000_000 * 4_096;

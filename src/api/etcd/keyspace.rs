@@ -11,16 +11,18 @@ use tokio::sync::watch;
 use super::messages::{KeyValue, ResponseHeader};
 use super::revision::{self, KeySetHash, KeySetStamp};
 use crate::api::state::HttpState;
-use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
-use crate::formats::etcd_entry::stated_status;
+use crate::catalog::changes::{Changes, Topic};
+use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
+use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
+use crate::catalog::packed::{UnpackedCopy, unpack};
+use crate::formats::etcd_entry::{service_of, stated_status};
 use crate::formats::etcd_keys::KeySource;
 use crate::formats::prefixes::{PREFIX_BYTES_MAX, PrefixTable};
 use tidings_core::membership::NodeId;
 use tidings_core::records::InstanceStatus;
 use tidings_core::records::limits::{HOST_BYTES_MAX, NAME_BYTES_MAX};
 use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{Service, ViewReader};
+use tidings_core::view::{PackedEntry, Service, ViewReader};
 
 /// Maximum number of deleted keys that are remembered for watchers that return.
 const DELETED_KEYS_MAX: usize = 16_384;
@@ -41,7 +43,7 @@ const KEY_BYTES_MAX: usize = PREFIX_BYTES_MAX + NAME_BYTES_MAX + HOST_BYTES_MAX 
 pub(super) struct SharedKeyspace {
     reader: ViewReader,
     view_changes: Arc<Changes>,
-    keyspace: Mutex<Keyspace>,
+    keyspace: Mutex<LazyStore<Keyspace>>,
     revision: watch::Sender<i64>,
 }
 
@@ -50,7 +52,7 @@ impl SharedKeyspace {
         let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
         let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
         let (prefixes, nonce) = (http.apis.prefixes.clone(), http.registry.peer().nonce);
-        let mut keyspace = Keyspace { header, prefixes, nonce, ..Keyspace::default() };
+        let mut keyspace = LazyStore::new(Keyspace { header, prefixes, nonce, ..Keyspace::default() });
         keyspace.next_revision(None);
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
@@ -73,13 +75,19 @@ impl SharedKeyspace {
         shared
     }
 
-    /// The keyspace, with all changes of the view so far. So a client reads what it has just written.
-    pub(super) fn read(&self) -> MutexGuard<'_, Keyspace> {
+    /// The keyspace, with all changes of the view so far. So a client reads what it has just written. Keys may
+    /// be missing in it; [`read_range`](Self::read_range) is for reading these.
+    pub(super) fn read(&self) -> MutexGuard<'_, LazyStore<Keyspace>> {
         let mut keyspace = self.keyspace.lock().unwrap_or_else(PoisonError::into_inner);
-        let changed = self.view_changes.since(&mut keyspace.cursor);
-        let services = changed.snapshots(&self.reader, keyspace.services.keys());
-        keyspace.update(services);
+        keyspace.follow(&self.view_changes, &self.reader);
         self.revision.send_if_modified(|known| std::mem::replace(known, keyspace.revision()) != *known);
+        keyspace
+    }
+
+    /// Like [`read`](Self::read), with all keys of a range.
+    pub(super) fn read_range(&self, range: &KeyRange) -> MutexGuard<'_, LazyStore<Keyspace>> {
+        let mut keyspace = self.read();
+        keyspace.load_range(&range.start, range.bounds().1);
         keyspace
     }
 
@@ -97,6 +105,13 @@ pub(super) struct StoredKey {
     pub(super) previous: Option<KeyValue>,
     pub(super) is_deleted: bool,
     /// Whether the key shows an instance that no client of etcd has registered.
+    pub(super) is_generated: bool,
+}
+
+/// What an instance gives its key.
+pub(super) struct KeyContent {
+    pub(super) value: Vec<u8>,
+    pub(super) lease: i64,
     pub(super) is_generated: bool,
 }
 
@@ -118,9 +133,6 @@ pub(super) struct Keyspace {
     /// The revision at which the keys were those that the last start has saved.
     restored_at: i64,
     nonce: u64,
-    /// The snapshots from which the keys are derived.
-    services: BTreeMap<Arc<str>, Arc<Service>>,
-    cursor: ChangeCursor,
 }
 
 impl Keyspace {
@@ -188,7 +200,7 @@ impl Keyspace {
 
     /// The keys of a range that exist, in order.
     pub(super) fn range<'k>(&'k self, range: &KeyRange) -> impl Iterator<Item = &'k StoredKey> + use<'k> {
-        self.keys.range(range.0.clone()).map(|(_, stored)| stored).filter(|stored| !stored.is_deleted)
+        self.keys.range::<[u8], _>(range.bounds()).map(|(_, stored)| stored).filter(|stored| !stored.is_deleted)
     }
 
     /// The keys of a range that were changed or deleted after a revision, the oldest change first.
@@ -203,60 +215,10 @@ impl Keyspace {
         later.filter_map(|(_, key)| key.as_deref()).filter(|key| range.contains(key)).map(KeySetHash::of)
     }
 
-    /// Passes through the keys of the last start on the way to the `present` ones. The saved view lacks those of `me`.
-    fn restore(&mut self, saved: Vec<Arc<Service>>, present: Vec<Arc<Service>>, me: NodeId) {
-        self.update(saved);
-        let prefixes = self.prefixes.clone();
-        let own = present.iter().flat_map(listed).filter(|listed| listed.member.peer.id == me && has_its_key(listed));
-        for (key, source) in own.flat_map(|listed| KeySource::all_of(&listed.one.instance, &prefixes)) {
-            self.set(key.as_bytes(), Some(source));
-        }
-        self.restored_at = self.revision();
-        self.update(present);
-    }
-
-    /// Takes the present snapshots of services that may have changed.
-    fn update(&mut self, services: Vec<Arc<Service>>) {
-        for service in services {
-            let before = self.services.remove(service.name());
-            if before.as_ref().is_none_or(|before| !Arc::ptr_eq(before, &service)) {
-                self.update_service(before.as_deref(), &service);
-            }
-            if !service.all().is_empty() {
-                self.services.insert(Arc::clone(service.name()), service);
-            }
-        }
-    }
-
-    fn update_service(&mut self, before: Option<&Service>, service: &Arc<Service>) {
-        let prefixes = self.prefixes.clone();
-        for (key, source) in service.unhealthy().iter().flat_map(|one| KeySource::all_of(&one.instance, &prefixes)) {
-            // A deletion must have a previous value, even if this agent has never listed the key.
-            if !self.keys.contains_key(key.as_bytes()) {
-                self.set(key.as_bytes(), Some(source));
-            }
-        }
-        let known = before.into_iter().chain([&**service]).flat_map(Service::all);
-        let known = known.flat_map(|one| KeySource::all_of(&one.instance, &prefixes));
-        let mut sources: BTreeMap<_, Option<KeySource<'_>>> = known.map(|(key, _)| (key, None)).collect();
-        let present = listed(service).filter(has_its_key).map(|listed| listed.one);
-        for (key, source) in present.flat_map(|one| KeySource::all_of(&one.instance, &prefixes)) {
-            let chosen = sources.entry(key).or_default();
-            // What a client has put hides a generated key.
-            if chosen.is_none() || !source.is_generated() {
-                *chosen = Some(source);
-            }
-        }
-        for (key, source) in sources {
-            self.set(key.as_bytes(), source);
-        }
-    }
-
     /// Stores a key, or its deletion if `source` is `None`. That takes a revision only if clients see a difference.
-    pub(super) fn set(&mut self, key: &[u8], source: Option<KeySource<'_>>) {
-        let is_generated = source.is_some_and(KeySource::is_generated);
-        let entry = source.map(KeySource::value_and_lease);
-        let content = entry.as_ref().map(|(value, lease)| (value.as_bytes(), *lease));
+    pub(super) fn set(&mut self, key: &[u8], source: Option<&KeyContent>) {
+        let is_generated = source.is_some_and(|source| source.is_generated);
+        let content = source.map(|source| (&source.value[..], source.lease));
         if let Some(stored) = self.keys.get_mut(key)
             && (!stored.is_deleted).then_some((&stored.kv.value[..], stored.kv.lease)) == content
         {
@@ -273,8 +235,12 @@ impl Keyspace {
         } else {
             self.note_deletion(revision);
         }
-        self.by_revision.insert(revision, key.to_vec());
-        self.keys.insert(key.to_vec(), StoredKey { kv, previous, is_deleted: content.is_none(), is_generated });
+        self.insert(StoredKey { kv, previous, is_deleted: content.is_none(), is_generated });
+    }
+
+    fn insert(&mut self, stored: StoredKey) {
+        self.by_revision.insert(stored.kv.mod_revision, stored.kv.key.clone());
+        self.keys.insert(stored.kv.key.clone(), stored);
     }
 
     fn note_deletion(&mut self, revision: i64) {
@@ -302,6 +268,69 @@ impl Keyspace {
     }
 }
 
+impl EntryStore for Keyspace {
+    type Content = KeyContent;
+
+    fn may_show(&self, one: &PackedEntry) -> bool {
+        self.prefixes.rules().iter().any(|rule| rule.format.is_some())
+            || service_of(one.instance.id().as_str()).is_some()
+    }
+
+    fn entries_of(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<KeyContent>> {
+        let listed = copy.listed();
+        let is_hidden = !has_its_key(&listed);
+        let entries = KeySource::all_of(&listed.one.instance, &self.prefixes).map(|(key, source)| {
+            let ((value, lease), is_generated) = (source.value_and_lease(), source.is_generated());
+            let content = KeyContent { value: value.into_owned().into(), lease, is_generated };
+            DerivedEntry { name: key.into_owned(), content, is_written: !is_generated, is_hidden }
+        });
+        entries.collect()
+    }
+
+    fn has(&self, key: &str) -> bool {
+        self.keys.get(key.as_bytes()).is_some_and(|stored| !stored.is_deleted)
+    }
+
+    fn apply(&mut self, changes: BTreeMap<String, Option<KeyContent>>) {
+        changes.into_iter().for_each(|(key, content)| self.set(key.as_bytes(), content.as_ref()));
+    }
+
+    /// A watcher from another agent may have the key. Its deletion must have a previous value.
+    fn note_hidden(&mut self, key: &str, content: KeyContent) {
+        if !self.keys.contains_key(key.as_bytes()) {
+            self.set(key.as_bytes(), Some(&content));
+            self.set(key.as_bytes(), None);
+        }
+    }
+
+    fn evict(&mut self, key: &str) -> Option<i64> {
+        self.keys.get(key.as_bytes()).filter(|stored| stored.kv.version == 1)?;
+        self.remove(key.as_bytes()).map(|stored| stored.kv.create_revision)
+    }
+
+    fn load(&mut self, key: &str, KeyContent { value, lease, is_generated }: KeyContent, created: i64) {
+        let kv =
+            KeyValue { key: key.into(), create_revision: created, mod_revision: created, version: 1, value, lease };
+        self.insert(StoredKey { kv, previous: None, is_deleted: false, is_generated });
+    }
+}
+
+impl LazyStore<Keyspace> {
+    /// Passes through the keys of the last start on the way to the `present` ones. The saved view lacks those of `me`.
+    fn restore(&mut self, saved: Vec<Arc<Service>>, present: Vec<Arc<Service>>, me: NodeId) {
+        self.update(saved);
+        for own in present.iter().flat_map(|service| unpack(service, |one| one.member.peer.id == me)) {
+            for entry in self.entries_of(&own) {
+                if !entry.is_hidden && !self.exists(&entry.name) {
+                    self.set(entry.name.as_bytes(), Some(&entry.content));
+                }
+            }
+        }
+        self.restored_at = self.revision();
+        self.update(present);
+    }
+}
+
 /// Whether clients of etcd find the key of an instance. A value that says that it is unhealthy stays, because its
 /// readers judge that themselves, and its writer reads it to change it.
 fn has_its_key(listed: &ListedInstance<'_>) -> bool {
@@ -311,7 +340,10 @@ fn has_its_key(listed: &ListedInstance<'_>) -> bool {
 }
 
 /// A range of keys.
-pub(super) struct KeyRange((Bound<Vec<u8>>, Bound<Vec<u8>>));
+pub(super) struct KeyRange {
+    start: Vec<u8>,
+    end: Bound<Vec<u8>>,
+}
 
 impl KeyRange {
     /// A range as etcd writes it: an empty `end` stands for the key alone, and a zero byte for no end.
@@ -323,12 +355,15 @@ impl KeyRange {
             [0] => Bound::Unbounded,
             _ => Bound::Excluded(cut(end.max(key))),
         };
-        Self((Bound::Included(cut(key)), end))
+        Self { start: cut(key), end }
     }
 
     pub(super) fn contains(&self, key: &[u8]) -> bool {
-        let (start, end) = &self.0;
-        RangeBounds::<[u8]>::contains(&(start.as_ref().map(Vec::as_slice), end.as_ref().map(Vec::as_slice)), key)
+        RangeBounds::<[u8]>::contains(&self.bounds(), key)
+    }
+
+    fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {
+        (Bound::Included(&self.start), self.end.as_ref().map(Vec::as_slice))
     }
 }
 
@@ -337,6 +372,22 @@ mod tests {
     use proptest::collection::vec;
 
     use super::*;
+    use tidings::select::discovery::{Discovery as _, InMemory};
+    use tidings_core::records::Instance;
+
+    #[test]
+    fn only_the_keys_of_a_service_that_is_read_are_in_memory() {
+        let prefixes = PrefixTable::new(vec!["format=address".parse().unwrap()]).unwrap();
+        let (mut keyspace, view) = (LazyStore::new(Keyspace { prefixes, ..Keyspace::default() }), InMemory::new());
+        for port in 1..=3 {
+            for service in ["db", "web", "web2"] {
+                view.register(Instance::on_port(service, port).unwrap()).unwrap();
+            }
+            keyspace.update(view.reader().services());
+            keyspace.load_range(b"web/", Bound::Excluded(b"web0"));
+            assert_eq!([keyspace.keys.len(), keyspace.by_revision.len()], [usize::from(port); 2]);
+        }
+    }
 
     #[test]
     fn only_the_latest_deletions_are_remembered() {

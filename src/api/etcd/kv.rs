@@ -33,7 +33,8 @@ pub(super) fn range(api: &EtcdApi, request: &RangeRequest) -> Result<RangeRespon
     if api.http.knows_nothing() {
         return Err(not_joined());
     }
-    let (keyspace, range) = (api.keyspace.read(), KeyRange::new(&request.key, &request.range_end));
+    let range = KeyRange::new(&request.key, &request.range_end);
+    let keyspace = api.keyspace.read_range(&range);
     if request.revision > 0 && keyspace.changed_after(request.revision, &range).next().is_some() {
         let text = format!("keys changed after revision {}, and tidings keeps only the latest", request.revision);
         return Err(Status::failed_precondition(text));
@@ -93,7 +94,8 @@ fn lease_of(instance: &Instance) -> Option<i64> {
 
 /// Returns the instance that a put registers, and the key that it replaces.
 fn check_put(api: &EtcdApi, request: &PutRequest) -> Result<(Instance, Option<KeyValue>), Status> {
-    let previous = api.keyspace.read().range(&KeyRange::new(&request.key, &[])).next().map(|stored| stored.kv.clone());
+    let range = KeyRange::new(&request.key, &[]);
+    let previous = api.keyspace.read_range(&range).range(&range).next().map(|stored| stored.kv.clone());
     let existing = || previous.as_ref().ok_or_else(|| Status::invalid_argument("etcdserver: key not found"));
     let lease = if request.ignore_lease { existing()?.lease } else { request.lease };
     let value = if request.ignore_value { &existing()?.value } else { &request.value };
@@ -128,13 +130,19 @@ pub(super) async fn delete_range(
         return Err(not_joined());
     }
     let range = KeyRange::new(&request.key, &request.range_end);
-    let is_generated = request.range_end.is_empty() && api.keyspace.read().range(&range).any(|key| key.is_generated);
+    let is_generated =
+        request.range_end.is_empty() && api.keyspace.read_range(&range).range(&range).any(|key| key.is_generated);
     if is_generated && instances.is_empty() {
         let why = "it shows an instance that no client of etcd has registered; remove that with tidings deregister";
         return Err(Status::failed_precondition(format!("cannot delete the key {}: {why}", quoted(&request.key))));
     }
-    let mut prev_kvs: Vec<_> =
-        api.keyspace.read().range(&range).filter(|key| !key.is_generated).map(|key| key.kv.clone()).collect();
+    let mut prev_kvs: Vec<_> = api
+        .keyspace
+        .read_range(&range)
+        .range(&range)
+        .filter(|key| !key.is_generated)
+        .map(|key| key.kv.clone())
+        .collect();
     let (http, removals) = (&api.http, removals(api, request, &instances));
     let removed = match str::from_utf8(&request.key).ok().and_then(|key| own_folder(&http.apis.prefixes, key)) {
         Some(service) => http.services.remove_of_service(service, removals, http.asker()).await,

@@ -163,7 +163,8 @@ impl EtcdApi {
     /// Reads a range, with a revision from which the client can watch that range at any agent.
     fn stamped_range(&self, request: &RangeRequest) -> Result<RangeResponse, Status> {
         let mut response = kv::range(self, request)?;
-        let (mut keyspace, range) = (self.keyspace.read(), KeyRange::new(&request.key, &request.range_end));
+        let range = KeyRange::new(&request.key, &request.range_end);
+        let mut keyspace = self.keyspace.read_range(&range);
         if let Some(header) = &mut response.header
             && let Some(since) = keyspace.difference_since(header.revision, &range)
         {

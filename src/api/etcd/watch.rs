@@ -10,6 +10,7 @@ use tonic::Status;
 
 use super::EtcdApi;
 use super::key_watch::{KeyWatch, RESPONSE_BYTES, response};
+use super::keyspace::KeyRange;
 use super::messages::{WatchCreateRequest, WatchRequest, WatchResponse};
 use crate::http::grpc::{GrpcStream, limited};
 
@@ -69,7 +70,7 @@ impl WatchStream {
     }
 
     fn create(&mut self, request: &WatchCreateRequest) -> WatchResponse {
-        let mut keyspace = self.api.keyspace.read();
+        let mut keyspace = self.api.keyspace.read_range(&KeyRange::new(&request.key, &request.range_end));
         let created = |id| WatchResponse { created: true, ..response(keyspace.header(), id) };
         let refused = |why: &str| WatchResponse { canceled: true, cancel_reason: why.to_owned(), ..created(NO_WATCH) };
         while self.watches.contains_key(&self.next_id) {
@@ -93,9 +94,8 @@ impl WatchStream {
         let mut canceled = BTreeSet::new();
         for (id, watch) in &mut self.watches {
             loop {
-                let Some(response) = watch.next_response(*id, &mut self.api.keyspace.read(), Instant::now()) else {
-                    break;
-                };
+                let next = watch.next_response(*id, &mut self.api.keyspace.read_range(watch.range()), Instant::now());
+                let Some(response) = next else { break };
                 self.stream.send(&response).await?;
                 canceled.extend(response.canceled.then_some(*id));
                 // Later changes wait for the next round, so that one busy watch does not hold up the others.

@@ -6,11 +6,12 @@ use super::replies::{ErrorCode, NodeEvent, ReplyBody, ZooKeeperReply};
 use super::tree::NodeTree;
 use super::watches::WatcherId;
 use super::wire::{EarlierWatch, NodePart, ReadRequest, WatchKind};
+use crate::catalog::lazy_store::LazyStore;
 
 /// One read of one connection.
 pub(super) struct TreeRead<'a> {
     pub(super) api: &'a ZooKeeperApi,
-    pub(super) tree: &'a mut NodeTree,
+    pub(super) tree: &'a mut LazyStore<NodeTree>,
     pub(super) watcher: WatcherId,
 }
 
@@ -44,13 +45,14 @@ impl TreeRead<'_> {
             )?;
         }
         let node = self.tree.node(path).ok_or(ErrorCode::NoNode)?;
+        let stat = (part != NodePart::Children { with_stat: false }).then(|| node.stat());
         let body = match part {
             NodePart::Stat => ReplyBody::Empty,
             NodePart::Data => ReplyBody::Data(node.data()),
             NodePart::Acl => ReplyBody::OpenAcl,
-            NodePart::Children { .. } => ReplyBody::Children(node.children.iter().cloned().collect()),
+            NodePart::Children { .. } => ReplyBody::Children(self.tree.children(path)),
         };
-        Ok(ZooKeeperReply { body, stat: (part != NodePart::Children { with_stat: false }).then(|| node.stat()) })
+        Ok(ZooKeeperReply { body, stat })
     }
 
     /// The zxid of the client may be that of another agent, so it does not tell what the client has missed. Each watch

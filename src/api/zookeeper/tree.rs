@@ -11,11 +11,13 @@ use super::tree_node::{NodeContent, TreeNode, zxid_at};
 use super::watches::WatchTable;
 use super::weighted::weighted_path;
 use crate::api::state::HttpState;
-use crate::catalog::changes::{ChangeCursor, Changes, Topic};
-use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
+use crate::catalog::changes::{Changes, Topic};
+use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
+use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
+use crate::catalog::packed::UnpackedCopy;
 use crate::services::dubbo_mapping::DubboMapping;
 use tidings::driver::unix_ms;
-use tidings_core::view::{Service, ViewReader};
+use tidings_core::view::ViewReader;
 
 /// Maximum number of empty folders that their parents list.
 const EMPTY_FOLDERS_MAX: usize = 16_384;
@@ -25,7 +27,7 @@ pub(super) struct SharedTree {
     reader: ViewReader,
     changes: Arc<Changes>,
     mapping: Arc<DubboMapping>,
-    tree: Mutex<NodeTree>,
+    tree: Mutex<LazyStore<NodeTree>>,
 }
 
 impl SharedTree {
@@ -34,7 +36,7 @@ impl SharedTree {
             reader: http.reader.clone(),
             changes: Arc::clone(&http.changes),
             mapping: http.dubbo_mapping(),
-            tree: Mutex::new(NodeTree::new(layout, WatchTable::new(Arc::clone(&http.counters)))),
+            tree: Mutex::new(LazyStore::new(NodeTree::new(layout, WatchTable::new(Arc::clone(&http.counters))))),
         });
         let following = Arc::clone(&shared);
         let wakes = http.changes.subscribe([Topic::Any].into());
@@ -47,11 +49,9 @@ impl SharedTree {
     }
 
     /// The tree, with all changes of the view so far. So a client reads what it has just written.
-    pub(super) fn current(&self) -> MutexGuard<'_, NodeTree> {
+    pub(super) fn current(&self) -> MutexGuard<'_, LazyStore<NodeTree>> {
         let mut tree = self.as_it_is();
-        for service in self.changes.since(&mut tree.cursor).snapshots(&self.reader, tree.paths_by_service.keys()) {
-            tree.update_service(&service);
-        }
+        tree.follow(&self.changes, &self.reader);
         for interface in self.mapping.grown_since(&mut tree.mapping_cursor) {
             let applications = self.mapping.applications(&interface).unwrap_or_default();
             for path in Arc::clone(&tree.layout).mapping_paths(&interface) {
@@ -61,7 +61,7 @@ impl SharedTree {
         tree
     }
 
-    pub(super) fn as_it_is(&self) -> MutexGuard<'_, NodeTree> {
+    pub(super) fn as_it_is(&self) -> MutexGuard<'_, LazyStore<NodeTree>> {
         self.tree.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -69,17 +69,33 @@ impl SharedTree {
 pub(super) struct NodeTree {
     pub(super) watches: WatchTable,
     layout: Arc<TreeLayout>,
-    /// The nodes that their parents list, and `/`.
+    /// The nodes that their parents list, and `/`, but for the evicted ones.
     nodes: BTreeMap<Arc<str>, TreeNode>,
-    paths_by_service: BTreeMap<Arc<str>, Vec<String>>,
     empty_folders: BTreeSet<Arc<str>>,
     zxid: i64,
-    cursor: ChangeCursor,
     mapping_cursor: usize,
 }
 
 /// A folder that no parent lists.
 static UNLISTED_FOLDER: TreeNode = TreeNode::new(NodeContent::Folder, 0);
+
+impl LazyStore<NodeTree> {
+    /// The node at a valid path.
+    pub(super) fn node(&mut self, path: &str) -> Option<&TreeNode> {
+        self.load_beside(path.as_bytes());
+        self.nodes.get(path).or_else(|| (self.layout.place(path) == PathPlace::Folder).then_some(&UNLISTED_FOLDER))
+    }
+
+    /// The names of the children of a node.
+    pub(super) fn children(&mut self, path: &str) -> Vec<Arc<str>> {
+        self.load_beside(format!("{path}/").as_bytes());
+        self.nodes.get(path).map(|node| node.children.iter().cloned().collect()).unwrap_or_default()
+    }
+
+    pub(super) fn is_listed(&self, path: &str) -> bool {
+        self.exists(path)
+    }
+}
 
 impl NodeTree {
     fn new(layout: Arc<TreeLayout>, watches: WatchTable) -> Self {
@@ -87,10 +103,8 @@ impl NodeTree {
             watches,
             layout: Arc::clone(&layout),
             nodes: BTreeMap::from([("/".into(), TreeNode::new(NodeContent::Folder, 0))]),
-            paths_by_service: BTreeMap::new(),
             empty_folders: BTreeSet::new(),
             zxid: 0,
-            cursor: ChangeCursor::default(),
             mapping_cursor: 0,
         };
         layout.fixed_folders().for_each(|path| tree.list_folder(path));
@@ -102,18 +116,9 @@ impl NodeTree {
         self.zxid
     }
 
-    /// The node at a valid path.
-    pub(super) fn node(&self, path: &str) -> Option<&TreeNode> {
-        self.nodes.get(path).or_else(|| (self.layout.place(path) == PathPlace::Folder).then_some(&UNLISTED_FOLDER))
-    }
-
-    pub(super) fn is_listed(&self, path: &str) -> bool {
-        self.nodes.contains_key(path)
-    }
-
     /// Lets the parents of a folder list it at this agent.
     pub(super) fn list_folder(&mut self, path: &str) {
-        if !self.is_listed(path) {
+        if !self.has(path) {
             self.insert(path, NodeContent::Folder);
             self.watches.fire_recursive(path, NodeEvent::Created);
             self.note_children(path);
@@ -138,32 +143,6 @@ impl NodeTree {
             self.watches.fire_recursive(&path, NodeEvent::Deleted);
             self.note_children(&path);
         }
-    }
-
-    fn update_service(&mut self, service: &Arc<Service>) {
-        let mut wanted = BTreeMap::new();
-        for instance in listed(service).filter(has_its_node).map(|listed| &listed.one.instance) {
-            let Some(path) = path_of(instance) else {
-                for (path, format) in self.layout.paths_of(instance) {
-                    wanted.entry(path).or_insert_with(|| NodeContent::Generated(Arc::clone(instance), format));
-                }
-                continue;
-            };
-            let mut paths = weighted_path(path, instance).into_iter().chain([path.to_owned()]);
-            // What a client has created hides a generated node.
-            if let Some(path) = paths.find(|path| self.layout.is_path_of(path, service.name())) {
-                wanted.insert(path, NodeContent::Ephemeral(Arc::clone(instance)));
-            }
-        }
-        let before = self.paths_by_service.remove(service.name()).unwrap_or_default();
-        if !wanted.is_empty() {
-            self.paths_by_service.insert(Arc::clone(service.name()), wanted.keys().cloned().collect());
-        }
-        let gone: Vec<_> = before.into_iter().filter(|path| !wanted.contains_key(path)).collect();
-        // New nodes come first, so that no watcher sees the service empty in between.
-        wanted.into_iter().for_each(|(path, content)| self.set(&path, content));
-        gone.iter().for_each(|path| self.remove(path));
-        self.limit_empty_folders();
     }
 
     fn set(&mut self, path: &str, content: NodeContent) {
@@ -191,7 +170,7 @@ impl NodeTree {
     /// Updates the parent of a node that was inserted or removed.
     fn note_children(&mut self, path: &str) {
         let Some((parent, name)) = split_path(path) else { return };
-        let is_listed = self.is_listed(path);
+        let is_listed = self.has(path);
         self.empty_folders.remove(path);
         self.zxid = self.next_zxid();
         let Some(folder) = self.nodes.get_mut(parent) else { return };
@@ -207,13 +186,70 @@ impl NodeTree {
 
     fn note_if_empty(&mut self, folder: &str) {
         self.empty_folders.remove(folder);
-        if self.nodes[folder].children.is_empty() && self.layout.place(folder) == PathPlace::Folder {
+        if self.nodes[folder].children_len() == 0 && self.layout.place(folder) == PathPlace::Folder {
             self.empty_folders.insert(folder.into());
         }
     }
 
+    /// The folder of an instance's node, and the name of the node.
+    fn parent_of<'p>(&mut self, path: &'p str) -> (&mut TreeNode, &'p str) {
+        let (parent, name) = split_path(path).expect("an instance is below a root");
+        (self.nodes.get_mut(parent).expect("a folder is listed while it has children"), name)
+    }
+
     fn next_zxid(&self) -> i64 {
         zxid_at(unix_ms().cast_signed()).max(self.zxid + 1)
+    }
+}
+
+impl EntryStore for NodeTree {
+    type Content = NodeContent;
+
+    fn entries_of(&self, copy: &UnpackedCopy<'_>) -> Vec<DerivedEntry<NodeContent>> {
+        if !has_its_node(&copy.listed()) {
+            return Vec::new();
+        }
+        let (instance, packed) = (&copy.listed().one.instance, || copy.packed.instance.clone());
+        let written = path_of(instance);
+        let entry = |name, content| DerivedEntry { name, content, is_written: written.is_some(), is_hidden: false };
+        let Some(path) = written else {
+            let paths = self.layout.paths_of(instance);
+            return paths.map(|(path, format)| entry(path, NodeContent::Generated(packed(), format))).collect();
+        };
+        let mut paths = weighted_path(path, instance).into_iter().chain([path.to_owned()]);
+        let path = paths.find(|path| self.layout.is_path_of(path, &instance.service));
+        path.map(|path| entry(path, NodeContent::Ephemeral(packed()))).into_iter().collect()
+    }
+
+    fn has(&self, path: &str) -> bool {
+        self.nodes.contains_key(path)
+    }
+
+    fn apply(&mut self, changes: BTreeMap<String, Option<NodeContent>>) {
+        // New nodes come first, so that no watcher sees the service empty in between.
+        let mut gone = Vec::new();
+        for (path, content) in changes {
+            match content {
+                Some(content) => self.set(&path, content),
+                None => gone.push(path),
+            }
+        }
+        gone.iter().for_each(|path| self.remove(path));
+        self.limit_empty_folders();
+    }
+
+    fn evict(&mut self, path: &str) -> Option<i64> {
+        let created = self.nodes.get(path)?.only_zxid()?;
+        self.nodes.remove(path);
+        let (folder, name) = self.parent_of(path);
+        folder.evict_child(name);
+        Some(created)
+    }
+
+    fn load(&mut self, path: &str, content: NodeContent, created: i64) {
+        self.nodes.insert(path.into(), TreeNode::new(content, created));
+        let (folder, name) = self.parent_of(path);
+        folder.load_child(name);
     }
 }
 
@@ -229,11 +265,28 @@ fn has_its_node(listed: &ListedInstance<'_>) -> bool {
 mod tests {
     use super::*;
     use crate::formats::prefixes::PrefixTable;
+    use tidings::select::discovery::{Discovery as _, InMemory};
+    use tidings_core::records::Instance;
+
+    fn tree() -> LazyStore<NodeTree> {
+        let layout = Arc::new(TreeLayout::new(&PrefixTable::default()));
+        LazyStore::new(NodeTree::new(layout, WatchTable::new(Arc::default())))
+    }
+
+    #[test]
+    fn only_the_nodes_of_a_service_that_is_read_are_in_memory() {
+        let all = ["db", "web"].into_iter().flat_map(|name| [1, 2].map(|port| Instance::on_port(name, port).unwrap()));
+        let mut tree = tree();
+        tree.update(InMemory::of(all).unwrap().reader().services());
+        assert_eq!([tree.children("/services").len(), tree.children("/services/web").len()], [2, 2]);
+        assert_eq!(tree.node("/services/db").unwrap().stat().num_children, 2);
+        assert_eq!(tree.nodes.values().filter(|node| node.is_generated()).count(), 2);
+        assert!(tree.empty_folders.is_empty());
+    }
 
     #[test]
     fn empty_folders_are_listed_up_to_their_limit() {
-        let mut tree =
-            NodeTree::new(Arc::new(TreeLayout::new(&PrefixTable::default())), WatchTable::new(Arc::default()));
+        let mut tree = tree();
         (0..=EMPTY_FOLDERS_MAX).for_each(|number| tree.list_folder(&format!("/services/{number}")));
         tree.limit_empty_folders();
         assert_eq!(tree.nodes["/services"].children.len(), EMPTY_FOLDERS_MAX);

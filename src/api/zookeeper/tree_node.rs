@@ -8,7 +8,7 @@ use super::replies::NodeStat;
 use super::weighted::{shown_data, shown_version};
 use crate::catalog::metadata::operator_weight;
 use crate::formats::prefixes::ValueFormat;
-use tidings_core::records::Instance;
+use tidings_core::records::PackedInstance;
 
 /// A zxid is a time, so that it goes on growing after a restart. This many changes fit into a millisecond.
 const ZXIDS_PER_MS: i64 = 1_000;
@@ -19,7 +19,9 @@ pub(super) const fn zxid_at(unix_ms: i64) -> i64 {
 
 pub(super) struct TreeNode {
     pub(super) content: NodeContent,
+    /// The children that are not evicted.
     pub(super) children: BTreeSet<Arc<str>>,
+    evicted_children: usize,
     /// The zxids at which this agent saw these changes.
     created: i64,
     modified: i64,
@@ -33,6 +35,7 @@ impl TreeNode {
         Self {
             content,
             children: BTreeSet::new(),
+            evicted_children: 0,
             created: zxid,
             modified: zxid,
             children_changed: zxid,
@@ -53,6 +56,29 @@ impl TreeNode {
         is_changed
     }
 
+    pub(super) fn evict_child(&mut self, name: &str) {
+        self.children.remove(name);
+        self.evicted_children += 1;
+        if self.children.is_empty() {
+            // A set keeps some memory after its last removal.
+            self.children = BTreeSet::new();
+        }
+    }
+
+    pub(super) fn load_child(&mut self, name: &str) {
+        self.children.insert(name.into());
+        self.evicted_children -= 1;
+    }
+
+    pub(super) fn children_len(&self) -> usize {
+        self.children.len() + self.evicted_children
+    }
+
+    /// The zxid of the creation, if the content has not changed since.
+    pub(super) fn only_zxid(&self) -> Option<i64> {
+        (self.modified == self.created && self.reweighted == 0).then_some(self.created)
+    }
+
     /// Whether the node shows an instance that no client of ZooKeeper has registered.
     pub(super) const fn is_generated(&self) -> bool {
         matches!(self.content, NodeContent::Generated(..))
@@ -69,6 +95,7 @@ impl TreeNode {
         let positive = |number: i64| (number & i64::from(i32::MAX)) as i32;
         let version = match &self.content {
             NodeContent::Ephemeral(instance) => {
+                let instance = &instance.unpack();
                 let written = stat_of(NodeHead::of(instance).unwrap_or_default(), &data);
                 let mzxid = written.mzxid.max(self.reweighted);
                 return NodeStat { version: shown_version(instance), mzxid, ..written };
@@ -86,7 +113,7 @@ impl TreeNode {
             cversion: if self.children_changed == self.created { 0 } else { positive(self.children_changed) },
             ephemeral_owner: 0,
             data_length: data.len() as i32,
-            num_children: self.children.len() as i32,
+            num_children: self.children_len() as i32,
             pzxid: self.children_changed,
         }
     }
@@ -109,8 +136,8 @@ pub(super) fn stat_of(head: NodeHead, data: &[u8]) -> NodeStat {
 
 pub(super) enum NodeContent {
     Folder,
-    Ephemeral(Arc<Instance>),
-    Generated(Arc<Instance>, ValueFormat),
+    Ephemeral(PackedInstance),
+    Generated(PackedInstance, ValueFormat),
     /// The applications, with commas.
     Mapping(String),
 }
@@ -119,8 +146,8 @@ impl NodeContent {
     fn data(&self) -> Option<Vec<u8>> {
         match self {
             Self::Folder => Some(Vec::new()),
-            Self::Ephemeral(instance) => shown_data(instance),
-            Self::Generated(instance, format) => Some(format.value_of(instance).into()),
+            Self::Ephemeral(instance) => shown_data(&instance.unpack()),
+            Self::Generated(instance, format) => Some(format.value_of(&instance.unpack()).into()),
             Self::Mapping(applications) => Some(applications.clone().into()),
         }
     }
@@ -128,20 +155,21 @@ impl NodeContent {
     /// The session that has created an ephemeral node, and when. With another origin, a path is another node.
     pub(super) fn origin(&self) -> Option<(i64, i64)> {
         let Self::Ephemeral(instance) = self else { return None };
-        NodeHead::of(instance).map(|head| (head.session, head.created_ms))
+        NodeHead::of(&instance.unpack()).map(|head| (head.session, head.created_ms))
     }
 
     fn operator_weight(&self) -> Option<u32> {
         let Self::Ephemeral(instance) = self else { return None };
-        operator_weight(instance)
+        operator_weight(&instance.unpack())
     }
 
     fn reads_like(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Ephemeral(a), Self::Ephemeral(b)) => {
+                let (a, b) = (&a.unpack(), &b.unpack());
                 NodeHead::of(a) == NodeHead::of(b) && operator_weight(a) == operator_weight(b)
             }
-            (Self::Generated(a, _), Self::Generated(b, _)) if Arc::ptr_eq(a, b) => true,
+            (Self::Generated(a, _), Self::Generated(b, _)) if a.is_same(b) => true,
             _ => self.data() == other.data(),
         }
     }

@@ -184,9 +184,10 @@ impl TreeWrite<'_> {
 
     fn delete_folder(&self, path: &str, version: i32) -> Result<(), ErrorCode> {
         let mut tree = self.api.tree.current();
-        let folder = tree.node(path).filter(|_| tree.is_listed(path)).ok_or(ErrorCode::NoNode)?;
+        let is_listed = tree.is_listed(path);
+        let folder = tree.node(path).filter(|_| is_listed).ok_or(ErrorCode::NoNode)?;
         check_version(version, 0)?;
-        if !folder.children.is_empty() {
+        if folder.children_len() > 0 {
             return Err(ErrorCode::NotEmpty);
         }
         if self.api.layout.place(path) == PathPlace::FixedFolder {

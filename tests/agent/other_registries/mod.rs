@@ -2,6 +2,7 @@
 //! clients.
 
 mod acknowledged;
+mod late_readers;
 mod limited_tokens;
 mod registries;
 mod same_answer;

@@ -1,0 +1,70 @@
+//! Decodes instances in passing, so that their service stays packed in the view.
+
+use std::sync::Arc;
+
+use super::listing::ListedInstance;
+use tidings_core::membership::MemberState;
+use tidings_core::view::{PackedEntry, Service, ServiceInstance};
+
+/// A private copy of an instance.
+pub(crate) struct UnpackedCopy<'a> {
+    pub(crate) packed: &'a PackedEntry,
+    one: ServiceInstance,
+    gets_calls: bool,
+}
+
+impl UnpackedCopy<'_> {
+    pub(crate) const fn listed(&self) -> ListedInstance<'_> {
+        ListedInstance { one: &self.one, gets_calls: self.gets_calls }
+    }
+}
+
+/// Copies of such instances, in the order of [`listed`](super::listing::listed).
+pub(crate) fn unpack(service: &Arc<Service>, is_such: impl Fn(&PackedEntry) -> bool) -> Vec<UnpackedCopy<'_>> {
+    let mut all: Vec<_> = in_parts(service).filter(|placed| is_such(placed.one)).collect();
+    all.sort_by_key(|placed| (!placed.one.is_healthy(), placed.one.instance.id(), placed.one.member.peer.id));
+    all.iter().map(EntryInPart::unpack).collect()
+}
+
+/// For each of two snapshots, copies of such instances that the other one lacks or lists differently.
+#[cfg_attr(not(any(feature = "etcd", feature = "zookeeper")), allow(dead_code, reason = "only these need it"))]
+pub(crate) fn unpack_differences(
+    snapshots: [&Arc<Service>; 2],
+    is_such: impl Fn(&PackedEntry) -> bool,
+) -> [Vec<UnpackedCopy<'_>>; 2] {
+    let [a, b] = snapshots.map(|service| in_parts(service).collect::<Vec<_>>());
+    // Most changes touch one instance, so little is left to sort between the common start and the common end.
+    let start = a.iter().zip(&b).take_while(|(a, b)| a.facts() == b.facts()).count();
+    let (a, b) = (&a[start..], &b[start..]);
+    let end = a.iter().rev().zip(b.iter().rev()).take_while(|(a, b)| a.facts() == b.facts()).count();
+    let (a, b) = (&a[..a.len() - end], &b[..b.len() - end]);
+    [(a, b), (b, a)].map(|(own, other)| {
+        let mut other: Vec<_> = other.iter().map(EntryInPart::facts).collect();
+        other.sort_unstable();
+        let differing = own.iter().filter(|placed| other.binary_search(&placed.facts()).is_err());
+        differing.filter(|placed| is_such(placed.one)).map(EntryInPart::unpack).collect()
+    })
+}
+
+/// An instance, with the instances of its namespace and group.
+struct EntryInPart<'a> {
+    one: &'a PackedEntry,
+    part: &'a Service,
+}
+
+impl<'a> EntryInPart<'a> {
+    fn unpack(&self) -> UnpackedCopy<'a> {
+        let one = self.one.unpack();
+        UnpackedCopy { packed: self.one, gets_calls: self.part.is_usable(&one), one }
+    }
+
+    /// The record, and all else that decides how it is listed.
+    fn facts(&self) -> (usize, MemberState, bool, bool) {
+        let is_last_resort = self.one.is_kept() && self.part.healthy_len() == 0;
+        (self.one.instance.identity(), self.one.member.state, self.one.is_present, is_last_resort)
+    }
+}
+
+fn in_parts(service: &Arc<Service>) -> impl Iterator<Item = EntryInPart<'_>> {
+    service.parts().iter().flat_map(|part| part.packed().map(move |one| EntryInPart { one, part }))
+}
