@@ -6,11 +6,15 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::registration::DETAILS;
+use super::registration::{DETAILS, EurekaDetails};
+use super::shape::status_word;
 use crate::catalog::changes::{ChangeCursor, Changes};
-use crate::catalog::listing::{self, ListedInstance, has_lost_its_lease};
+use crate::catalog::listing::{ListedInstance, has_lost_its_lease};
+use crate::catalog::packed::unpack;
+use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Key;
-use tidings_core::view::{Service, ServiceInstance, ViewReader};
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{PackedEntry, Service, ServiceInstance, ViewReader};
 
 /// How long a change is part of the delta, as in Eureka. A client that misses one has a wrong hash code, and fetches
 /// everything.
@@ -29,10 +33,20 @@ pub(super) struct ListingKey {
     scope: [Option<Arc<str>>; 2],
 }
 
-/// The instances that responses list.
-pub(super) fn listed(services: &[Arc<Service>]) -> BTreeMap<ListingKey, ServiceInstance> {
-    let shown = services.iter().flat_map(listing::listed).filter(is_shown);
-    shown.map(|listed| (key(listed.one), listed.one.clone())).collect()
+/// The instances that responses list. They are decoded in passing, one service at a time.
+pub(super) fn listed(services: &[Arc<Service>]) -> impl Iterator<Item = ServiceInstance> {
+    services.iter().flat_map(|service| shown(service).into_values()).map(|shown| shown.one)
+}
+
+struct EurekaCopy<'a> {
+    one: ServiceInstance,
+    packed: &'a PackedEntry,
+}
+
+fn shown(service: &Arc<Service>) -> BTreeMap<ListingKey, EurekaCopy<'_>> {
+    let copies = unpack(service, |_| true).into_iter().filter(|copy| is_shown(&copy.listed()));
+    let shown = copies.map(|copy| EurekaCopy { one: copy.listed().one.clone(), packed: copy.packed });
+    shown.map(|shown| (key(&shown.one), shown)).collect_tree()
 }
 
 /// Clients call every instance that is `UP`. So one that gets no calls is listed only if its own status says so. As in
@@ -53,20 +67,44 @@ fn key(one: &ServiceInstance) -> ListingKey {
 }
 
 /// The listing of the last request, and the recent changes. A change is noticed only at a request, which is early
-/// enough: no client can have seen it before.
+/// enough: no client can have seen it before. All instances stay packed.
 #[derive(Default)]
 pub(super) struct EurekaListing {
     cursor: ChangeCursor,
-    by_service: BTreeMap<Arc<str>, BTreeMap<ListingKey, ServiceInstance>>,
+    by_service: BTreeMap<Arc<str>, ListedApplication>,
     len: usize,
     changes: BTreeMap<ListingKey, ListingChange>,
 }
 
-#[derive(Clone)]
-pub(super) struct ListingChange {
-    pub(super) instance: ServiceInstance,
+struct ListedApplication {
+    snapshot: Arc<Service>,
+    /// When the service became known, while that is part of the delta. Its first instances have no `ListingChange`,
+    /// because the first request would need one for every instance.
+    added_at: Option<Instant>,
+    tallies: Box<[(InstanceClass, usize)]>,
+}
+
+/// What requests need to know of the instances that they do not list.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct InstanceClass {
+    scope: [Option<Arc<str>>; 2],
+    status: &'static str,
+    /// The plain and the secure virtual addresses, with commas.
+    vips: Arc<str>,
+}
+
+impl InstanceClass {
+    fn of(key: &ListingKey, one: &ServiceInstance) -> Self {
+        let stated = EurekaDetails::of(&one.instance).map(|details| format!("{},{}", details.vip, details.secure_vip));
+        let vips = stated.map_or_else(|| Arc::clone(&key.service), Arc::from);
+        Self { scope: key.scope.clone(), status: status_word(one), vips }
+    }
+}
+
+struct ListingChange {
+    instance: PackedEntry,
     /// `ADDED`, `MODIFIED` or `DELETED`.
-    pub(super) action: &'static str,
+    action: &'static str,
     noticed_at: Instant,
 }
 
@@ -79,39 +117,87 @@ impl EurekaListing {
 
     fn update(&mut self, services: &[Arc<Service>], now: Instant) {
         self.changes.retain(|_, change| now - change.noticed_at < DELTA_KEPT);
+        for application in self.by_service.values_mut() {
+            application.added_at.take_if(|at| now - *at >= DELTA_KEPT);
+        }
         services.iter().for_each(|service| self.update_service(service, now));
     }
 
     fn update_service(&mut self, service: &Arc<Service>, now: Instant) {
-        let mut before = self.by_service.remove(service.name()).unwrap_or_default();
-        let after = listed(std::slice::from_ref(service));
-        self.len = self.len - before.len() + after.len();
-        for (key, one) in &after {
+        if self.by_service.get(service.name()).is_some_and(|known| Arc::ptr_eq(&known.snapshot, service)) {
+            return;
+        }
+        let (known, after) = (self.by_service.remove(service.name()), shown(service));
+        self.len += after.len();
+        match &known {
+            Some(known) => self.note_changes(shown(&known.snapshot), &after, now),
+            None => after.keys().for_each(|key| drop(self.changes.remove(key))),
+        }
+        let mut tallies = BTreeMap::new();
+        after.iter().for_each(|(key, new)| *tallies.entry(InstanceClass::of(key, &new.one)).or_default() += 1);
+        if !after.is_empty() {
+            let (added_at, tallies) = (known.map_or(Some(now), |known| known.added_at), tallies.into_iter().collect());
+            let application = ListedApplication { snapshot: Arc::clone(service), added_at, tallies };
+            self.by_service.insert(Arc::clone(service.name()), application);
+        }
+    }
+
+    fn note_changes(
+        &mut self,
+        mut before: BTreeMap<ListingKey, EurekaCopy<'_>>,
+        after: &BTreeMap<ListingKey, EurekaCopy<'_>>,
+        noticed_at: Instant,
+    ) {
+        self.len -= before.len();
+        for (key, new) in after {
             let action = match before.remove(key) {
-                Some(old) if old.instance == one.instance => continue,
+                Some(old) if old.one.instance == new.one.instance => continue,
                 Some(_) => "MODIFIED",
                 None => "ADDED",
             };
-            self.changes.insert(key.clone(), ListingChange { instance: one.clone(), action, noticed_at: now });
+            self.changes.insert(key.clone(), ListingChange { instance: new.packed.clone(), action, noticed_at });
         }
-        for (key, instance) in before {
+        for (key, old) in before {
             self.changes.remove(&key);
             if self.changes.len() < self.len + DELTA_DELETIONS_MAX {
-                self.changes.insert(key, ListingChange { instance, action: "DELETED", noticed_at: now });
+                self.changes.insert(key, ListingChange { instance: old.packed.clone(), action: "DELETED", noticed_at });
             }
         }
-        if !after.is_empty() {
-            self.by_service.insert(Arc::clone(service.name()), after);
+    }
+
+    /// The services in a scope. With a virtual address, only those that have it as a plain or a secure one.
+    pub(super) fn services(&self, scope: &LookupScope, vip: Option<&str>) -> impl Iterator<Item = Arc<Service>> {
+        let is_wanted = move |class: &InstanceClass| vip.is_none_or(|vip| has_vip(&class.vips, vip));
+        let wanted = self.by_service.values().filter(move |one| one.tallies.iter().any(|(class, _)| is_wanted(class)));
+        wanted.map(move |one| one.snapshot.within_or_empty(scope))
+    }
+
+    /// Statuses, each with a number of instances in the scope that have it.
+    pub(super) fn statuses(&self, scope: &LookupScope) -> impl Iterator<Item = (&'static str, usize)> {
+        let tallies = self.by_service.values().flat_map(|one| &one.tallies);
+        tallies.filter(move |(class, _)| takes(scope, &class.scope)).map(|(class, count)| (class.status, *count))
+    }
+
+    /// The instances in a scope that have changed lately, each with its action.
+    pub(super) fn changes(&self, scope: &LookupScope) -> Vec<(ServiceInstance, &'static str)> {
+        let noted = self.changes.iter().filter(|(key, _)| takes(scope, &key.scope));
+        let mut changes: Vec<_> = noted.map(|(_, change)| (change.instance.unpack(), change.action)).collect();
+        for added in self.by_service.values().filter(|one| one.added_at.is_some()) {
+            let service = added.snapshot.within_or_empty(scope);
+            let unchanged = shown(&service).into_iter().filter(|(key, _)| !self.changes.contains_key(key));
+            changes.extend(unchanged.map(|(_, shown)| (shown.one, "ADDED")));
         }
+        changes
     }
+}
 
-    pub(super) fn instances(&self) -> impl Iterator<Item = &ServiceInstance> {
-        self.by_service.values().flat_map(BTreeMap::values)
-    }
+/// Whether a list with commas has this virtual address.
+pub(super) fn has_vip(vips: &str, wanted: &str) -> bool {
+    vips.split(',').any(|vip| vip.eq_ignore_ascii_case(wanted))
+}
 
-    pub(super) fn changes(&self) -> impl Iterator<Item = &ListingChange> {
-        self.changes.values()
-    }
+fn takes(scope: &LookupScope, [namespace, group]: &[Option<Arc<str>>; 2]) -> bool {
+    scope.takes(namespace.as_deref(), group.as_deref())
 }
 
 #[cfg(test)]
@@ -125,7 +211,7 @@ mod tests {
         let (mut listing, start) = (EurekaListing::default(), Instant::now());
         let mut delta = |after_s, services: &[Arc<Service>]| {
             listing.update(services, start + Duration::from_secs(after_s));
-            listing.changes().map(|change| change.action).collect::<Vec<_>>()
+            listing.changes(&LookupScope::all()).into_iter().map(|(_, action)| action).collect::<Vec<_>>()
         };
         let [first, second] = [web(), web().with_weight(2)].map(|one| InMemory::of([one]).unwrap().reader().services());
         assert_eq!(delta(0, &first), ["ADDED"]);
@@ -133,5 +219,8 @@ mod tests {
         assert!(delta(180, &first).is_empty());
         assert_eq!(delta(190, &second), ["MODIFIED"]);
         assert_eq!(delta(200, &[Arc::new(Service::empty("web"))]), ["DELETED"]);
+        assert_eq!(delta(210, &first), ["ADDED"]);
+        assert_eq!(delta(220, &second), ["MODIFIED"]);
+        assert!(delta(400, &second).is_empty());
     }
 }

@@ -18,19 +18,21 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get, put};
 use serde::Deserialize;
 
-use self::listing::{EurekaListing, listed};
+use self::listing::{EurekaListing, has_vip, listed};
+use self::registration::DETAILS;
 pub use self::registration::parse_registration;
 use self::shape::{EurekaApplications, EurekaInstance};
 use super::state::HttpState;
 use super::warning_log::{WarningLog, shortened};
 use crate::catalog::index::WatchedSubject;
+use crate::catalog::listing::services_with;
 use crate::catalog::regions::region_named;
 use crate::http::content_negotiation::{quality, ranges};
 use crate::http::error_response::{ErrorResponse, json, with_type};
 use crate::http::query::QueryString;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
-use tidings_core::view::{Service, ServiceInstance};
+use tidings_core::view::{PackedEntry, Service, ServiceInstance};
 
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let routes = || {
@@ -68,24 +70,35 @@ struct EurekaApi {
 }
 
 impl EurekaApi {
-    /// The instances that a request asks for, and their recent changes.
+    /// The instances that a request asks for. With a virtual address, only those of the services that have it.
     fn list(
         &self,
         named: &EurekaPath,
         query: Option<&str>,
-    ) -> Result<(Vec<ServiceInstance>, Vec<listing::ListingChange>), ErrorResponse> {
+        vip: Option<&str>,
+    ) -> Result<Vec<ServiceInstance>, ErrorResponse> {
+        let mut services = Vec::new();
+        self.read_listings(named, query, |listing, scope| services.extend(listing.services(scope, vip)))?;
+        Ok(listed(&services).collect())
+    }
+
+    /// Calls `read` with the current listing of each region that a request asks for, and with the request's scope.
+    fn read_listings(
+        &self,
+        named: &EurekaPath,
+        query: Option<&str>,
+        mut read: impl FnMut(&EurekaListing, &LookupScope),
+    ) -> Result<(), ErrorResponse> {
         let (scope, regions) = (named.scope(&self.http, query)?, self.regions(&named.parameters(query)?));
         let mut listings = self.listings.lock().unwrap_or_else(PoisonError::into_inner);
         listings
             .retain(|region, _| !matches!(region, LookupRegion::Named(name) if !self.http.reader.knows_region(name)));
-        let (mut instances, mut changes) = (Vec::new(), Vec::new());
         for region in regions {
             let listing = listings.entry(region.clone()).or_default();
             listing.follow(&self.http.changes, &self.http.within(&LookupScope::all().in_region(region)));
-            instances.extend(listing.instances().filter(|one| scope.takes_instance(&one.instance)).cloned());
-            changes.extend(listing.changes().filter(|one| scope.takes_instance(&one.instance.instance)).cloned());
+            read(listing, &scope);
         }
-        Ok((instances, changes))
+        Ok(())
     }
 
     /// This agent's own region, and those of the parameter `regions`. As in Eureka, an unknown one is left out with a
@@ -193,7 +206,7 @@ async fn apps(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, _) = api.list(&named, query.as_deref())?;
+    let all = api.list(&named, query.as_deref(), None)?;
     let apps = EurekaApplications::of(shape::instances(&api.http, &all));
     Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
 }
@@ -205,10 +218,14 @@ async fn delta(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, changes) = api.list(&named, query.as_deref())?;
-    let mut changed = shape::instances(&api.http, changes.iter().map(|change| &change.instance));
-    changed.iter_mut().zip(&changes).for_each(|(info, change)| info.action = change.action);
-    let hash_code = shape::hash_code(all.iter().map(shape::status_word));
+    let (mut changes, mut statuses) = (Vec::new(), Vec::new());
+    api.read_listings(&named, query.as_deref(), |listing, scope| {
+        changes.extend(listing.changes(scope));
+        statuses.extend(listing.statuses(scope));
+    })?;
+    let mut changed = shape::instances(&api.http, changes.iter().map(|(one, _)| one));
+    changed.iter_mut().zip(&changes).for_each(|(info, (_, action))| info.action = action);
+    let hash_code = shape::hash_code(statuses.into_iter());
     let apps = EurekaApplications { hash_code, ..EurekaApplications::of(changed) };
     Ok(EurekaResponse::Apps(apps).to_response(EurekaFormat::of(&headers)))
 }
@@ -220,8 +237,9 @@ async fn app(
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     let http = &api.http;
-    let all = listed(&named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services()));
-    let instances = shape::instances(http, all.values());
+    let services = named.of_app(http, http.within(&named.scope(http, query.as_deref())?).services());
+    let all: Vec<_> = listed(&services).collect();
+    let instances = shape::instances(http, &all);
     if instances.is_empty() {
         return Err(ErrorResponse::not_found(format!("no application {:?} is known", named.app)));
     }
@@ -242,7 +260,10 @@ async fn instance_alone(
     Path(named): Path<EurekaPath>,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    instance_response(&api.http, &api.http.reader.services(), &named.id, &headers)
+    // Unless a client of Eureka has chosen the id, it ends in the id that the instance has here.
+    let may_have_id =
+        |one: &PackedEntry| named.id.ends_with(one.instance.id().as_str()) || one.instance.has_meta(DETAILS);
+    instance_response(&api.http, &services_with(&api.http.reader, may_have_id), &named.id, &headers)
 }
 
 /// Returns the instance with this id, if it belongs to one of the services.
@@ -253,8 +274,8 @@ fn instance_response(
     headers: &HeaderMap,
 ) -> Result<Response, ErrorResponse> {
     http.require_current()?;
-    let all = listed(among);
-    let found = shape::instances(http, all.values()).into_iter().find(|info| info.details.id == id);
+    let one = listed(among).find(|one| shape::instances(http, [one]).iter().any(|info| info.details.id == id));
+    let found = shape::instances(http, &one).pop();
     let found = found.ok_or_else(|| ErrorResponse::not_found(format!("no instance {id:?} is known here")))?;
     Ok(EurekaResponse::Instance(found).to_response(EurekaFormat::of(headers)))
 }
@@ -266,13 +287,10 @@ async fn vip<const IS_SECURE: bool>(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (all, _) = api.list(&named, query.as_deref())?;
+    let all = api.list(&named, query.as_deref(), Some(&named.app))?;
     api.http.note_discovery(WatchedSubject::Service(&named.app));
     let mut found = shape::instances(&api.http, &all);
-    found.retain(|info| {
-        let vips = if IS_SECURE { &info.details.secure_vip } else { &info.details.vip };
-        vips.split(',').any(|vip| vip.eq_ignore_ascii_case(&named.app))
-    });
+    found.retain(|info| has_vip(if IS_SECURE { &info.details.secure_vip } else { &info.details.vip }, &named.app));
     // The list may be empty: Eureka's client takes status 404 for a failed server.
     Ok(EurekaResponse::Apps(EurekaApplications::of(found)).to_response(EurekaFormat::of(&headers)))
 }

@@ -196,7 +196,7 @@ fn metadata<'a>(offered: &'a ServiceInstance, instance: &'a Instance) -> BTreeMa
 impl<'a> EurekaApplications<'a> {
     pub(super) fn of(mut instances: Vec<EurekaInstance<'a>>) -> Self {
         instances.sort_by(|a, b| a.details.id.cmp(&b.details.id));
-        let hash_code = hash_code(instances.iter().map(|info| info.status));
+        let hash_code = hash_code(instances.iter().map(|info| (info.status, 1)));
         let mut by_name: BTreeMap<String, Vec<EurekaInstance<'a>>> = BTreeMap::new();
         for info in instances {
             by_name.entry(info.app.clone()).or_default().push(info);
@@ -206,9 +206,9 @@ impl<'a> EurekaApplications<'a> {
 }
 
 /// Eureka's hash code: the number of instances with each status. Clients compare it with that of their own data.
-pub(super) fn hash_code(statuses: impl Iterator<Item = &'static str>) -> String {
+pub(super) fn hash_code(statuses: impl Iterator<Item = (&'static str, usize)>) -> String {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    statuses.for_each(|status| *counts.entry(status).or_default() += 1);
+    statuses.for_each(|(status, count)| *counts.entry(status).or_default() += count);
     counts.into_iter().map(|(status, count)| format!("{status}_{count}_")).collect()
 }
 

@@ -151,3 +151,23 @@ async fn every_interface_gives_the_same_instances_in_every_situation() {
     let failures = interfaces.get("/v1/health/state/critical").to_string();
     assert!(failures.contains("all-leases-run-out/1"), "alerts still see what is kept: {failures}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_interface_leaves_other_services_decoded() {
+    let agent = crate::other_registries::agent("a", &[]).await;
+    let (reader, others) = (agent.registry.reader().clone(), ["cart", "db"]);
+    for name in others.into_iter().chain(["web"]) {
+        soon(agent.registry.register(situation(name, &[], &[]).instance("1", 1))).await.unwrap().keep();
+    }
+    let decoded = || others.iter().filter(|name| reader.is_read(name)).count();
+    for path in ["/metrics", "/v1/sd/prometheus", "/eureka/apps/delta", "/eureka/vips/db", "/eureka/instances/a:db%2F1"]
+    {
+        assert!(agent.get(path).await.contains("db"), "{path}");
+        assert_eq!(decoded(), 0, "{path}");
+    }
+    let interfaces = Interfaces::of(agent);
+    for interface in Interface::ALL {
+        assert_eq!(interfaces.ports(interface, "web").await, [1].into());
+        assert_eq!(decoded(), 0, "{interface:?}");
+    }
+}
