@@ -11,17 +11,18 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::get;
 use serde::Serialize;
+use serde::ser::{SerializeSeq as _, Serializer as _};
 
 use super::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, listed};
 use crate::catalog::metadata::public_meta;
-use crate::http::error_response::{ErrorResponse, json};
+use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::QueryString;
 use crate::services::ExternalNode;
 use tidings::select::Filter;
 use tidings_core::records::Endpoint;
-use tidings_core::view::ServiceInstance;
+use tidings_core::view::{Service, ServiceInstance};
 
 /// Prefix of every label name.
 const LABEL: &str = "__meta_tidings_";
@@ -92,15 +93,23 @@ async fn targets(State(http): State<Arc<HttpState>>, query: QueryString) -> Resu
     http.require_current()?;
     wish.query.values("service").for_each(|name| http.note_discovery(WatchedSubject::Service(name)));
     let services = http.within(&wish.query.scope("namespace")).services();
-    let groups: Vec<_> = services
-        .iter()
-        .filter(|service| wish.matches_service(service.name()))
-        .flat_map(|service| listed(service).filter(|offered| wish.matches(offered)))
-        .filter_map(|offered| Some(group(offered, &wish.address(&offered)?)))
-        .collect();
-    let mut response = json(StatusCode::OK, &groups);
+    let body = to_json(services, &wish).expect("labels are text, and writing to memory cannot fail");
+    let mut response = with_type(StatusCode::OK, "application/json", body);
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     Ok(response)
+}
+
+/// Frees each service before it decodes the next one.
+fn to_json(services: Vec<Arc<Service>>, wish: &TargetFilter) -> serde_json::Result<Vec<u8>> {
+    let mut serializer = serde_json::Serializer::new(Vec::new());
+    let mut groups = serializer.serialize_seq(None)?;
+    for service in services.into_iter().filter(|service| wish.matches_service(service.name())) {
+        let wanted = listed(&service).filter(|offered| wish.matches(offered));
+        let mut targets = wanted.filter_map(|offered| Some(group(offered, &wish.address(&offered)?)));
+        targets.try_for_each(|target| groups.serialize_element(&target))?;
+    }
+    groups.end()?;
+    Ok(serializer.into_inner())
 }
 
 fn group<'a>(offered: ListedInstance<'a>, address: &Endpoint) -> ScrapeTarget<'a> {
