@@ -7,7 +7,8 @@ use crate::membership::NodeId;
 use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Version};
 use crate::time::Time;
 use crate::wire::{
-    BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, instance_names, is_import, with_stale_mark,
+    BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, decode_outline, has_same_known_fields,
+    instance_names, is_import, with_stale_mark,
 };
 
 /// One version of a record. It never changes.
@@ -63,6 +64,7 @@ static STATUSES: [InstanceStatus; 5] = [
 ];
 
 impl PackedHealth {
+    /// This may read only what an [outline](decode_outline) has.
     fn of(instance: &Instance) -> Self {
         let status = STATUSES.iter().position(|status| *status == instance.status).unwrap_or(STATUSES.len());
         Self {
@@ -78,21 +80,22 @@ impl PackedHealth {
 impl StoredRecord {
     /// A live record whose instance stays packed.
     pub(super) fn packed(record: &Record, bytes: &[u8], share: u64) -> Self {
-        Self::live(record, bytes, share, |content| match content {
-            RecordContent::Instance(instance) => StoredContent::Packed(PackedHealth::of(&instance)),
-            other => StoredContent::Decoded(other),
-        })
+        let content = match decode_outline(&record.key, bytes) {
+            Some(outline) => StoredContent::Packed(PackedHealth::of(&outline)),
+            None => match readable_content(&record.key, bytes) {
+                RecordContent::Instance(import) => StoredContent::Packed(PackedHealth::of(&import)),
+                other => StoredContent::Decoded(other),
+            },
+        };
+        Self::live(record, bytes, share, content)
     }
 
     /// A live record that keeps its decoded content too, for nodes that share it.
     pub(super) fn decoded(record: &Record, bytes: &[u8], share: u64) -> Self {
-        Self::live(record, bytes, share, StoredContent::Decoded)
+        Self::live(record, bytes, share, StoredContent::Decoded(readable_content(&record.key, bytes)))
     }
 
-    fn live(record: &Record, bytes: &[u8], share: u64, keep: impl FnOnce(RecordContent) -> StoredContent) -> Self {
-        // Other members may be able to read content that this one cannot. So it is stored and passed on, but not
-        // displayed.
-        let content = keep(decode_content(&record.key, bytes).unwrap_or(RecordContent::Unknown));
+    fn live(record: &Record, bytes: &[u8], share: u64, content: StoredContent) -> Self {
         let body = StoredBody::Live { bytes: bytes.into(), content, share };
         let Record { key, version, superseded, proof, .. } = record;
         Self { key: key.clone(), version: *version, superseded: *superseded, body, proof: proof.clone() }
@@ -186,6 +189,11 @@ impl StoredRecord {
             _ => None,
         }
     }
+}
+
+/// Other members may be able to read content that this one cannot. So it is stored and passed on, but not displayed.
+fn readable_content(key: &Key, bytes: &[u8]) -> RecordContent {
+    decode_content(key, bytes).unwrap_or(RecordContent::Unknown)
 }
 
 /// An instance that is not decoded. It is one pointer to the stored record.
@@ -305,8 +313,10 @@ impl From<Arc<Instance>> for PackedInstance {
 
 impl PartialEq for PackedInstance {
     fn eq(&self, other: &Self) -> bool {
-        let has_same_bytes = self.0.packed_bytes().is_some_and(|bytes| Some(bytes) == other.0.packed_bytes());
-        (has_same_bytes && self.id() == other.id()) || self.unpack() == other.unpack()
+        match self.0.packed_bytes().zip(other.0.packed_bytes()) {
+            Some((ours, theirs)) => self.id() == other.id() && has_same_known_fields(ours, theirs),
+            None => self.unpack() == other.unpack(),
+        }
     }
 }
 

@@ -31,6 +31,7 @@ mod section;
 mod statement;
 mod story;
 mod swim;
+mod text;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -58,7 +59,9 @@ pub use quote::{DatagramQuote, QUOTE_BYTES};
 pub(crate) use record::VERSION_MAX;
 pub(crate) use record::{BodyRef, OWN_VERSION_MAX, content_hash};
 pub use record::{PROOF_BYTES_MAX, Proof, Record, RecordBody};
-pub(crate) use record_content::{InstanceNames, instance_names, is_import, with_stale_mark};
+pub(crate) use record_content::{
+    InstanceNames, decode_outline, has_same_known_fields, instance_names, is_import, with_stale_mark,
+};
 pub use record_content::{decode_content, encode_instance, encode_member};
 pub(crate) use recording::{
     FrameDecoder, RECORDED_HEAD_BYTES, RECORDING_MAGIC, RecordedConfig, RecordedFrame, RecordedInput, decode_recorded,

@@ -21,6 +21,9 @@ const RUMOR_HEAD_BYTES_MAX: usize = 18 + 3 + ID_BYTES_MAX + 9 + 1 + 4 + 1 + PROO
 /// The most bytes of one record in a rumors section.
 pub(crate) const RUMOR_BYTES_MAX: usize = RUMOR_HEAD_BYTES_MAX + INLINE_BYTES_MAX;
 
+/// Most records of a rumor fit into this many bytes.
+const USUAL_RUMOR_BYTES: usize = 256;
+
 /// The largest version of a record: enough for a thousand changes a second for eight thousand years.
 pub(crate) const VERSION_MAX: Version = (1 << 48) - 1;
 
@@ -104,7 +107,7 @@ impl Record {
                 hash: content_hash(bytes),
             },
         };
-        let mut into = Vec::with_capacity(96);
+        let mut into = Vec::with_capacity(USUAL_RUMOR_BYTES);
         let record = Self { owner, key: key.clone(), version, superseded: run, body, proof: proof.clone() };
         put(&mut into, &record).expect("a record of bounded parts encodes");
         debug_assert!(into.len() <= RUMOR_BYTES_MAX, "{} bytes", into.len());

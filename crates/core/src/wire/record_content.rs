@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 
 #[cfg(test)]
 use super::future_version;
-use super::{WireError, put, split, take, take_all};
+use super::text::{SINGLE_BYTE_MAX, for_each_entry, take_len, whole_text};
+use super::{WireError, put, split, take_all};
 use crate::membership::Generation;
 use crate::records::limits::RECORD_BYTES_MAX;
 use crate::records::{
@@ -29,20 +30,37 @@ pub(super) const KIND_CREDENTIAL: u8 = 8;
 /// The field that a member adds to its own copy of a stale import. It is never sent.
 const STALE_SINCE: u8 = 17;
 
+/// The highest tag among the fields of an instance that this version reads.
+const LAST_KNOWN_FIELD: u8 = STALE_SINCE;
+
+/// Most records fit into this many bytes.
+const USUAL_CONTENT_BYTES: usize = 192;
+
+/// All metadata that tidings itself reads begins with this.
+const RESERVED_META_PREFIX: &str = "tidings-";
+
 /// Encodes the content of a record: its kind, then tagged fields.
 pub(super) struct FieldsWriter(Vec<u8>);
 
 impl FieldsWriter {
     pub(super) fn new(kind: u8) -> Self {
-        Self(vec![kind])
+        let mut bytes = Vec::with_capacity(USUAL_CONTENT_BYTES);
+        bytes.push(kind);
+        Self(bytes)
     }
 
     pub(super) fn add<T: Serialize>(&mut self, tag: u8, value: &T) -> Result<(), WireError> {
-        let mut bytes = Vec::new();
-        put(&mut bytes, value)?;
-        self.0.push(tag);
-        put(&mut self.0, &(bytes.len() as u32))?;
-        self.0.extend_from_slice(&bytes);
+        self.0.extend([tag, 0]);
+        let start = self.0.len();
+        put(&mut self.0, value)?;
+        if let Ok(len @ ..=SINGLE_BYTE_MAX) = u8::try_from(self.0.len() - start) {
+            self.0[start - 1] = len;
+            return Ok(());
+        }
+        let value = self.0.split_off(start);
+        self.0.pop();
+        put(&mut self.0, &(value.len() as u32))?;
+        self.0.extend_from_slice(&value);
         Ok(())
     }
 
@@ -73,7 +91,7 @@ impl FieldsWriter {
 /// Splits the next field off the front of `bytes`; returns its tag and its value.
 pub(super) fn next_field<'a>(bytes: &mut &'a [u8]) -> Result<(u8, &'a [u8]), WireError> {
     let tag = split(bytes, 1, "field tag")?[0];
-    let len: u32 = take(bytes, "field length")?;
+    let len: u32 = take_len(bytes, "field length")?;
     Ok((tag, split(bytes, len as usize, "field")?))
 }
 
@@ -267,27 +285,43 @@ impl<'a> InstanceNames<'a> {
 
 /// Finds the names in the content of an instance's record. It allocates nothing.
 pub(crate) fn instance_names(mut content: &[u8]) -> Result<InstanceNames<'_>, WireError> {
-    fn text(mut value: &[u8]) -> Result<&str, WireError> {
-        take::<u64>(&mut value, "length of a name")?;
-        str::from_utf8(value).map_err(|_| WireError::Invalid("name"))
-    }
     split(&mut content, 1, "record kind")?;
     let mut names = InstanceNames::default();
     while !content.is_empty() {
         match next_field(&mut content)? {
-            (1, value) => names.service = text(value)?,
-            (10, value) => names.group = Some(text(value)?),
-            (11, value) => names.namespace = Some(text(value)?),
+            (1, value) => names.service = whole_text(value, "name")?,
+            (10, value) => names.group = Some(whole_text(value, "name")?),
+            (11, value) => names.namespace = Some(whole_text(value, "name")?),
             _ => {}
         }
     }
     Ok(names)
 }
 
-fn decode_instance(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
-    let nowhere = Endpoint { host: Host::Name(Arc::from("")), port: 0 };
+/// Whether two valid instances are encoded alike, apart from the fields of newer versions. It allocates nothing.
+pub(crate) fn has_same_known_fields(one: &[u8], other: &[u8]) -> bool {
+    fn known_fields(content: &[u8]) -> impl Iterator<Item = (u8, &[u8])> {
+        let mut rest = content.get(1..).unwrap_or_default();
+        std::iter::from_fn(move || next_field(&mut rest).ok()).filter(|(tag, _)| *tag <= LAST_KNOWN_FIELD)
+    }
+    one.first() == other.first() && known_fields(one).eq(known_fields(other))
+}
+
+/// Checks an instance as [`decode_content`] does, but leaves out its tags and its user's metadata, which are most of the
+/// work. `None` for invalid content, and for any other kind.
+pub(crate) fn decode_outline(key: &Key, content: &[u8]) -> Option<Instance> {
+    let rest = content.strip_prefix(&[KIND_INSTANCE]).filter(|_| !key.is_member())?;
+    decode_instance_parts(key, rest, false).ok()
+}
+
+fn decode_instance(key: &Key, rest: &[u8]) -> Result<Instance, WireError> {
+    decode_instance_parts(key, rest, true)
+}
+
+fn decode_instance_parts(key: &Key, mut rest: &[u8], is_whole: bool) -> Result<Instance, WireError> {
+    let nowhere = Endpoint { host: Host::WILDCARD, port: 0 };
     let mut instance = Instance {
-        service: Arc::from(""),
+        service: Arc::default(),
         id: key.clone(),
         address: nowhere,
         version: None,
@@ -308,25 +342,35 @@ fn decode_instance(key: &Key, mut rest: &[u8]) -> Result<Instance, WireError> {
     while !rest.is_empty() {
         let (tag, value) = next_field(&mut rest)?;
         match tag {
-            1 => instance.service = take_all(value, "service")?,
+            1 => instance.service = whole_text(value, "service")?.into(),
             2 => {
                 instance.address = take_all::<WireEndpoint>(value, "address")?.into();
                 has_address = true;
             }
             3 => instance.registered_at = take_all(value, "registration time")?,
-            4 => instance.version = Some(take_all(value, "version")?),
+            4 => instance.version = Some(whole_text(value, "version")?.into()),
             5 => instance.ports = take_all(value, "ports")?,
             6 => {
                 let addresses: Vec<(Arc<str>, WireEndpoint)> = take_all(value, "addresses")?;
                 instance.addresses = addresses.into_iter().map(|(tag, at)| (tag, at.into())).collect();
             }
-            7 => instance.tags = take_all(value, "tags")?,
-            8 => instance.meta = take_all(value, "metadata")?,
+            7 => {
+                instance.tags.clear();
+                for_each_entry(value, "tags", |[tag]| instance.tags.extend(is_whole.then(|| Arc::from(tag))))?;
+            }
+            8 => {
+                instance.meta.clear();
+                for_each_entry(value, "metadata", |[key, value]| {
+                    if is_whole || key.starts_with(RESERVED_META_PREFIX) {
+                        instance.meta.insert(key.into(), value.into());
+                    }
+                })?;
+            }
             9 => instance.weight = take_all(value, "weight")?,
-            10 => instance.group = Some(take_all(value, "group")?),
-            11 => instance.namespace = Some(take_all(value, "namespace")?),
-            12 => instance.zone = Some(take_all(value, "zone")?),
-            13 => instance.protocol = Some(take_all(value, "protocol")?),
+            10 => instance.group = Some(whole_text(value, "group")?.into()),
+            11 => instance.namespace = Some(whole_text(value, "namespace")?.into()),
+            12 => instance.zone = Some(whole_text(value, "zone")?.into()),
+            13 => instance.protocol = Some(whole_text(value, "protocol")?.into()),
             14 => instance.status = status_from(take_all(value, "status")?),
             _ => {}
         }
@@ -454,7 +498,8 @@ mod tests {
 
     #[test]
     fn every_part_of_an_instance_comes_back() {
-        for instance in [instance(), full_instance()] {
+        let long = (240..260).map(|bytes| instance().with_meta("k", "x".repeat(bytes)));
+        for instance in [instance(), full_instance()].into_iter().chain(long) {
             let bytes = encode_instance(&instance).expect("small");
             let read = decode_content(&instance.id, &bytes);
             assert_eq!(read, Ok(RecordContent::Instance(Arc::new(instance))));
@@ -503,6 +548,8 @@ mod tests {
     fn fields_and_kinds_of_a_newer_version_are_passed_over() {
         let mut bytes = encode_instance(&instance()).expect("small").to_vec();
         bytes.extend_from_slice(&[99, 2, 1, 1]);
+        assert!(has_same_known_fields(&bytes, &encode_instance(&instance()).expect("small")));
+        assert!(!has_same_known_fields(&bytes, &encode_instance(&instance().with_weight(2)).expect("small")));
         assert_eq!(decode_content(&"web-1".into(), &bytes), Ok(RecordContent::Instance(Arc::new(instance()))));
         assert_eq!(decode_content(&"web-1".into(), &[77, 1, 2]), Ok(RecordContent::Unknown));
     }
@@ -538,7 +585,8 @@ mod tests {
             let mut bytes = encode_instance(&full_instance()).expect("small").to_vec();
             let at = at % bytes.len();
             bytes[at] = to;
-            let _ = decode_content(&Key::from("i"), &bytes);
+            let is_instance = matches!(decode_content(&Key::from("i"), &bytes), Ok(RecordContent::Instance(_)));
+            prop_assert_eq!(decode_outline(&Key::from("i"), &bytes).is_some(), is_instance);
             let mut bytes = encode_member(&member()).expect("small").to_vec();
             let at = at % bytes.len();
             bytes[at] = to;
