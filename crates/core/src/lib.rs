@@ -49,6 +49,7 @@ pub mod ledger;
 pub mod membership;
 mod message;
 pub mod name_counters;
+mod name_hash;
 pub mod node;
 pub mod rate_limit;
 pub mod recording;

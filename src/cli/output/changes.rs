@@ -185,13 +185,12 @@ impl ReportedState {
         let mut is_reported = vec![false; listed.len()];
         let mut outdated = Vec::new();
         for (&owner, reported) in &self.instances {
-            for one in reported.iter() {
-                match listed.binary_search_by_key(&(one.identity(), owner), |(identity, owner, _)| (*identity, *owner))
-                {
-                    Ok(index) => is_reported[index] = true,
-                    Err(_) => outdated.push((owner, one.clone())),
-                }
-            }
+            let unlisted = reported.select(&mut |one| {
+                let found =
+                    listed.binary_search_by_key(&(one.identity(), owner), |(identity, owner, _)| (*identity, *owner));
+                found.map(|index| is_reported[index] = true).is_err()
+            });
+            outdated.extend(unlisted.into_iter().map(|one| (owner, one.clone())));
         }
         let new = listed.into_iter().zip(is_reported).filter(|(_, is_reported)| !is_reported);
         let mut new: OwnedInstances = new.map(|((_, owner, one), _)| (owner, one.clone())).collect();

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use smallvec::SmallVec;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::known_versions::KnownVersions;
+use super::record_list::RecordList;
 use crate::membership::{Epoch, NodeId};
 use crate::records::stored::{StoredBody, StoredRecord};
 use crate::records::{Key, Owner, Version};
@@ -31,7 +31,7 @@ pub(super) struct OwnerRecords {
     /// The highest version of a deleted tombstone.
     floor: Version,
     /// The records, sorted by key. Most owners have one or two, which are stored inline.
-    entries: SmallVec<[Arc<StoredRecord>; 2]>,
+    entries: RecordList,
     /// The sum of the fingerprints of all live records.
     sum: u64,
     /// The number of live records.
@@ -39,10 +39,6 @@ pub(super) struct OwnerRecords {
     /// Whether the table's fingerprint includes this owner: only if it is neither down nor left.
     pub(super) is_counted: bool,
 }
-
-/// Where a key is among the records of an owner, or where it belongs. It holds until a record is added or removed.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct KeyPosition(Result<usize, usize>);
 
 /// What the live records of one or more owners add up to.
 #[derive(Clone, Copy, Default, Debug)]
@@ -65,7 +61,7 @@ pub(crate) fn record_bytes(record: &Record) -> usize {
 impl OwnerRecords {
     pub(super) fn new(epoch: Epoch) -> Self {
         let versions = KnownVersions::default();
-        Self { epoch, versions, floor: 0, entries: SmallVec::new(), sum: 0, live: 0, is_counted: false }
+        Self { epoch, versions, floor: 0, entries: RecordList::default(), sum: 0, live: 0, is_counted: false }
     }
 
     pub(super) const fn epoch(&self) -> Epoch {
@@ -114,16 +110,8 @@ impl OwnerRecords {
         self.versions.missing_up_to(version)
     }
 
-    pub(super) fn find(&self, key: &Key) -> KeyPosition {
-        KeyPosition(self.entries.binary_search_by(|held| held.key.cmp(key)))
-    }
-
-    pub(super) fn entry_at(&self, position: KeyPosition) -> Option<&Arc<StoredRecord>> {
-        position.0.ok().map(|index| &self.entries[index])
-    }
-
     pub(super) fn entry(&self, key: &Key) -> Option<&Arc<StoredRecord>> {
-        self.entry_at(self.find(key))
+        self.entries.find(key)
     }
 
     /// The live records, in order of their keys.
@@ -139,19 +127,13 @@ impl OwnerRecords {
         })
     }
 
-    /// Inserts a record at the position of its key; returns the previous version of that key.
-    pub(super) fn put(&mut self, position: KeyPosition, held: Arc<StoredRecord>) -> Option<Arc<StoredRecord>> {
+    /// Inserts a record; returns the previous version of its key.
+    pub(super) fn put(&mut self, held: Arc<StoredRecord>) -> Option<Arc<StoredRecord>> {
         if let StoredBody::Live { share, .. } = &held.body {
             self.live += 1;
             self.sum = self.sum.wrapping_add(*share);
         }
-        let before = match position.0 {
-            Ok(index) => std::mem::replace(&mut self.entries[index], held),
-            Err(index) => {
-                self.entries.insert(index, held);
-                return None;
-            }
-        };
+        let before = self.entries.replace(held)?;
         if let StoredBody::Live { share, .. } = &before.body {
             self.live -= 1;
             self.sum = self.sum.wrapping_sub(*share);

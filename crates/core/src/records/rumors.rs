@@ -4,6 +4,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
 use crate::id_map::grow;
 use crate::membership::{Generation, NodeId};
 use crate::records::{Key, Owner};
@@ -53,7 +55,7 @@ pub(crate) trait RumorSubject: Clone + Ord {
 
 impl RumorSubject for (Owner, Key) {
     fn sort_prefix(&self) -> u32 {
-        (self.0.id.0 >> 32) as u32
+        xxh3_64_with_seed(self.1.as_str().as_bytes(), self.0.id.0) as u32
     }
 }
 

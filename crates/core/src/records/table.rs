@@ -262,8 +262,7 @@ impl RecordTable {
         if owned.epoch() != record.owner.epoch {
             return MergeResult::OldEpoch;
         }
-        let position = owned.find(&record.key);
-        let known = owned.entry_at(position);
+        let known = owned.entry(&record.key);
         // An unknown key may have been withdrawn, and its tombstone deleted. So versions up to the floor count as
         // known.
         if record.version <= known.map_or(owned.floor(), |held| held.version) {
@@ -304,7 +303,7 @@ impl RecordTable {
         }
         let after = held.instance();
         let totals = owned.totals();
-        let before = owned.put(position, held).and_then(|held| held.instance());
+        let before = owned.put(held).and_then(|held| held.instance());
         self.records += usize::from(is_added);
         self.update_totals(record.owner.id, totals);
         self.mark_gap(record.owner.id);

@@ -3,59 +3,22 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
-use std::hash::{BuildHasher, Hasher, RandomState};
+use std::hash::BuildHasher;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::atomic::{AtomicU64, Ordering, fence};
 use std::sync::{Arc, OnceLock};
 
 use arc_swap::{ArcSwap, Guard};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::snapshot::Service;
+use crate::name_hash::NameHash;
 
 /// The number of shards of the directory; a power of two. When a service is added or removed, only its shard is copied.
 const SHARDS: usize = 64;
 
-/// Hashes service names with a random seed for each process, so that an attacker cannot choose names that collide.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct NameHash {
-    seed: u64,
-}
-
-impl NameHash {
-    fn of_this_process() -> Self {
-        Self { seed: RandomState::new().hash_one(SHARDS) }
-    }
-
-    fn shard(self, name: &str) -> usize {
-        // Uses bits from the middle of the hash, because the map inside the shard uses the lowest and the highest ones.
-        (self.hash_one(name) >> 32) as usize % SHARDS
-    }
-}
-
-impl BuildHasher for NameHash {
-    type Hasher = NameHasher;
-
-    fn build_hasher(&self) -> NameHasher {
-        NameHasher { state: self.seed }
-    }
-}
-
-pub(super) struct NameHasher {
-    state: u64,
-}
-
-impl Hasher for NameHasher {
-    fn write(&mut self, bytes: &[u8]) {
-        self.state = xxh3_64_with_seed(bytes, self.state);
-    }
-
-    /// Ignores the byte that marks the end of a string: each key is a single string, so the byte adds nothing.
-    fn write_u8(&mut self, _: u8) {}
-
-    fn finish(&self) -> u64 {
-        self.state
-    }
+fn shard_index(hash: NameHash, name: &str) -> usize {
+    // Uses bits from the middle of the hash, because the map inside the shard uses the lowest and the highest ones.
+    (hash.hash_one(name) >> 32) as usize % SHARDS
 }
 
 /// Some of the services, by name.
@@ -120,13 +83,13 @@ pub(super) struct ServiceDirectory {
 
 impl ServiceDirectory {
     pub(super) fn new() -> Self {
-        let hash = NameHash::of_this_process();
+        let hash = NameHash::default();
         Self { hash, shards: std::array::from_fn(|_| ArcSwap::from_pointee(DirectoryShard::with_hasher(hash))) }
     }
 
     /// The shard that contains the service, if it is known.
     pub(super) fn shard(&self, name: &str) -> Guard<Arc<DirectoryShard>> {
-        self.shards[self.hash.shard(name)].load()
+        self.shards[shard_index(self.hash, name)].load()
     }
 
     /// All shards, in a fixed order.
@@ -136,7 +99,7 @@ impl ServiceDirectory {
 
     /// The edited copy of the shard that `name` belongs to. The copy is made if `edited` does not contain it yet.
     pub(super) fn edit<'e>(&self, edited: &'e mut EditedShards, name: &str) -> &'e mut DirectoryShard {
-        let shard = self.hash.shard(name);
+        let shard = shard_index(self.hash, name);
         edited.0.entry(shard).or_insert_with(|| self.shards[shard].load().as_ref().clone())
     }
 

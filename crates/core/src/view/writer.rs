@@ -15,6 +15,7 @@ use super::snapshot::{KeepReason, Service};
 use super::status::StopReason;
 use crate::effect::{Event, GoneReason, Report};
 use crate::membership::{Member, NodeId};
+use crate::name_hash::NameHash;
 use crate::records::{Key, PackedInstance};
 use crate::sources::ImportChanges;
 use crate::time::Time;
@@ -32,7 +33,7 @@ pub struct View {
     members: BTreeMap<NodeId, Arc<Member>>,
     /// The same members, in the order in which readers see them.
     by_name: Members,
-    services: BTreeMap<Arc<str>, ServiceEntries>,
+    services: ServiceTable,
     by_owner: BTreeMap<NodeId, OwnedInstances>,
     changed: BTreeSet<Arc<str>>,
     members_changed: bool,
@@ -47,6 +48,9 @@ pub struct View {
     regions: Regions,
 }
 
+#[expect(clippy::disallowed_types, reason = "its names are only ever copied into a sorted set")]
+type ServiceTable = std::collections::HashMap<Arc<str>, Box<ServiceEntries>, NameHash>;
+
 impl Default for View {
     fn default() -> Self {
         Self::new()
@@ -60,7 +64,7 @@ impl View {
             shared: Arc::new(SharedView::new()),
             members: BTreeMap::new(),
             by_name: Sorted::default(),
-            services: BTreeMap::new(),
+            services: ServiceTable::default(),
             by_owner: BTreeMap::new(),
             changed: BTreeSet::new(),
             members_changed: false,
@@ -308,7 +312,7 @@ impl View {
     fn change(&mut self, service: &str) -> &mut ServiceEntries {
         let name = self.services.get(service).map_or_else(|| service.into(), |entries| Arc::clone(&entries.name));
         self.changed.insert(Arc::clone(&name));
-        self.services.entry(name).or_insert_with_key(|name| ServiceEntries::new(Arc::clone(name)))
+        self.services.entry(name).or_insert_with_key(|name| Box::new(ServiceEntries::new(Arc::clone(name))))
     }
 
     fn member_changed(&mut self, member: &Arc<Member>) {
