@@ -118,6 +118,8 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("start-on-a-busy-machine", include_str!("../scenarios/start-on-a-busy-machine.toml")),
     ("start-up-split", include_str!("../scenarios/start-up-split.toml")),
     ("steady-changes", include_str!("../scenarios/steady-changes.toml")),
+    ("steady-changes-fast", include_str!("../scenarios/steady-changes-fast.toml")),
+    ("steady-changes-past-crashes", include_str!("../scenarios/steady-changes-past-crashes.toml")),
     ("steady-loss", include_str!("../scenarios/steady-loss.toml")),
     ("stopped-briefly", include_str!("../scenarios/stopped-briefly.toml")),
     ("stopped-for-long", include_str!("../scenarios/stopped-for-long.toml")),

@@ -204,6 +204,11 @@ impl Detector {
         self.prober.answer_ratio.ratio()
     }
 
+    /// Whether nearly all probes of this member are answered.
+    pub(crate) const fn has_clean_links(&self) -> bool {
+        self.prober.has_clean_links()
+    }
+
     /// A number for a probe that the detector does not wait for. It ignores the answer.
     pub(crate) const fn next_probe_number(&mut self) -> u32 {
         self.prober.next_number()

@@ -12,6 +12,7 @@ use crate::membership::roster::Roster;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::{Generation, NodeId, Peer};
 use crate::records::rumors::Rumors;
+use crate::records::spare_copies::SpareCopies;
 use crate::records::table::RecordTable;
 use crate::records::{Key, Owner, Version};
 use crate::time::Time;
@@ -52,6 +53,7 @@ const _: () = assert!(
 #[derive(Debug)]
 pub(super) struct Gossip {
     records: Rumors<(Owner, Key)>,
+    spare_copies: SpareCopies,
     updates: Rumors<(NodeId, Generation)>,
     /// When each member was last sent the latest status updates because its fingerprints differed.
     recent_updates_sent_at: BTreeMap<NodeId, Time>,
@@ -67,6 +69,7 @@ impl Gossip {
     pub(super) fn new(now: Time) -> Self {
         Self {
             records: Rumors::default(),
+            spare_copies: SpareCopies::new(now),
             updates: Rumors::default(),
             recent_updates_sent_at: BTreeMap::new(),
             leave_messages: BTreeMap::new(),
@@ -127,13 +130,13 @@ impl Gossip {
     }
 
     /// Whether there is a new record to send, or a new status update among those that `is_sendable` selects.
-    pub(super) fn has_due(&self, is_sendable: impl Fn(&(NodeId, Generation)) -> bool) -> bool {
-        self.records.has_due(|_| true) || self.updates.has_due(is_sendable)
+    pub(super) fn has_due(&self, now: Time, is_sendable: impl Fn(&(NodeId, Generation)) -> bool) -> bool {
+        self.records.has_due(|_| true) || self.spare_copies.are_due(now) || self.updates.has_due(is_sendable)
     }
 
     /// When to send the gossip that waits; `None` if none waits.
-    pub(super) const fn next_flush(&self) -> Option<Time> {
-        self.flush_at
+    pub(super) fn next_flush(&self) -> Option<Time> {
+        self.flush_at.or(self.spare_copies.next_wake())
     }
 
     /// Whether to send gossip now. If there is gossip to send (`has_due`), but the last round was a moment ago,
@@ -293,7 +296,7 @@ impl Node {
         (self.gossip.flushed_at, self.gossip.flush_at) = (now, None);
         self.flush_updates(out);
         self.flush_canaries(now, out);
-        self.flush_records(out);
+        self.flush_records(now, out);
     }
 
     fn flush_updates(&mut self, out: &mut Outbox) {
@@ -339,8 +342,9 @@ impl Node {
         }
     }
 
-    fn flush_records(&mut self, out: &mut Outbox) {
-        let due = self.gossip.records.take_due(|_| true);
+    fn flush_records(&mut self, now: Time, out: &mut Outbox) {
+        let mut due = self.gossip.records.take_due(|_| true);
+        self.gossip.spare_copies.regroup(now, &mut due, self.detector.has_clean_links() && !self.has_left);
         let reachable = self.roster.reachable_len();
         if reachable == 0 || due.is_empty() {
             return;
@@ -350,9 +354,13 @@ impl Node {
         let mut parcels: BTreeMap<(NodeId, u64), Vec<Rc<[u8]>>> = BTreeMap::new();
         for rumor in due {
             let (owner, key) = &rumor.subject;
+            let receivers = routes.receivers(owner.id, rumor.until, rumor.is_new);
+            if receivers.is_empty() {
+                continue;
+            }
             let Some(record) = encode_rumor(&self.table, &self.gossip.leave_messages, *owner, key) else { continue };
             let record: Rc<[u8]> = record.into();
-            for receiver in routes.receivers(owner.id, rumor.until, rumor.is_new) {
+            for receiver in receivers {
                 parcels.entry(receiver).or_default().push(record.clone());
             }
         }

@@ -589,7 +589,7 @@ impl Node {
         }
         // Status updates that the rate limit holds back are sent after a later input. There is an input at least every
         // second, because the housekeeping needs a wake-up.
-        let has_due = self.gossip.has_due(self.sendable_updates(now)) || self.canaries.has_due();
+        let has_due = self.gossip.has_due(now, self.sendable_updates(now)) || self.canaries.has_due();
         if self.gossip.is_flush_due(now, has_due, self.detector.health().score()) {
             self.flush(now, out);
         }

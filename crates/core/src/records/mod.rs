@@ -19,6 +19,7 @@ mod owners;
 mod record_list;
 pub mod rumors;
 mod source_key;
+pub(crate) mod spare_copies;
 pub(crate) mod stored;
 pub mod table;
 
