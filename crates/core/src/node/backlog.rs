@@ -25,6 +25,10 @@ const FETCH_AGAIN_AFTER: Duration = Duration::from_millis(100);
 /// long, because the last batch of a burst may leave only a small gap.
 const PROGRESS_WITHIN: Duration = Duration::from_secs(3);
 
+/// While other backlogs shrink, one may stand still for this long. The members are then busy with those, and its source
+/// may not have reached it yet. Anti-entropy would add connections and second copies to their load.
+const PROGRESS_AMONG_OTHERS_WITHIN: Duration = Duration::from_secs(15);
+
 /// For how long rumors cause no fetch after a backlog was left to anti-entropy.
 const GIVEN_UP_FOR: Duration = Duration::from_secs(30);
 
@@ -41,6 +45,8 @@ pub(super) struct Backlogs {
     is_pending: bool,
     is_fetching: bool,
     not_before: Time,
+    /// When any backlog shrank last.
+    progress_at: Option<Time>,
 }
 
 #[derive(Debug)]
@@ -65,7 +71,14 @@ impl Backlog {
 
 impl Backlogs {
     pub(super) const fn new(now: Time) -> Self {
-        Self { by_owner: BTreeMap::new(), turn: NodeId(0), is_pending: false, is_fetching: false, not_before: now }
+        Self {
+            by_owner: BTreeMap::new(),
+            turn: NodeId(0),
+            is_pending: false,
+            is_fetching: false,
+            not_before: now,
+            progress_at: None,
+        }
     }
 
     /// When [`Node::fetch_backlogs`] must be called next.
@@ -76,6 +89,16 @@ impl Backlogs {
     /// Whether records of an owner are being fetched as a backlog. Anti-entropy would bring a second copy of them.
     pub(super) fn covers(&self, id: NodeId, table: &RecordTable) -> bool {
         self.by_owner.get(&id).is_some_and(|backlog| !backlog.is_given_up && backlog.want(table).is_some())
+    }
+
+    /// Whether an owner is in a burst of changes, or was a moment ago.
+    pub(super) fn is_in_burst(&self, id: NodeId) -> bool {
+        self.by_owner.get(&id).is_some_and(|backlog| !backlog.is_given_up)
+    }
+
+    /// Whether this member has fetched bulk a moment ago.
+    fn are_shrinking(&self, now: Time) -> bool {
+        self.progress_at.is_some_and(|at| now.since(at) < PROGRESS_WITHIN)
     }
 
     /// Removes the backlogs that were fetched or given up a while ago.
@@ -97,8 +120,9 @@ impl Backlogs {
 
     /// Ends a fetch from the member `asked`. The backlogs with that source are fetched from `next` from now on.
     fn end_fetch(&mut self, now: Time, asked: NodeId, next: NodeId) {
+        let patience = if self.are_shrinking(now) { PROGRESS_AMONG_OTHERS_WITHIN } else { PROGRESS_WITHIN };
         for backlog in self.by_owner.values_mut().filter(|backlog| backlog.source == asked) {
-            backlog.is_given_up |= now.since(backlog.progress_at) >= PROGRESS_WITHIN;
+            backlog.is_given_up |= now.since(backlog.progress_at) >= patience;
             backlog.source = next;
         }
         self.is_fetching = false;
@@ -197,6 +221,7 @@ impl Node {
         if let Some(backlog) = self.backlogs.by_owner.get_mut(&id) {
             if watermark(&self.table) > before {
                 backlog.progress_at = now;
+                self.backlogs.progress_at = Some(now);
             }
             // Records that exceed a limit would be fetched and dropped again and again.
             backlog.is_given_up |= self.counters.records_limited > limited;

@@ -394,6 +394,7 @@ impl Node {
         };
         let mut found = plan_exchange(&self.table, digests, &buckets, salt, is_welcome);
         found.want.retain(|want| !self.backlogs.covers(want.id, &self.table));
+        found.give.retain(|delta| !self.backlogs.covers(delta.owner.id, &self.table));
         for want in found.disputed.drain(..).take(REPAIRS_MAX) {
             match self.present(want.id) {
                 Some(owner) if owner.id != with.id => self.request_missing_from(owner, vec![want], 0, out),
@@ -436,7 +437,8 @@ impl Node {
         let is_news = deltas.iter().map(|delta| delta.records.len()).sum::<usize>() <= SYNCED_RUMORS_MAX;
         let mut brought = false;
         for delta in deltas {
-            let until = is_news.then(|| self.roster.position());
+            // The other members are fetching the records of a burst too.
+            let until = (is_news && !self.backlogs.is_in_burst(delta.owner.id)).then(|| self.roster.position());
             brought |= self.take_delta(now, delta, until, from, out);
         }
         brought
