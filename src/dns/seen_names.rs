@@ -13,8 +13,8 @@ pub const SEEN_NAMES_MAX: usize = 65_536;
 
 #[derive(Clone, Default, Debug)]
 pub(super) struct SeenNames {
-    /// The names of services in lower case, each with all its spellings.
-    services: BTreeMap<Box<str>, Vec<Arc<str>>>,
+    /// The names of services in lower case, each with all its spellings. Copies of this set share both.
+    services: BTreeMap<Arc<str>, Arc<[Arc<str>]>>,
     nodes: BTreeSet<Box<str>>,
     /// The part after each dot of a service name: `b.c` and `c` for `a.b.c`. These parts count as existing names in
     /// DNS, because there is a name below them.
@@ -34,7 +34,7 @@ pub(super) struct NewNames {
 impl NewNames {
     pub(super) fn note(&mut self, report: &Report) {
         match report {
-            Report::Up { instance, .. } | Report::Changed { instance, .. } => {
+            Report::Up { instance, .. } | Report::Changed { instance, .. } if !report.is_detail() => {
                 self.services.insert(Arc::from(instance.service()));
             }
             Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) => {
@@ -56,7 +56,7 @@ impl SeenNames {
 
     /// The number of remembered names.
     pub(super) fn len(&self) -> usize {
-        self.services.values().map(Vec::len).sum::<usize>() + self.nodes.len()
+        self.services.values().map(|spellings| spellings.len()).sum::<usize>() + self.nodes.len()
     }
 
     /// Whether any of these names is not remembered yet.
@@ -85,7 +85,7 @@ impl SeenNames {
 
     /// All spellings of a service name, which is given in lower case. `None` if the name was never seen.
     pub(super) fn service(&self, lower: &str) -> Option<&[Arc<str>]> {
-        self.services.get(lower).map(Vec::as_slice)
+        self.services.get(lower).map(|spellings| &**spellings)
     }
 
     /// Whether a remembered service name ends with a dot and this text.
@@ -103,7 +103,7 @@ impl SeenNames {
         branches(&lower, &mut self.service_branches);
         let written = self.services.entry(lower.into()).or_default();
         if !written.contains(name) {
-            written.push(Arc::clone(name));
+            *written = written.iter().chain([name]).cloned().collect();
         }
     }
 

@@ -380,15 +380,12 @@ fn nanos(began: Instant) -> u64 {
 async fn remember_names(zone: Arc<DnsZone>, mut events: EventStream, mut closing: watch::Receiver<bool>) {
     loop {
         let mut news = NewNames::default();
-        let event = tokio::select! {
+        tokio::select! {
             biased;
             () = until_closing(&mut closing) => return,
-            event = events.next_report() => event,
-        };
-        match event {
-            Some(Ok(event)) => news.note(&event),
-            Some(Err(_)) => news.everything = true,
-            None => return,
+            is_running = events.until_notable() => if !is_running {
+                return;
+            },
         }
         while let Some(event) = events.try_next_report() {
             match event {

@@ -69,8 +69,8 @@ impl KeptEvents {
 
     async fn keep(self, registry: Registry, reader: ViewReader, mut events: EventStream, mut writer: PastEventWriter) {
         let mut pace = Pace::new(TAKES_AT_ONCE, TAKE_EVERY);
-        while let Some(first) = events.next_report().await {
-            let mut next = Some(first);
+        while events.until_notable().await {
+            let mut next = events.try_next_report();
             while let Some(Ok(report)) = next {
                 let reason = why_unreachable(&registry, &report).await;
                 writer.apply(&report, reason).into_iter().for_each(|past| self.add(past));

@@ -277,12 +277,14 @@ impl PastEventWriter {
     /// `change` is by how much the number of instances that get calls has grown.
     fn write_instance(&mut self, event: KeptEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
         let name = ScopedServiceName::of(instance);
-        let before = self.serving.remove(&name).unwrap_or(0);
-        let now = before.saturating_add_signed(change);
-        if before == 0 && now > 0 {
+        let count = self.serving.entry(name.clone()).or_default();
+        let (before, now) = (*count, count.saturating_add_signed(change));
+        *count = now;
+        if now == 0 {
+            self.serving.remove(&name);
+        } else if before == 0 {
             self.outages.note_recovery(&name);
         }
-        self.serving.extend((now > 0).then_some((name, now)));
         if self.is_joining {
             return;
         }

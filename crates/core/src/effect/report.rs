@@ -37,6 +37,13 @@ pub enum Report {
 }
 
 impl Report {
+    /// Whether an instance has only changed a detail, such as its weight: it served before, and serves under the same
+    /// names now.
+    pub fn is_detail(&self) -> bool {
+        let Self::Changed { before, instance, .. } = self else { return false };
+        before.is_serving() && instance.is_serving() && before.names() == instance.names()
+    }
+
     /// Decodes the instances.
     pub fn into_event(self) -> Event {
         match self {

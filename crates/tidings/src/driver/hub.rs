@@ -13,6 +13,9 @@ use tidings_core::view::{Service, ViewReader};
 /// How many events a listener can fall behind. Beyond that it loses the oldest ones, and learns how many it has lost.
 pub(crate) const EVENTS_BEHIND_MAX: usize = 4_096;
 
+/// A listener that sleeps through details is woken after this many, long before it would lose one.
+const SLEPT_THROUGH_MAX: usize = EVENTS_BEHIND_MAX / 32;
+
 /// Sends the changes of a view to the tasks that have subscribed to them.
 #[derive(Debug)]
 pub(crate) struct Hub {
@@ -29,15 +32,42 @@ pub(crate) type WatchedService = (LookupRegion, Arc<str>);
 #[derive(Debug)]
 struct Listeners {
     services: BTreeMap<WatchedService, watch::Sender<Arc<Service>>>,
-    events: broadcast::Sender<Report>,
+    /// `None` until the first listener comes, because the channel takes all its memory at once.
+    events: Option<broadcast::Sender<Report>>,
     abroad: broadcast::Sender<Arc<[Arc<str>]>>,
+    /// Wakes the listeners that sleep through [details](Report::is_detail).
+    notable: watch::Sender<()>,
+    /// The number of events since they were woken last.
+    slept_through: usize,
+}
+
+impl Listeners {
+    fn send_events(&mut self, events: impl Iterator<Item = Report>) {
+        let Some(sender) = self.events.as_ref().filter(|sender| sender.receiver_count() > 0) else { return };
+        let mut is_notable = false;
+        for event in events {
+            is_notable = is_notable || !event.is_detail();
+            self.slept_through += 1;
+            // Fails only if the last listener was dropped just now.
+            let _ = sender.send(event);
+        }
+        if is_notable || self.slept_through >= SLEPT_THROUGH_MAX {
+            self.slept_through = 0;
+            self.notable.send_replace(());
+        }
+    }
 }
 
 impl Hub {
     pub(crate) fn new() -> Self {
-        let events = broadcast::Sender::new(EVENTS_BEHIND_MAX);
         let abroad = broadcast::Sender::new(ABROAD_BEHIND_MAX);
-        let listeners = Listeners { services: BTreeMap::new(), events, abroad };
+        let listeners = Listeners {
+            services: BTreeMap::new(),
+            events: None,
+            abroad,
+            notable: watch::Sender::new(()),
+            slept_through: 0,
+        };
         Self { listeners: Mutex::new(Some(listeners)), published: Notify::new() }
     }
 
@@ -55,8 +85,8 @@ impl Hub {
         events: impl Iterator<Item = Report>,
     ) {
         self.published.notify_waiters();
-        let listeners = self.lock();
-        let Some(listeners) = listeners.as_ref() else { return };
+        let mut listeners = self.lock();
+        let Some(listeners) = listeners.as_mut() else { return };
         for service in services {
             for region in [LookupRegion::Home].into_iter().chain(own_region.clone().map(LookupRegion::Named)) {
                 if let Some(watched) = listeners.services.get(&(region, Arc::clone(service.name()))) {
@@ -64,12 +94,12 @@ impl Hub {
                 }
             }
         }
-        if listeners.events.receiver_count() > 0 {
-            for event in events {
-                // Fails only if the last listener was dropped just now.
-                let _ = listeners.events.send(event);
-            }
-        }
+        listeners.send_events(events);
+    }
+
+    /// Changes after events that are more than details, and after many details.
+    pub(crate) fn notable_events(&self) -> watch::Receiver<()> {
+        self.lock().as_ref().map_or_else(|| watch::channel(()).1, |listeners| listeners.notable.subscribe())
     }
 
     /// Completes at the first [`publish`](Self::publish) after this call, even one without services and events.
@@ -128,8 +158,10 @@ impl Hub {
 
     /// Subscribes to all events from now on. The receiver is closed at once if the hub is closed.
     pub(crate) fn events(&self) -> broadcast::Receiver<Report> {
-        match self.lock().as_ref() {
-            Some(listeners) => listeners.events.subscribe(),
+        match self.lock().as_mut() {
+            Some(listeners) => {
+                listeners.events.get_or_insert_with(|| broadcast::Sender::new(EVENTS_BEHIND_MAX)).subscribe()
+            }
             None => broadcast::channel(1).1,
         }
     }

@@ -86,11 +86,21 @@ impl Drop for ServiceWatch {
 #[derive(Debug)]
 pub struct EventStream {
     events: broadcast::Receiver<Report>,
+    notable: watch::Receiver<()>,
 }
 
 impl EventStream {
     pub(super) fn new(shared: &SharedDriverState) -> Self {
-        Self { events: shared.hub.events() }
+        // In this order, no event can arrive without its wake-up.
+        let notable = shared.hub.notable_events();
+        Self { events: shared.hub.events(), notable }
+    }
+
+    /// Waits for an event that is more than a [detail](Report::is_detail), or for many details. The caller then takes
+    /// all events that wait. Returns `false` once the member has stopped.
+    #[doc(hidden)]
+    pub async fn until_notable(&mut self) -> bool {
+        self.notable.changed().await.is_ok()
     }
 
     /// The next event; `None` once the member has stopped. The view already contains the change that an event reports.
@@ -172,5 +182,21 @@ mod tests {
                 return;
             }
         }
+    }
+
+    #[tokio::test]
+    async fn a_listener_sleeps_through_details_and_loses_none() {
+        let a = member("a", &[]).await;
+        let registration = soon(a.register(web(80))).await.unwrap();
+        let mut events = a.events();
+        let mut changes = 0;
+        while !events.notable.has_changed().unwrap() && changes < 5_000 {
+            soon(registration.update(|instance| instance.weight += 1)).await.unwrap();
+            changes += 1;
+        }
+        assert!(changes > 100 && soon(events.until_notable()).await);
+        assert_eq!(std::iter::from_fn(|| events.try_next()).flatten().count(), changes);
+        soon(registration.update(|instance| instance.status = crate::InstanceStatus::Critical)).await.unwrap();
+        assert!(soon(events.until_notable()).await);
     }
 }
