@@ -120,6 +120,13 @@ pub(crate) enum DriverCommand {
     Panic,
 }
 
+impl DriverCommand {
+    /// Whether this is a change of one instance that can share its snapshot with others.
+    pub(super) const fn changes_instance(&self) -> bool {
+        matches!(self, Self::Register { .. } | Self::Update { .. } | Self::Withdraw { .. } | Self::Keep { .. })
+    }
+}
+
 /// What has registered an instance.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Registrant {

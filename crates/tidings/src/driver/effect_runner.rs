@@ -170,7 +170,7 @@ impl EffectRunner {
 
     /// Like [`handle_input`](Self::handle_input), but only the next [`publish_events`](Self::publish_events)
     /// publishes the events.
-    fn handle_unpublished(&mut self, input: Input<'_>) -> Result<(), InputError> {
+    pub(super) fn handle_unpublished(&mut self, input: Input<'_>) -> Result<(), InputError> {
         self.handle_quoting(input, None)
     }
 
@@ -336,8 +336,10 @@ impl EffectRunner {
             self.seal.set_identity(&me, self.keys.ring());
         }
         self.probe_hosts();
+        // One salt serves all datagrams of an input: their counters differ, and their content is fixed before it is drawn.
+        let salt = std::cell::LazyCell::new(salt);
         for datagram in &mut outbox.datagrams {
-            if let Err(error) = self.seal.seal(datagram.nonce, salt(), &mut datagram.bytes) {
+            if let Err(error) = self.seal.seal(datagram.nonce, *salt, &mut datagram.bytes) {
                 tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
                 continue;
             }

@@ -129,7 +129,8 @@ fn run_thread(
             let panics = panics_of(to_ourselves.clone());
             let mut driver = Driver::open(config, commands, to_ourselves.clone(), panics.clone()).await?;
             if let Some(program) = watched {
-                let watch = watchdog::watch(program, to_ourselves.clone());
+                let rounds = driver.ticks.add(driver.shared.clock.now(), watchdog::TICK);
+                let watch = watchdog::watch(program, to_ourselves.clone(), rounds);
                 tokio::spawn(panics.clone().fatal("watches the program's runtime", watch));
             }
             tokio::spawn(panics.fatal("calls for canaries", request_canaries(canary_every, to_ourselves)));

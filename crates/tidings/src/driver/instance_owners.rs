@@ -42,7 +42,11 @@ pub(super) struct InstanceOwners {
     /// be lost.
     delayed: VecDeque<Withdrawal>,
     retry_at: Time,
+    /// The results of changes that the view does not show yet, with the callers that wait for them.
+    unpublished: Vec<(Option<oneshot::Sender<ChangeResult>>, ChangeResult)>,
 }
+
+type ChangeResult = Result<(), RegistrationRefusal>;
 
 #[derive(Debug)]
 struct OwnInstance {
@@ -75,15 +79,6 @@ pub(super) struct Withdrawal {
     pub(super) done: Option<oneshot::Sender<Result<(), RegistrationRefusal>>>,
 }
 
-impl Withdrawal {
-    fn done(self, result: Result<(), InputError>) {
-        if let Some(done) = self.done {
-            // Sending fails only if the caller no longer waits.
-            let _ = done.send(result.map_err(RegistrationRefusal::Input));
-        }
-    }
-}
-
 impl InstanceOwners {
     /// The serial of an instance that no longer belongs to a registration. The serials of registrations start at 1.
     const WITHOUT_REGISTRATION: u64 = 0;
@@ -99,6 +94,7 @@ impl InstanceOwners {
             is_behind: false,
             delayed: VecDeque::new(),
             retry_at: Time::ZERO,
+            unpublished: Vec::new(),
         }
     }
 
@@ -145,6 +141,23 @@ impl InstanceOwners {
         own.published = next;
     }
 
+    /// Keeps the result of a registration, an update or a withdrawal until the view shows the change.
+    pub(super) fn answer_later(&mut self, done: Option<oneshot::Sender<ChangeResult>>, result: ChangeResult) {
+        self.unpublished.push((done, result));
+    }
+
+    /// Shows those changes in the view, and then answers their callers. So each caller finds its own change.
+    pub(super) fn publish_and_answer(&mut self, effects: &mut EffectRunner) {
+        if self.unpublished.is_empty() {
+            return;
+        }
+        effects.publish_events();
+        for (done, result) in self.unpublished.drain(..) {
+            // Sending fails only if the caller no longer waits.
+            let _ = done.map(|done| done.send(result));
+        }
+    }
+
     pub(super) fn register(
         &mut self,
         serial: u64,
@@ -157,9 +170,9 @@ impl InstanceOwners {
             return Err(RegistrationRefusal::IdInUse);
         }
         let published = self.to_publish(&instance, None);
-        effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
+        effects.handle_unpublished(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
         for overtaken in self.take_delayed(&key) {
-            overtaken.done(Ok(()));
+            self.answer_later(overtaken.done, Ok(()));
         }
         let removal = OperatorRemoval::None;
         let own = OwnInstance { serial, given: instance, published, check: None, made_by: serial, registrant, removal };
@@ -178,7 +191,7 @@ impl InstanceOwners {
             return Err(RegistrationRefusal::Input(InputError::UnknownInstance(instance.id.clone())));
         };
         if own.removal != OperatorRemoval::Withdrawn {
-            effects.handle_input(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
+            effects.handle_unpublished(Input::Register(Arc::clone(&published))).map_err(RegistrationRefusal::Input)?;
         }
         (own.given, own.published) = (instance, published);
         Ok(())
@@ -305,22 +318,22 @@ impl InstanceOwners {
 
     pub(super) fn withdraw(&mut self, serial: u64, withdrawal: Withdrawal, now: Time, effects: &mut EffectRunner) {
         if self.owned_by(serial, &withdrawal.key).is_none() {
-            withdrawal.done(Ok(()));
+            self.answer_later(withdrawal.done, Ok(()));
             return;
         }
         match self.instances.remove(&withdrawal.key).map(|own| own.removal) {
-            Some(OperatorRemoval::Withdrawn) => withdrawal.done(Ok(())),
+            Some(OperatorRemoval::Withdrawn) => self.answer_later(withdrawal.done, Ok(())),
             _ => self.try_withdraw(withdrawal, now, effects),
         }
     }
 
     fn try_withdraw(&mut self, withdrawal: Withdrawal, now: Time, effects: &mut EffectRunner) {
-        match effects.handle_input(Input::Withdraw(withdrawal.key.clone())) {
+        match effects.handle_unpublished(Input::Withdraw(withdrawal.key.clone())) {
             Err(InputError::TooManyChanges { .. }) => {
                 self.retry_at = now + RETRY_AFTER;
                 self.delayed.push_back(withdrawal);
             }
-            result => withdrawal.done(result),
+            result => self.answer_later(withdrawal.done, result.map_err(RegistrationRefusal::Input)),
         }
     }
 
@@ -342,6 +355,7 @@ impl InstanceOwners {
                 self.try_withdraw(withdrawal, now, effects);
             }
         }
+        self.publish_and_answer(effects);
         let follows_view = self.runtime == RuntimeProgress::StallAnnounced;
         let is_outdated = self.overrides.end_due(now) || (is_due && self.is_behind);
         if is_outdated || (follows_view && self.view_seen != self.shared.reader.published()) {

@@ -75,8 +75,10 @@ use crate::driver::operator::{OperatorDesk, OperatorServer, is_operator_request}
 pub use crate::host::clock::{MemberClock, unix_ms};
 use crate::host::panics::Panics;
 use crate::host::random::{NoRandomBytes, random};
+use crate::host::ticks::TickSchedule;
+use crate::host::timer::LoopTimer;
 use crate::identity::IdentityError;
-use crate::net::advertise::{Advertise, AdvertiseError};
+use crate::net::advertise::{ADDRESS_GONE_CHECK_EVERY, Advertise, AdvertiseError};
 use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
 use crate::net::streams::{InboundRequest, StreamLimits, Streams, StreamsStartError};
@@ -102,6 +104,9 @@ pub const LEAVE_LINGER: Duration = Duration::from_millis(200);
 
 /// Limit on batches that are read from the socket before the driver does other work.
 const BATCHES_PER_TURN: usize = 64;
+
+/// Limit on the changes of instances that share one snapshot. The member answers no probe while it makes them.
+const CHANGES_PER_TURN: usize = 64;
 
 /// Limit on incoming requests that wait for the driver. More are refused.
 const INBOUND_QUEUE_MAX: usize = 64;
@@ -212,6 +217,8 @@ struct Driver {
     effects: EffectRunner,
     shared: Arc<SharedDriverState>,
     socket: Arc<Socket>,
+    timer: LoopTimer,
+    ticks: TickSchedule,
     inbound: mpsc::Receiver<InboundRequest>,
     answers: mpsc::UnboundedReceiver<StreamResponse>,
     seeds: mpsc::Receiver<ResolvedSeeds>,
@@ -343,11 +350,14 @@ impl Driver {
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
         });
+        let mut ticks = TickSchedule::default();
         if !plan.join.is_empty() {
             let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
             let diagnose = diagnose_while_joining(Arc::clone(&shared), plan.trust.clone(), Arc::clone(&streams), addrs);
             tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
-            let resolve = seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs);
+            let searches = ticks.add(now, seeds::SEARCH_EVERY);
+            let resolve =
+                seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs, searches);
             tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
         }
         let (neighbours, to_connect) = watch::channel(Vec::new());
@@ -368,7 +378,8 @@ impl Driver {
         }
         let (tell_address, address_changes) = mpsc::channel(1);
         if plan.advertise.can_change(local) {
-            let follow = plan.advertise.follow(local, config.addr, tell_address);
+            let follow =
+                plan.advertise.follow(local, config.addr, tell_address, ticks.add(now, ADDRESS_GONE_CHECK_EVERY));
             tokio::spawn(panics.fatal("follows the advertised address", follow));
         }
         let (tell_answers, answers) = mpsc::unbounded_channel();
@@ -397,6 +408,8 @@ impl Driver {
             stall_figures: StallFigureCopier::new(now),
             shared,
             socket,
+            timer: LoopTimer::new(clock),
+            ticks,
             inbound,
             answers,
             seeds,
@@ -451,13 +464,6 @@ impl Driver {
     }
 
     async fn wait(&mut self, due: Option<Time>) -> DriverEvent {
-        let due = due.map(|due| self.shared.clock.instant(due));
-        let sleep = async {
-            match due {
-                Some(due) => tokio::time::sleep_until(due).await,
-                None => std::future::pending().await,
-            }
-        };
         // After the leave message all handles may be dropped. Their closed channel would then end every wait at once.
         let has_handles = self.leaves_at.is_none() || !self.commands.is_closed();
         tokio::select! {
@@ -468,7 +474,7 @@ impl Driver {
             Some(addr) = self.address_changes.recv() => DriverEvent::AddressChanged(addr),
             Some(id) = self.doubts.recv() => DriverEvent::Doubt(id),
             command = self.commands.recv(), if has_handles => DriverEvent::Command(command),
-            () = sleep => DriverEvent::Due,
+            () = self.timer.sleep_until(due) => DriverEvent::Due,
         }
     }
 
@@ -481,7 +487,7 @@ impl Driver {
     fn next_due(&self) -> Option<Time> {
         let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
         let working = [self.effects.next_wake(), self.effects.ledger_wake(), self.leaves_at, self.owners.next_due()];
-        working.into_iter().chain(measuring).flatten().min()
+        working.into_iter().chain(measuring).flatten().chain(self.ticks.next_due()).min()
     }
 
     fn drain(&mut self) -> Option<StopReason> {
@@ -527,7 +533,7 @@ impl Driver {
                 self.owners.publish_all(&mut self.effects);
             }
             DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
-            DriverEvent::Command(Some(command)) => self.handle_command(command),
+            DriverEvent::Command(Some(command)) => self.handle_commands(command),
             DriverEvent::Command(None) => return self.leaves_at.is_none().then_some(StopReason::Dropped),
         }
         None
@@ -541,6 +547,7 @@ impl Driver {
             self.effects.stats.note_wake(now.since(waited_for.map_or(due, |at| at.max(due))));
             let _ = self.effects.handle_input(Input::Wake);
         }
+        self.ticks.tick(now);
         self.owners.catch_up(now, &mut self.effects);
         self.measurer.end_if_due(now, &self.stalls, &mut self.effects);
         self.stall_figures.copy_if_due(now, self.effects.node(), &self.shared);
@@ -568,14 +575,30 @@ impl Driver {
         self.leaves_at.is_some_and(|at| at <= now).then_some(StopReason::Left)
     }
 
+    /// Handles a command. Changes of instances that wait in a row make one snapshot together, and none waits for more.
+    fn handle_commands(&mut self, first: DriverCommand) {
+        let mut next = Some(first);
+        for handled in 1.. {
+            let Some(change) = next.take_if(|command| command.changes_instance()) else { break };
+            self.handle_command(change);
+            next = (handled < CHANGES_PER_TURN).then(|| self.commands.try_recv().ok()).flatten();
+        }
+        self.owners.publish_and_answer(&mut self.effects);
+        if let Some(other) = next {
+            self.handle_command(other);
+        }
+    }
+
+    /// Sending an answer fails only if the caller is gone, so those results are ignored.
     fn handle_command(&mut self, command: DriverCommand) {
         match command {
             DriverCommand::Register { serial, instance, by, done } => {
-                // Here and below, sending fails only if the caller is gone.
-                let _ = done.send(self.owners.register(serial, instance, by, &mut self.effects));
+                let result = self.owners.register(serial, instance, by, &mut self.effects);
+                self.owners.answer_later(Some(done), result);
             }
             DriverCommand::Update { serial, instance, done } => {
-                let _ = done.send(self.owners.update(serial, instance, &mut self.effects));
+                let result = self.owners.update(serial, instance, &mut self.effects);
+                self.owners.answer_later(Some(done), result);
             }
             DriverCommand::Withdraw { serial, key, done } => {
                 let now = self.shared.clock.now();

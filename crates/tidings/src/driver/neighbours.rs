@@ -101,11 +101,16 @@ impl NeighbourConnections {
         let mut outbound = JoinSet::new();
         let mut closers: BTreeMap<NodeId, oneshot::Sender<()>> = BTreeMap::new();
         let mut next = Instant::now();
+        let mut was_settled = false;
         loop {
+            let is_settled = self.are_all_neighbours(&closers);
+            if std::mem::replace(&mut was_settled, is_settled) && !is_settled {
+                next = next.max(Instant::now() + random_part_of(CONNECT_EVERY));
+            }
             tokio::select! {
                 // The driver holds the receiver until the member ends.
                 () = self.doubts.closed() => return,
-                Some((stream, from)) = accept(&listener) => {
+                (stream, from) = accept(&listener) => {
                     // After a pause of this process, many host probes may wait here. They take no places.
                     if !has_ended(&stream) {
                         let is_displaced = awaited.take(from);
@@ -127,9 +132,12 @@ impl NeighbourConnections {
                     }
                     self.note_end(ended);
                 }
-                () = sleep_until(next) => {
-                    next = Instant::now() + CONNECT_EVERY / 2 + CONNECT_EVERY * (salt() % 1024) / 1024;
-                    let neighbours = self.neighbours.borrow_and_update().clone();
+                Ok(()) = self.neighbours.changed() => {
+                    self.shared.neighbours.wanted.store(self.neighbours.borrow().len() as u64, Ordering::Relaxed);
+                }
+                () = sleep_until(next), if !is_settled => {
+                    next = Instant::now() + CONNECT_EVERY / 2 + random_part_of(CONNECT_EVERY);
+                    let neighbours = self.neighbours.borrow().clone();
                     // Dropping the sender closes the connection.
                     closers.retain(|id, _| neighbours.iter().any(|peer| peer.id == *id));
                     let missing = neighbours.iter().find(|peer| !closers.contains_key(&peer.id));
@@ -139,10 +147,15 @@ impl NeighbourConnections {
                         let (shared, cluster) = (Arc::clone(&self.shared), self.cluster);
                         outbound.spawn(async move { (peer.id, connect(peer, shared, cluster, is_unneeded).await) });
                     }
-                    self.shared.neighbours.wanted.store(neighbours.len() as u64, Ordering::Relaxed);
                 }
             }
         }
+    }
+
+    /// Whether these connections, open or being tried, are exactly the wanted ones. Then no timer is needed.
+    fn are_all_neighbours<T>(&self, connections: &BTreeMap<NodeId, T>) -> bool {
+        let wanted = self.neighbours.borrow();
+        wanted.len() == connections.len() && wanted.iter().all(|peer| connections.contains_key(&peer.id))
     }
 
     fn note_end(&self, ended: Result<(NodeId, End), tokio::task::JoinError>) {
@@ -153,11 +166,19 @@ impl NeighbourConnections {
     }
 }
 
+fn random_part_of(span: Duration) -> Duration {
+    span * (salt() % 1024) / 1024
+}
+
 /// Accepts a connection. Never returns if this member does not listen.
-async fn accept(listener: &std::io::Result<TcpListener>) -> Option<(TcpStream, SocketAddr)> {
-    match listener {
-        Ok(listener) => listener.accept().await.ok(),
-        Err(_) => std::future::pending().await,
+async fn accept(listener: &std::io::Result<TcpListener>) -> (TcpStream, SocketAddr) {
+    let Ok(listener) = listener else { return std::future::pending().await };
+    loop {
+        match listener.accept().await {
+            Ok(accepted) => return accepted,
+            // Most likely the process has no file descriptor left.
+            Err(_) => tokio::time::sleep(CONNECT_EVERY).await,
+        }
     }
 }
 

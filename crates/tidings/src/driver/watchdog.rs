@@ -10,11 +10,12 @@ use std::time::Duration;
 
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, timeout_at};
 
 use super::command::DriverCommand;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
+use crate::host::ticks::Ticks;
 use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::wire::encode_instance;
 
@@ -22,9 +23,9 @@ use tidings_core::wire::encode_instance;
 /// stands still.
 pub const STALLED_META: &str = Instance::STALLED;
 
-/// The watchdog counts ticks of this length, and reads no clock. So a pause of the whole process counts as one tick,
+/// The watchdog counts ticks of this length, and not the time. So a pause of the whole process counts as one tick,
 /// however long it lasts.
-const TICK: Duration = Duration::from_millis(500);
+pub(super) const TICK: Duration = Duration::from_millis(500);
 
 /// For how many ticks the runtime must stand still until the instances get [`STALLED_META`].
 const STALLED_AFTER_TICKS: u32 = 6;
@@ -70,18 +71,22 @@ fn has_substitute(instance: &Instance, shared: &SharedDriverState) -> bool {
 
 /// Gives the program's runtime an empty task after each tick, and tells the driver if the task does not run. This runs
 /// on the member's thread, with the member's timers. It ends when the program's runtime is shut down.
-pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<DriverCommand>) {
+pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<DriverCommand>, mut rounds: Ticks) {
     // The sender is only upgraded for a moment, because a strong one would keep the member running. Sending fails only
     // if the member has stopped, which ends this task.
     let tell = |progress| drop(member.upgrade().map(|member| member.send(DriverCommand::Runtime(progress))));
+    rounds.next().await;
     loop {
-        sleep(TICK).await;
         let mut task = program.spawn(async {});
+        let mut tick_ends = Instant::now() + TICK;
+        // Usually the task has ended by the next round. Waiting for the task itself would cost a wake-up.
+        rounds.next().await;
         let mut ticks = 0u32;
         let result = loop {
-            if let Ok(result) = timeout(TICK, &mut task).await {
+            if let Ok(result) = timeout_at(tick_ends, &mut task).await {
                 break result;
             }
+            tick_ends = Instant::now() + TICK;
             ticks = ticks.saturating_add(1);
             if ticks == STALLED_AFTER_TICKS {
                 tell(RuntimeProgress::Stalled);
@@ -102,6 +107,7 @@ pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<Dri
 #[cfg(test)]
 mod tests {
     use tokio::runtime::{Builder, Runtime};
+    use tokio::time::timeout;
 
     use super::*;
     use crate::driver::command::DriverCommand::Runtime as Told;
@@ -118,6 +124,18 @@ mod tests {
     /// Lets simulated time pass.
     async fn pass(time: Duration) {
         let _ = timeout(time, std::future::pending::<()>()).await;
+    }
+
+    /// The watchdog of a member whose loop never runs early.
+    async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<DriverCommand>) {
+        let (tick, ticks) = mpsc::channel(1);
+        tokio::spawn(async move {
+            while !tick.is_closed() {
+                pass(TICK).await;
+                let _ = tick.try_send(());
+            }
+        });
+        super::watch(program, member, Ticks(ticks)).await;
     }
 
     #[test]
@@ -156,7 +174,7 @@ mod tests {
     fn a_runtime_that_was_shut_down_is_not_watched() {
         let gone = program().handle().clone();
         let (commands, mut told) = mpsc::unbounded_channel();
-        member_thread().block_on(async { timeout(2 * TICK, watch(gone, commands.downgrade())).await }).unwrap();
+        member_thread().block_on(async { timeout(3 * TICK, watch(gone, commands.downgrade())).await }).unwrap();
         assert!(told.try_recv().is_err());
     }
 }

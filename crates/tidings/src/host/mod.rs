@@ -1,4 +1,4 @@
-//! What a member takes from its process and its machine: clocks, random bytes, signals, commands and panics.
+//! What a member takes from its process and its machine: clocks, timers, random bytes, signals, commands and panics.
 
 pub(crate) mod clock;
 pub mod command;
@@ -6,3 +6,5 @@ pub mod machine;
 pub mod panics;
 pub(crate) mod random;
 pub mod signals;
+pub(crate) mod ticks;
+pub(crate) mod timer;

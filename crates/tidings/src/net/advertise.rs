@@ -8,13 +8,14 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 
 use crate::NODE_LOG;
+use crate::host::ticks::Ticks;
 
 /// How often the machine's addresses are listed, to check whether the advertised one has changed.
 const ADDRESS_CHANGED_CHECK_EVERY: Duration = Duration::from_secs(3);
 
 /// How often it is checked that the advertised address still exists on this machine. The check is cheap, and the other
 /// members should learn a new address before they find the old one unreachable.
-const ADDRESS_GONE_CHECK_EVERY: Duration = Duration::from_millis(300);
+pub(crate) const ADDRESS_GONE_CHECK_EVERY: Duration = Duration::from_millis(300);
 
 /// How the advertised address is determined.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -196,11 +197,17 @@ impl Advertise {
 
     /// Sends the advertised address to `tell` whenever it has changed. If the address cannot be determined, the old
     /// address stays, and the error is logged once.
-    pub(crate) async fn follow(self, bound: SocketAddr, mut known: SocketAddr, tell: mpsc::Sender<SocketAddr>) {
+    pub(crate) async fn follow(
+        self,
+        bound: SocketAddr,
+        mut known: SocketAddr,
+        tell: mpsc::Sender<SocketAddr>,
+        mut ticks: Ticks,
+    ) {
         let mut said = None;
         loop {
             for _ in 0..ADDRESS_CHANGED_CHECK_EVERY.as_millis() / ADDRESS_GONE_CHECK_EVERY.as_millis() {
-                tokio::time::sleep(ADDRESS_GONE_CHECK_EVERY).await;
+                ticks.next().await;
                 if said.is_none() && is_gone(known.ip()) {
                     break;
                 }

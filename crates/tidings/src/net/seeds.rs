@@ -9,6 +9,7 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::target::Target;
 use crate::NODE_LOG;
+use crate::host::ticks::Ticks;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
 use tidings_core::view::{Status, ViewReader};
@@ -30,7 +31,7 @@ const JOINING_EVERY: Duration = Duration::from_secs(3);
 const JOINED_EVERY: Duration = Duration::from_secs(30);
 
 /// How often the member checks that each seed address has a reachable member, and resolves the targets if one has none.
-const SEARCH_EVERY: Duration = Duration::from_secs(1);
+pub(crate) const SEARCH_EVERY: Duration = Duration::from_secs(1);
 
 /// How long the targets are resolved that often after a seed was lost. This is time for a scheduler to start another
 /// one. A seed may be gone for good, so the waits double afterwards.
@@ -61,11 +62,12 @@ pub(crate) async fn keep_resolving(
     view: ViewReader,
     tell: mpsc::Sender<ResolvedSeeds>,
     addrs: watch::Sender<Vec<SocketAddr>>,
+    ticks: Ticks,
 ) {
     if join.iter().all(|target| target.fixed().is_some()) {
         return;
     }
-    let mut schedule = Schedule::new();
+    let mut schedule = Schedule::new(ticks);
     let mut warned = (Instant::now(), BTreeSet::new());
     loop {
         schedule.wait(&known.addrs, &view).await;
@@ -93,18 +95,20 @@ struct Schedule {
     occupied: BTreeSet<SocketAddr>,
     /// When a seed address last lost its member. At first, the start of this member.
     lost_at: Instant,
+    ticks: Ticks,
 }
 
 impl Schedule {
-    fn new() -> Self {
-        Self { occupied: BTreeSet::new(), lost_at: Instant::now() }
+    fn new(ticks: Ticks) -> Self {
+        Self { occupied: BTreeSet::new(), lost_at: Instant::now(), ticks }
     }
 
     /// Waits until the targets are due. Call it when they have just been resolved.
     async fn wait(&mut self, seeds: &[SocketAddr], view: &ViewReader) {
         let resolved_at = Instant::now();
+        // A tick may come early, and name servers must not be asked more often.
+        sleep(SEARCH_EVERY).await;
         loop {
-            sleep(SEARCH_EVERY).await;
             self.note_occupied(seeds, view);
             let is_seed_missing = seeds.is_empty() || self.occupied.len() < seeds.len();
             let longest = if view.status() == Status::Joining { JOINING_EVERY } else { JOINED_EVERY };
@@ -113,6 +117,7 @@ impl Schedule {
             if resolved_at.elapsed() >= if is_seed_missing { backoff.min(longest) } else { longest } {
                 return;
             }
+            self.ticks.next().await;
         }
     }
 

@@ -333,4 +333,19 @@ mod tests {
         soon(async { tokio::join!(heavier(), heavier()) }).await;
         assert_eq!((web.instance().weight, a.lookup("web").unwrap().healthy()[0].instance.weight), (41, 41));
     }
+
+    #[tokio::test]
+    async fn registrations_that_wait_together_make_one_snapshot_before_they_are_answered() {
+        let a = member("a", &[]).await;
+        let (resume, resumed) = std::sync::mpsc::channel();
+        soon(a.driver().request(|paused| DriverCommand::Pause { paused, resumed })).await.unwrap();
+        let mut waiting: Vec<_> = (1..=20).map(|port| Box::pin(a.register(web(port)))).collect();
+        for registration in &mut waiting {
+            assert!(registration.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending());
+        }
+        let snapshots = a.reader().published();
+        drop(resume);
+        let _first = soon(&mut waiting[0]).await.unwrap();
+        assert_eq!((a.lookup("web").unwrap().len(), a.reader().published() - snapshots), (20, 1));
+    }
 }

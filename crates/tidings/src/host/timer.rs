@@ -1,0 +1,121 @@
+//! The one timer of a member's loop.
+//!
+//! tokio's timer wakes a thread twice for most sleeps: first to move the entry to a finer level of its wheel, and then
+//! when it is due. On Linux, the loop therefore uses a timer of the kernel.
+
+use super::clock::MemberClock;
+use tidings_core::time::Time;
+
+/// Wakes one task at the time that it has named last.
+#[derive(Debug)]
+pub(crate) struct LoopTimer {
+    clock: MemberClock,
+    /// `None` if the system refuses one, as a sandbox may.
+    #[cfg(target_os = "linux")]
+    kernel: Option<linux::KernelTimer>,
+}
+
+impl LoopTimer {
+    /// Must be called within a tokio runtime.
+    pub(crate) fn new(clock: MemberClock) -> Self {
+        Self {
+            clock,
+            #[cfg(target_os = "linux")]
+            kernel: linux::KernelTimer::new().ok(),
+        }
+    }
+
+    /// Completes at `due`, or never without one. The future can be dropped at any time.
+    pub(crate) async fn sleep_until(&mut self, due: Option<Time>) {
+        let Some(due) = due else { return std::future::pending().await };
+        #[cfg(target_os = "linux")]
+        if let Some(kernel) = &mut self.kernel
+            && kernel.sleep_until(due, self.clock).await.is_ok()
+        {
+            return;
+        }
+        tokio::time::sleep_until(self.clock.instant(due)).await;
+    }
+}
+
+#[cfg(target_os = "linux")]
+mod linux {
+    use std::io;
+    use std::os::fd::{AsFd as _, AsRawFd, RawFd};
+    use std::time::Duration;
+
+    use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
+    use tokio::io::Interest;
+    use tokio::io::unix::AsyncFd;
+
+    use super::{MemberClock, Time};
+
+    /// The shortest sleep. Zero would stop the timer, and a time in the past must not make the loop spin.
+    const SLEEP_MIN: Duration = Duration::from_micros(250);
+
+    #[derive(Debug)]
+    pub(super) struct KernelTimer {
+        file: AsyncFd<TimerFile>,
+        /// Most turns of the loop name the same time again, which then needs no system call.
+        set_for: Option<Time>,
+    }
+
+    #[derive(Debug)]
+    struct TimerFile(TimerFd);
+
+    impl AsRawFd for TimerFile {
+        fn as_raw_fd(&self) -> RawFd {
+            self.0.as_fd().as_raw_fd()
+        }
+    }
+
+    impl KernelTimer {
+        pub(super) fn new() -> io::Result<Self> {
+            let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC)?;
+            Ok(Self { file: AsyncFd::with_interest(TimerFile(timer), Interest::READABLE)?, set_for: None })
+        }
+
+        pub(super) async fn sleep_until(&mut self, due: Time, clock: MemberClock) -> io::Result<()> {
+            loop {
+                if self.set_for != Some(due) {
+                    let after = Expiration::OneShot(due.since(clock.now()).max(SLEEP_MIN).into());
+                    self.file.get_ref().0.set(after, TimerSetTimeFlags::empty())?;
+                    self.set_for = Some(due);
+                }
+                // The file is never read, because setting the timer empties it.
+                self.file.readable().await?.clear_ready();
+                self.set_for = None;
+                // The timer may have expired for an earlier sleep, which was dropped.
+                if clock.now() >= due {
+                    return Ok(());
+                }
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use tokio::time::timeout;
+
+    use super::*;
+
+    const MOMENT: Duration = Duration::from_millis(20);
+    const PATIENCE: Duration = Duration::from_secs(30);
+
+    #[tokio::test]
+    async fn a_dropped_sleep_neither_shortens_nor_lengthens_the_next() {
+        let clock = MemberClock::start();
+        let mut timer = LoopTimer::new(clock);
+        for dropped in [MOMENT, 2 * PATIENCE] {
+            let _ = timeout(Duration::ZERO, timer.sleep_until(Some(clock.now() + dropped))).await;
+            assert!(timeout(2 * MOMENT, timer.sleep_until(None)).await.is_err());
+            let due = clock.now() + MOMENT;
+            timeout(PATIENCE, timer.sleep_until(Some(due))).await.expect("it is due");
+            assert!(clock.now() >= due);
+            timeout(PATIENCE, timer.sleep_until(Some(due))).await.expect("it is past");
+        }
+    }
+}
