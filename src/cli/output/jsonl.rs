@@ -25,6 +25,9 @@ use super::view::ShownView;
 /// events.
 const SCHEMA: u32 = 1;
 
+/// Most lines fit into this many bytes.
+const USUAL_LINE_BYTES: usize = 640;
+
 /// The member that prints the lines, as the event `ready` describes it.
 #[derive(Clone, Debug)]
 pub(crate) struct OwnMember {
@@ -441,7 +444,9 @@ pub(crate) fn now() -> String {
 }
 
 fn text(line: &impl Serialize) -> String {
-    serde_json::to_string(line).expect("keys are text, and nothing in a line can fail to serialize")
+    let mut bytes = Vec::with_capacity(USUAL_LINE_BYTES);
+    serde_json::to_writer(&mut bytes, line).expect("keys are text, and nothing in a line can fail to serialize");
+    String::from_utf8(bytes).expect("JSON is text")
 }
 
 #[cfg(test)]

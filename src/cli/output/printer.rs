@@ -27,6 +27,9 @@ const REDRAWS_IDLE: u32 = 4;
 /// The most events that are taken in a row, so that commands and signals get their turn during a flood.
 const EVENTS_IN_A_ROW_MAX: usize = 256;
 
+/// Lines are passed to the output when they have this many bytes. It counts texts, so this bounds its memory.
+const PASSED_TOGETHER_BYTES: usize = 2_048;
+
 /// The most events that are skipped at once: twice as many as can wait.
 const EVENTS_SKIPPED_MAX: usize = 8_192;
 
@@ -47,6 +50,8 @@ pub(crate) struct Printer<'a> {
     me: &'a OwnMember,
     output: &'a Output,
     reported: ReportedState,
+    /// Lines that are not passed to the output yet. Changes that arrive together wake its thread once.
+    lines: String,
     /// The last error or the result of the last reload, shown below the table.
     notice: Option<String>,
     /// Number of [`REDRAW_EVERY`] intervals since the last redraw. The table is redrawn at [`REDRAWS_IDLE`]; a change
@@ -56,7 +61,16 @@ pub(crate) struct Printer<'a> {
 
 impl<'a> Printer<'a> {
     pub(crate) fn new(mode: PrintMode, registry: &'a Registry, me: &'a OwnMember, output: &'a Output) -> Self {
-        Self { mode, registry, me, output, reported: ReportedState::default(), notice: None, idle: 0 }
+        Self {
+            mode,
+            registry,
+            me,
+            output,
+            reported: ReportedState::default(),
+            lines: String::new(),
+            notice: None,
+            idle: 0,
+        }
     }
 
     /// Prints how the known members and services differ from what was printed so far.
@@ -71,7 +85,7 @@ impl<'a> Printer<'a> {
                 self.print_change(&change).await?;
             }
         }
-        Ok(())
+        self.flush().await
     }
 
     /// Whether each change of an instance gets a line. The table is drawn from the view.
@@ -107,11 +121,14 @@ impl<'a> Printer<'a> {
             match next {
                 None => break,
                 Some(Ok(report)) => self.handle_report(report).await?,
-                Some(Err(Lagged(lost))) => return self.catch_up(lost, events).await,
+                Some(Err(Lagged(lost))) => {
+                    self.catch_up(lost, events).await?;
+                    break;
+                }
             }
             next = (taken < EVENTS_IN_A_ROW_MAX).then(|| events.try_next_report()).flatten();
         }
-        Ok(())
+        self.flush().await
     }
 
     /// Prints the changes of `missed` events from the view. Waiting events of instances count as missed too: printing
@@ -154,15 +171,15 @@ impl<'a> Printer<'a> {
     }
 
     /// Prints a change as a line. With a table on the screen, the next redraw shows it.
-    pub(crate) async fn print_change(&mut self, change: &ClusterChange) -> Result<(), Closed> {
+    async fn print_change(&mut self, change: &ClusterChange) -> Result<(), Closed> {
         match self.mode {
-            PrintMode::Jsonl => self.output.line(jsonl::change(self.me, change)).await,
-            PrintMode::Lines => self.output.line(table::line(&jsonl::now(), change)).await,
+            PrintMode::Jsonl => self.add_line(jsonl::change(self.me, change)).await,
+            PrintMode::Lines => self.add_line(table::line(&jsonl::now(), change)).await,
             PrintMode::Brief => match change {
                 ClusterChange::Error { .. } => Ok(()),
                 _ => {
                     let time = Timestamp::now().strftime("%H:%M:%S").to_string();
-                    self.output.line(table::line(&time, change)).await
+                    self.add_line(table::line(&time, change)).await
                 }
             },
             PrintMode::Screen => {
@@ -175,13 +192,28 @@ impl<'a> Printer<'a> {
         }
     }
 
+    async fn add_line(&mut self, line: String) -> Result<(), Closed> {
+        if self.lines.is_empty() {
+            self.lines = line;
+        } else {
+            self.lines.push_str(&line);
+        }
+        self.lines.push('\n');
+        if self.lines.len() >= PASSED_TOGETHER_BYTES { self.flush().await } else { Ok(()) }
+    }
+
+    async fn flush(&mut self) -> Result<(), Closed> {
+        if self.lines.is_empty() { Ok(()) } else { self.output.text(std::mem::take(&mut self.lines)).await }
+    }
+
     /// Prints what a reload changed, or what is wrong with the configuration.
     pub(crate) async fn reloaded(&mut self, reloaded: Result<Reloaded, CliFailure>) -> Result<(), Closed> {
         match reloaded {
             Err(failure) => {
                 let reason = format!("the configuration is invalid, and nothing changed: {failure}");
                 tracing::error!("{reason}");
-                self.print_change(&ClusterChange::Error { reason }).await
+                self.print_change(&ClusterChange::Error { reason }).await?;
+                self.flush().await
             }
             Ok(reloaded) => {
                 tracing::info!("reloaded: {reloaded}");
