@@ -16,7 +16,7 @@ use crate::records::spare_copies::SpareCopies;
 use crate::records::table::RecordTable;
 use crate::records::{Key, Owner, Version};
 use crate::time::Time;
-use crate::wire::{BodyRef, DatagramBuilder, Record, RecordBody, STATUS_UPDATE_BYTES_MAX, rumor_bytes};
+use crate::wire::{BodyRef, DatagramBuilder, Fingerprints, Record, RecordBody, STATUS_UPDATE_BYTES_MAX, rumor_bytes};
 
 /// Limit on the leave messages that are kept to pass them on. Beyond it, leave messages of unknown members are dropped
 /// and counted.
@@ -344,6 +344,7 @@ impl Node {
 
     fn flush_records(&mut self, now: Time, out: &mut Outbox) {
         let mut due = self.gossip.records.take_due(|_| true);
+        let has_late_copies = self.gossip.spare_copies.are_due(now);
         self.gossip.spare_copies.regroup(now, &mut due, self.detector.has_clean_links() && !self.has_left);
         let reachable = self.roster.reachable_len();
         if reachable == 0 || due.is_empty() {
@@ -366,18 +367,26 @@ impl Node {
         }
         for ((to, until), records) in parcels {
             if let Some(to) = self.roster.get(to).map(|entry| *entry.peer) {
-                self.send_records(&to, until, &records, out);
+                // Late spare copies leave while a newer record is on its way, so fingerprints would differ for nothing.
+                let is_late = has_late_copies && until == 0;
+                let fingerprints = (!is_late).then(|| self.fingerprints(false));
+                self.send_records(&to, until, &records, fingerprints, out);
             }
         }
     }
 
-    fn send_records(&mut self, to: &Peer, until: u64, records: &[Rc<[u8]>], out: &mut Outbox) {
-        let fingerprints = self.fingerprints(false);
+    fn send_records(
+        &mut self,
+        to: &Peer,
+        until: u64,
+        records: &[Rc<[u8]>],
+        fingerprints: Option<Fingerprints>,
+        out: &mut Outbox,
+    ) {
         let mut rest = records;
         while !rest.is_empty() {
             let mut builder = self.begin_datagram_to(to);
-            builder.fingerprints(fingerprints).expect("fingerprints always fit");
-            let room = builder.room();
+            let room = builder.room_before_fingerprints();
             let mut bytes = 0;
             let fits = rest.iter().take_while(|record| {
                 bytes += record.len();
@@ -390,6 +399,10 @@ impl Node {
             if builder.rumors(until, now.iter().map(|record| &**record)).is_err() {
                 self.counters.bugs += 1;
                 continue;
+            }
+            // They come last, so that the receiver compares them after it has stored the records.
+            if let Some(fingerprints) = fingerprints {
+                self.counters.bugs += u64::from(builder.fingerprints(fingerprints).is_err());
             }
             self.counters.rumors_sent += count as u64;
             self.push_gossip(to, builder, out);

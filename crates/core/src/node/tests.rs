@@ -563,6 +563,18 @@ fn a_member_does_not_start_alone_until_its_pull_ends_or_its_source_is_gone() {
 }
 
 #[test]
+fn a_change_that_reaches_all_members_shows_no_difference() {
+    let mut nodes = TestNodes::joined(6);
+    nodes.run(Duration::from_secs(20));
+    let differences = |nodes: &TestNodes| (1..=6).map(|n| nodes.node(n).counters().fingerprints_different).sum::<u64>();
+    let before = differences(&nodes);
+    nodes.handle_input(addr(2), Input::Register(instance("new", 1))).expect("registered");
+    nodes.run(Duration::from_secs(1));
+    assert!(nodes.is_agreed());
+    assert_eq!(differences(&nodes), before);
+}
+
+#[test]
 fn joining_members_wait_for_a_busy_seed_but_not_for_ever() {
     let mut nodes = TestNodes::joined(1);
     nodes.busy.push(addr(1));

@@ -1,6 +1,6 @@
 //! Spare copies: a member also sends each new record beside the gossip tree, to its successor and to a random member.
-//! They matter only if the tree fails, but are two of every three datagrams. So while changes follow each other closely,
-//! their spare copies travel together. The copies along the tree never wait for that.
+//! They matter only if the tree fails, but are two of every three datagrams. So while changes follow each other
+//! closely, their spare copies travel together. The copies along the tree never wait for that.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

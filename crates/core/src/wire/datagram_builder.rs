@@ -73,6 +73,11 @@ impl DatagramBuilder {
         (DATAGRAM_BYTES_MAX - SEAL_BYTES).saturating_sub(self.bytes.len())
     }
 
+    /// The [room](Self::room) that is left if fingerprints are to follow.
+    pub(crate) const fn room_before_fingerprints(&self) -> usize {
+        self.room().saturating_sub(SECTION_HEAD_BYTES + 2 * size_of::<u64>() + 1)
+    }
+
     pub(crate) const fn len(&self) -> usize {
         self.bytes.len()
     }
