@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::{Event, GoneReason, Partition, Report};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, Key, PackedInstance};
@@ -64,7 +65,19 @@ pub(crate) enum ViewDifference {
     Gone(NodeId, PackedInstance, GoneReason),
 }
 
-type OwnedInstances = Vec<(NodeId, PackedInstance)>;
+/// How the instances of one member in a view relate to those that were reported.
+#[derive(Default)]
+struct ComparedInstances {
+    /// How many of the reported ids the view has.
+    known_ids: usize,
+    /// The records that were not reported, sorted by id.
+    new: Vec<PackedInstance>,
+}
+
+fn present_instances(services: &[Arc<Service>]) -> impl Iterator<Item = (NodeId, &PackedInstance)> {
+    let present = services.iter().flat_map(|service| service.packed()).filter(|one| one.is_present);
+    present.map(|one| (one.member.peer.id, &one.instance))
+}
 
 /// The state of the cluster as it was printed so far. The node first subscribes to events and then reads the view, so
 /// that it misses no change. This type removes the changes that the node gets from both.
@@ -147,21 +160,21 @@ impl ReportedState {
         is_ready: bool,
         members: &Members,
         services: &[Arc<Service>],
-    ) -> Vec<ViewDifference> {
-        let (outdated, new) = self.compare_instances(services);
+    ) -> impl Iterator<Item = ViewDifference> + use<> {
+        let compared = self.compare_instances(services);
         let present: BTreeSet<_> = members.iter().filter(|m| m.state.is_present()).map(|m| m.peer.id).collect();
         let listed: BTreeMap<_, _> = members.iter().map(|member| (member.peer.id, &**member)).collect();
         let whole = |change| ViewDifference::Change(Box::new(change));
         let mut differences: Vec<_> = is_ready.then(|| self.ready()).flatten().map(whole).into_iter().collect();
-        for (owner, old) in outdated {
-            if new.binary_search_by_key(&(owner, old.id()), |(owner, one)| (*owner, one.id())).is_err() {
-                let reason = self.why_gone(owner, listed.get(&owner).copied());
-                differences.push(ViewDifference::Gone(owner, old, reason));
-            }
+        for (owner, old) in self.unlisted_instances(services, &compared) {
+            let reason = self.why_gone(owner, listed.get(&owner).copied());
+            differences.push(ViewDifference::Gone(owner, old, reason));
         }
         differences.extend(self.compare_members(members, &present).into_iter().map(whole));
-        differences.extend(new.into_iter().map(|(owner, one)| ViewDifference::Present(owner, one)));
-        differences
+        let new = compared
+            .into_iter()
+            .flat_map(|(owner, of_owner)| of_owner.new.into_iter().map(move |one| ViewDifference::Present(owner, one)));
+        differences.into_iter().chain(new)
     }
 
     /// Why an instance of `owner` is missing in a view that lists this member as `now`.
@@ -175,27 +188,39 @@ impl ReportedState {
         }
     }
 
-    /// The records that were reported and are not in the view, and those of the view that were not reported. Both are
-    /// sorted by owner and id. A record that both have is not even read, because a large view has millions.
-    fn compare_instances(&self, services: &[Arc<Service>]) -> (OwnedInstances, OwnedInstances) {
-        let listed = services.iter().flat_map(|service| service.packed()).filter(|one| one.is_present);
-        let mut listed: Vec<_> =
-            listed.map(|one| (one.instance.identity(), one.member.peer.id, &one.instance)).collect();
-        listed.sort_unstable_by_key(|(identity, owner, _)| (*identity, *owner));
-        let mut is_reported = vec![false; listed.len()];
-        let mut outdated = Vec::new();
-        for (&owner, reported) in &self.instances {
-            let unlisted = reported.select(&mut |one| {
-                let found =
-                    listed.binary_search_by_key(&(one.identity(), owner), |(identity, owner, _)| (*identity, *owner));
-                found.map(|index| is_reported[index] = true).is_err()
-            });
-            outdated.extend(unlisted.into_iter().map(|one| (owner, one.clone())));
+    /// This makes no copy of the whole view, because the allocator would keep its memory.
+    fn compare_instances(&self, services: &[Arc<Service>]) -> BTreeMap<NodeId, ComparedInstances> {
+        let mut compared: BTreeMap<_, ComparedInstances> = BTreeMap::new();
+        for (owner, one) in present_instances(services) {
+            let reported = self.instances.get(&owner).and_then(|reported| reported.get(one.id()));
+            let of_owner = compared.entry(owner).or_default();
+            // An instance that is moving to another service may be in both snapshots, and must not count twice.
+            let is_known = reported.is_some_and(|known| known.is_same(one) || known.service() == one.service());
+            of_owner.known_ids += usize::from(is_known);
+            if !reported.is_some_and(|known| known.is_same(one)) {
+                of_owner.new.push(one.clone());
+            }
         }
-        let new = listed.into_iter().zip(is_reported).filter(|(_, is_reported)| !is_reported);
-        let mut new: OwnedInstances = new.map(|((_, owner, one), _)| (owner, one.clone())).collect();
-        new.sort_unstable_by(|(a_owner, a), (b_owner, b)| (a_owner, a.id()).cmp(&(b_owner, b.id())));
-        (outdated, new)
+        compared.values_mut().for_each(|of_owner| of_owner.new.sort_unstable_by(|a, b| a.id().cmp(b.id())));
+        compared
+    }
+
+    /// The reported instances whose ids the view lacks, sorted by owner and id.
+    fn unlisted_instances(
+        &self,
+        services: &[Arc<Service>],
+        compared: &BTreeMap<NodeId, ComparedInstances>,
+    ) -> Vec<(NodeId, PackedInstance)> {
+        let known_ids = |owner| compared.get(owner).map_or(0, |of_owner| of_owner.known_ids);
+        let with_losses = self.instances.iter().filter(|(owner, reported)| known_ids(*owner) < reported.len());
+        let mut unlisted: BTreeMap<_, _> =
+            with_losses.map(|(owner, reported)| (*owner, reported.clone())).collect_tree();
+        for (owner, one) in present_instances(services) {
+            if let Some(of_owner) = unlisted.get_mut(&owner) {
+                of_owner.take(one.id());
+            }
+        }
+        unlisted.iter().flat_map(|(owner, of_owner)| of_owner.iter().map(|one| (*owner, one.clone()))).collect()
     }
 
     fn compare_members(&mut self, members: &Members, present: &BTreeSet<NodeId>) -> Vec<ClusterChange> {
@@ -309,7 +334,7 @@ mod tests {
         view.publish();
         let reader = view.reader();
         let differences = told.compare_with_view(true, &reader.members(), &reader.services());
-        differences.into_iter().filter_map(|difference| told.handle_difference(difference)).collect()
+        differences.filter_map(|difference| told.handle_difference(difference)).collect()
     }
 
     #[test]

@@ -4,7 +4,7 @@ use super::key_index::{KeyIndex, Keyed};
 use super::{Key, PackedInstance};
 
 /// Packed instances by id. Each takes one pointer to the record that the member stores anyway.
-#[derive(Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub struct InstanceSet(KeyIndex<PackedInstance>);
 
 impl InstanceSet {
@@ -25,12 +25,7 @@ impl InstanceSet {
 
     /// The instances, sorted by id.
     pub fn iter(&self) -> impl Iterator<Item = &PackedInstance> {
-        self.select(&mut |_| true).into_iter()
-    }
-
-    /// The instances that `is_wanted` selects, sorted by id. It sees them in a random order.
-    pub fn select(&self, is_wanted: &mut dyn FnMut(&PackedInstance) -> bool) -> Vec<&PackedInstance> {
-        self.0.select(is_wanted)
+        self.0.sorted().into_iter()
     }
 
     /// The number of instances.

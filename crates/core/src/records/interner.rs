@@ -63,9 +63,9 @@ impl Interner {
         let Some(kinds) = &mut self.0 else { return Arc::new(StoredRecord::packed(record, bytes, share)) };
         let is_equal = |held: &StoredRecord| {
             matches!(&held.body, StoredBody::Live { bytes: known, .. } if **known == *bytes)
-                && (held.version, held.superseded) == (record.version, record.superseded)
+                && (held.version, held.superseded()) == (record.version, record.superseded)
                 && held.key == record.key
-                && held.proof == record.proof
+                && *held.proof() == record.proof
         };
         kinds.records.find_or_add(share, is_equal, || Arc::new(StoredRecord::decoded(record, bytes, share)))
     }

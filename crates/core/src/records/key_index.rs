@@ -46,11 +46,10 @@ impl<T: Keyed> KeyIndex<T> {
         self.0.len()
     }
 
-    /// The entries that `is_wanted` selects, sorted by key. It sees them in a random order.
-    pub(super) fn select(&self, mut is_wanted: impl FnMut(&T) -> bool) -> Vec<&T> {
-        let mut selected: Vec<_> = self.0.iter().map(|one| &one.0).filter(|one| is_wanted(one)).collect();
-        selected.sort_unstable_by(|a, b| a.key().cmp(b.key()));
-        selected
+    pub(super) fn sorted(&self) -> Vec<&T> {
+        let mut all: Vec<_> = self.0.iter().map(|one| &one.0).collect();
+        all.sort_unstable_by(|a, b| a.key().cmp(b.key()));
+        all
     }
 }
 

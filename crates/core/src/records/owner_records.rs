@@ -299,8 +299,8 @@ impl OwnerRecords {
                 StoredBody::Gone { .. } => RecordBody::Gone,
             };
             let needs_proof = !is_bulk || held.proves_set(self.watermark()) || held.key.introduces_owner();
-            let (key, proof) = (held.key.clone(), if needs_proof { held.proof.clone() } else { Proof::default() });
-            let record = Record { owner, key, version: held.version, superseded: held.superseded, body, proof };
+            let (key, proof) = (held.key.clone(), if needs_proof { held.proof().clone() } else { Proof::default() });
+            let record = Record { owner, key, version: held.version, superseded: held.superseded(), body, proof };
             bytes += record_bytes(&record);
             if bytes > bytes_max && !delta.records.is_empty() {
                 let last = delta.records.last().map_or(since, |record: &Record| record.version);

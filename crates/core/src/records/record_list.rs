@@ -38,6 +38,10 @@ impl RecordList {
         match self.position(&record.key) {
             Ok(at) => Some(std::mem::replace(&mut self.sorted[at], record)),
             Err(at) => {
+                if self.index.is_some() && self.len() == self.sorted.capacity() {
+                    // If a long list doubled, a third of it would be unused.
+                    self.sorted.reserve_exact(self.len() / 8);
+                }
                 self.sorted.insert(at, record);
                 None
             }
@@ -90,7 +94,6 @@ mod tests {
     use super::*;
     use crate::records::stored::StoredBody;
     use crate::time::Time;
-    use crate::wire::Proof;
 
     proptest! {
         #[test]
@@ -106,8 +109,8 @@ mod tests {
                     model.remove(&list.remove(number).key);
                 } else {
                     let body = StoredBody::Gone { since: Time::ZERO };
-                    let record = StoredRecord { key: key.clone(), version, superseded: 0, body, proof: Proof::default() };
-                    prop_assert_eq!(list.replace(Arc::new(record)).map(|held| held.version), model.insert(key, version));
+                    let record = Arc::new(StoredRecord::plain(key.clone(), version, body));
+                    prop_assert_eq!(list.replace(record).map(|held| held.version), model.insert(key, version));
                 }
             }
             prop_assert!(list.iter().map(|held| (&held.key, &held.version)).eq(&model));

@@ -1,6 +1,6 @@
 //! Records as a node stores them. An instance stays packed, as it travels: decoded, it would take ten times the memory.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use crate::ledger::IdSpace;
 use crate::membership::NodeId;
@@ -16,9 +16,15 @@ use crate::wire::{
 pub(crate) struct StoredRecord {
     pub(crate) key: Key,
     pub(crate) version: Version,
-    pub(crate) superseded: u8,
     pub(crate) body: StoredBody,
-    pub(crate) proof: Proof,
+    rare: Option<Box<RareParts>>,
+}
+
+/// What most records lack. In place, it would take 16 more bytes of each.
+#[derive(Debug)]
+struct RareParts {
+    superseded: u8,
+    proof: Proof,
 }
 
 #[derive(Debug)]
@@ -78,6 +84,28 @@ impl PackedHealth {
 }
 
 impl StoredRecord {
+    pub(super) fn new(record: &Record, body: StoredBody) -> Self {
+        let has_rare_parts = record.superseded > 0 || !record.proof.0.is_empty();
+        let rare =
+            has_rare_parts.then(|| Box::new(RareParts { superseded: record.superseded, proof: record.proof.clone() }));
+        Self { rare, ..Self::plain(record.key.clone(), record.version, body) }
+    }
+
+    /// A record that has no proof, and supersedes no other.
+    pub(super) const fn plain(key: Key, version: Version, body: StoredBody) -> Self {
+        Self { key, version, body, rare: None }
+    }
+
+    /// See [`Record::superseded`].
+    pub(crate) fn superseded(&self) -> u8 {
+        self.rare.as_ref().map_or(0, |rare| rare.superseded)
+    }
+
+    pub(crate) fn proof(&self) -> &Proof {
+        static NONE: LazyLock<Proof> = LazyLock::new(Proof::default);
+        self.rare.as_ref().map_or(&*NONE, |rare| &rare.proof)
+    }
+
     /// A live record whose instance stays packed.
     pub(super) fn packed(record: &Record, bytes: &[u8], share: u64) -> Self {
         let content = match decode_outline(&record.key, bytes) {
@@ -96,9 +124,7 @@ impl StoredRecord {
     }
 
     fn live(record: &Record, bytes: &[u8], share: u64, content: StoredContent) -> Self {
-        let body = StoredBody::Live { bytes: bytes.into(), content, share };
-        let Record { key, version, superseded, proof, .. } = record;
-        Self { key: key.clone(), version: *version, superseded: *superseded, body, proof: proof.clone() }
+        Self::new(record, StoredBody::Live { bytes: bytes.into(), content, share })
     }
 
     pub(crate) const fn is_gone(&self) -> bool {
@@ -107,7 +133,7 @@ impl StoredRecord {
 
     /// Whether this record may be the one whose signature proves the set of its owner, which has this watermark.
     pub(super) fn proves_set(&self, watermark: Version) -> bool {
-        !self.proof.0.is_empty() && self.version >= watermark
+        !self.proof().0.is_empty() && self.version >= watermark
     }
 
     pub(crate) fn body_ref(&self) -> BodyRef<'_> {
@@ -203,7 +229,7 @@ pub struct PackedInstance(Arc<StoredRecord>);
 impl PackedInstance {
     fn of_bytes(key: Key, bytes: Box<[u8]>, health: PackedHealth) -> Self {
         let body = StoredBody::Live { bytes, content: StoredContent::Packed(health), share: 0 };
-        Self(Arc::new(StoredRecord { key, version: 0, superseded: 0, body, proof: Proof::default() }))
+        Self(Arc::new(StoredRecord::plain(key, 0, body)))
     }
 
     /// This import, with the mark of a source that is stale since then.
@@ -307,7 +333,7 @@ impl From<Arc<Instance>> for PackedInstance {
         let key = instance.id.clone();
         let content = StoredContent::Decoded(RecordContent::Instance(instance));
         let body = StoredBody::Live { bytes: Box::default(), content, share: 0 };
-        Self(Arc::new(StoredRecord { key, version: 0, superseded: 0, body, proof: Proof::default() }))
+        Self(Arc::new(StoredRecord::plain(key, 0, body)))
     }
 }
 

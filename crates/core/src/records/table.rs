@@ -136,7 +136,7 @@ impl RecordTable {
     /// The version, body and proof of a record, for sending it to other members.
     pub(crate) fn body(&self, owner: Owner, key: &Key) -> Option<((Version, u8), BodyRef<'_>, &Proof)> {
         let held = self.of_start(owner)?.entry(key)?;
-        Some(((held.version, held.superseded), held.body_ref(), &held.proof))
+        Some(((held.version, held.superseded()), held.body_ref(), held.proof()))
     }
 
     /// A record with its whole content.
@@ -285,11 +285,7 @@ impl RecordTable {
             return if removed > 0 { self.merge(record, now) } else { MergeResult::TooMany };
         }
         let held = match &record.body {
-            RecordBody::Gone => {
-                let body = StoredBody::Gone { since: now };
-                let (key, proof) = (record.key.clone(), record.proof.clone());
-                Arc::new(StoredRecord { key, version: record.version, superseded: record.superseded, body, proof })
-            }
+            RecordBody::Gone => Arc::new(StoredRecord::new(record, StoredBody::Gone { since: now })),
             RecordBody::Large { .. } => return MergeResult::Malformed,
             RecordBody::Live(bytes) => {
                 let share = fingerprint_of(record.owner, &record.key, record.version, bytes);

@@ -167,7 +167,7 @@ impl Node {
         }
         for (key, version, held) in self.table.live(delta.owner.id).filter(|_| !delta.is_whole) {
             if version <= delta.watermark && !replaced.contains(&version) {
-                set.insert(key, (version, held.superseded), held.body_ref());
+                set.insert(key, (version, held.superseded()), held.body_ref());
             }
         }
         proof::root_of(newest) == Some(&set.root())
