@@ -336,7 +336,7 @@ impl EffectRunner {
             self.seal.set_identity(&me, self.keys.ring());
         }
         self.probe_hosts();
-        // One salt serves all datagrams of an input: their counters differ, and their content is fixed before it is drawn.
+        // One salt serves all datagrams of an input: their counters differ, and their content is already fixed.
         let salt = std::cell::LazyCell::new(salt);
         for datagram in &mut outbox.datagrams {
             if let Err(error) = self.seal.seal(datagram.nonce, *salt, &mut datagram.bytes) {

@@ -41,12 +41,11 @@ impl LoopTimer {
 #[cfg(target_os = "linux")]
 mod linux {
     use std::io;
-    use std::os::fd::{AsFd as _, AsRawFd, RawFd};
+    use std::os::fd::AsFd as _;
     use std::time::Duration;
 
     use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
-    use tokio::io::Interest;
-    use tokio::io::unix::AsyncFd;
+    use tokio::net::unix::pipe;
 
     use super::{MemberClock, Time};
 
@@ -55,35 +54,30 @@ mod linux {
 
     #[derive(Debug)]
     pub(super) struct KernelTimer {
-        file: AsyncFd<TimerFile>,
+        timer: TimerFd,
+        /// The timer's file, which becomes readable as a pipe does. `AsyncFd` would need unsafe code.
+        expiries: pipe::Receiver,
         /// Most turns of the loop name the same time again, which then needs no system call.
         set_for: Option<Time>,
-    }
-
-    #[derive(Debug)]
-    struct TimerFile(TimerFd);
-
-    impl AsRawFd for TimerFile {
-        fn as_raw_fd(&self) -> RawFd {
-            self.0.as_fd().as_raw_fd()
-        }
     }
 
     impl KernelTimer {
         pub(super) fn new() -> io::Result<Self> {
             let timer = TimerFd::new(ClockId::CLOCK_MONOTONIC, TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC)?;
-            Ok(Self { file: AsyncFd::with_interest(TimerFile(timer), Interest::READABLE)?, set_for: None })
+            let expiries = pipe::Receiver::from_owned_fd_unchecked(timer.as_fd().try_clone_to_owned()?)?;
+            Ok(Self { timer, expiries, set_for: None })
         }
 
         pub(super) async fn sleep_until(&mut self, due: Time, clock: MemberClock) -> io::Result<()> {
             loop {
                 if self.set_for != Some(due) {
                     let after = Expiration::OneShot(due.since(clock.now()).max(SLEEP_MIN).into());
-                    self.file.get_ref().0.set(after, TimerSetTimeFlags::empty())?;
+                    self.timer.set(after, TimerSetTimeFlags::empty())?;
                     self.set_for = Some(due);
                 }
-                // The file is never read, because setting the timer empties it.
-                self.file.readable().await?.clear_ready();
+                self.expiries.readable().await?;
+                // This only clears the readiness. The file is never read, because setting the timer empties it.
+                let _ = self.expiries.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
                 self.set_for = None;
                 // The timer may have expired for an earlier sleep, which was dropped.
                 if clock.now() >= due {

@@ -206,7 +206,8 @@ impl Advertise {
     ) {
         let mut said = None;
         loop {
-            for _ in 0..ADDRESS_CHANGED_CHECK_EVERY.as_millis() / ADDRESS_GONE_CHECK_EVERY.as_millis() {
+            let listed_at = tokio::time::Instant::now();
+            while listed_at.elapsed() + ADDRESS_GONE_CHECK_EVERY <= ADDRESS_CHANGED_CHECK_EVERY {
                 ticks.next().await;
                 if said.is_none() && is_gone(known.ip()) {
                     break;
