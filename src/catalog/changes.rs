@@ -292,7 +292,8 @@ struct ChangeLog {
     revision: u64,
     /// The changes up to this revision are no longer known one by one.
     forgotten: u64,
-    by_service: BTreeMap<Arc<str>, u64>,
+    #[expect(clippy::disallowed_types, reason = "it is never listed")]
+    by_service: std::collections::HashMap<Arc<str>, u64>,
     by_revision: BTreeMap<u64, Arc<str>>,
 }
 

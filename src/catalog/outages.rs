@@ -19,7 +19,7 @@ const GONE_FOR: Duration = Duration::from_secs(3_600);
 const LOSSES_MAX: usize = 1_000;
 
 /// A service in one namespace and group.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(crate) struct ScopedServiceName {
     pub(crate) service: Arc<str>,
     pub(crate) namespace: Option<Arc<str>>,

@@ -8,6 +8,7 @@ use tidings_core::view::{PackedEntry, Service, ServiceInstance};
 
 /// A private copy of an instance.
 pub(crate) struct UnpackedCopy<'a> {
+    #[cfg_attr(not(any(feature = "eureka", feature = "zookeeper")), allow(dead_code, reason = "only these keep it"))]
     pub(crate) packed: &'a PackedEntry,
     one: ServiceInstance,
     gets_calls: bool,

@@ -1,7 +1,7 @@
 //! Remembers the names of all services and members that were ever seen. So DNS can tell a service that has no instances
 //! now from one that never existed. Names are found in any case, because DNS ignores the case.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use tidings_core::effect::{Event, Report};
@@ -14,7 +14,8 @@ pub const SEEN_NAMES_MAX: usize = 65_536;
 #[derive(Clone, Default, Debug)]
 pub(super) struct SeenNames {
     /// The names of services in lower case, each with all its spellings. Copies of this set share both.
-    services: BTreeMap<Arc<str>, Arc<[Arc<str>]>>,
+    #[expect(clippy::disallowed_types, reason = "its entries are only counted")]
+    services: std::collections::HashMap<Arc<str>, Arc<[Arc<str>]>>,
     nodes: BTreeSet<Box<str>>,
     /// The part after each dot of a service name: `b.c` and `c` for `a.b.c`. These parts count as existing names in
     /// DNS, because there is a name below them.
@@ -35,7 +36,10 @@ impl NewNames {
     pub(super) fn note(&mut self, report: &Report) {
         match report {
             Report::Up { instance, .. } | Report::Changed { instance, .. } if !report.is_detail() => {
-                self.services.insert(Arc::from(instance.service()));
+                let name = instance.service();
+                if !self.services.contains(name) {
+                    self.services.insert(Arc::from(name));
+                }
             }
             Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) => {
                 self.nodes.insert(Arc::clone(&member.name));

@@ -101,6 +101,7 @@ impl InstanceClass {
     }
 }
 
+#[derive(Clone)]
 struct ListingChange {
     instance: PackedEntry,
     /// `ADDED`, `MODIFIED` or `DELETED`.
@@ -178,16 +179,29 @@ impl EurekaListing {
         tallies.filter(move |(class, _)| takes(scope, &class.scope)).map(|(class, count)| (class.status, *count))
     }
 
-    /// The instances in a scope that have changed lately, each with its action.
-    pub(super) fn changes(&self, scope: &LookupScope) -> Vec<(ServiceInstance, &'static str)> {
+    /// The instances in a scope that have changed lately.
+    pub(super) fn changes(&self, scope: &LookupScope) -> PackedDelta {
         let noted = self.changes.iter().filter(|(key, _)| takes(scope, &key.scope));
-        let mut changes: Vec<_> = noted.map(|(_, change)| (change.instance.unpack(), change.action)).collect();
-        for added in self.by_service.values().filter(|one| one.added_at.is_some()) {
-            let service = added.snapshot.within_or_empty(scope);
-            let unchanged = shown(&service).into_iter().filter(|(key, _)| !self.changes.contains_key(key));
-            changes.extend(unchanged.map(|(_, shown)| (shown.one, "ADDED")));
+        let added = self.by_service.values().filter(|one| one.added_at.is_some());
+        PackedDelta {
+            noted: noted.map(|(key, change)| (key.clone(), change.clone())).collect_tree(),
+            added: added.map(|one| one.snapshot.within_or_empty(scope)).collect(),
         }
-        changes
+    }
+}
+
+/// A delta that is not decoded yet. Other requests need not wait for that.
+pub(super) struct PackedDelta {
+    noted: BTreeMap<ListingKey, ListingChange>,
+    added: Vec<Arc<Service>>,
+}
+
+impl PackedDelta {
+    /// The instances, each with its action.
+    pub(super) fn unpack(&self) -> Vec<(ServiceInstance, &'static str)> {
+        let noted = self.noted.values().map(|change| (change.instance.unpack(), change.action));
+        let added = self.added.iter().flat_map(shown).filter(|(key, _)| !self.noted.contains_key(key));
+        noted.chain(added.map(|(_, shown)| (shown.one, "ADDED"))).collect()
     }
 }
 
@@ -211,7 +225,7 @@ mod tests {
         let (mut listing, start) = (EurekaListing::default(), Instant::now());
         let mut delta = |after_s, services: &[Arc<Service>]| {
             listing.update(services, start + Duration::from_secs(after_s));
-            listing.changes(&LookupScope::all()).into_iter().map(|(_, action)| action).collect::<Vec<_>>()
+            listing.changes(&LookupScope::all()).unpack().into_iter().map(|(_, action)| action).collect::<Vec<_>>()
         };
         let [first, second] = [web(), web().with_weight(2)].map(|one| InMemory::of([one]).unwrap().reader().services());
         assert_eq!(delta(0, &first), ["ADDED"]);

@@ -218,11 +218,12 @@ async fn delta(
     RawQuery(query): RawQuery,
     headers: HeaderMap,
 ) -> Result<Response, ErrorResponse> {
-    let (mut changes, mut statuses) = (Vec::new(), Vec::new());
+    let (mut deltas, mut statuses) = (Vec::new(), Vec::new());
     api.read_listings(&named, query.as_deref(), |listing, scope| {
-        changes.extend(listing.changes(scope));
+        deltas.push(listing.changes(scope));
         statuses.extend(listing.statuses(scope));
     })?;
+    let changes: Vec<_> = deltas.iter().flat_map(listing::PackedDelta::unpack).collect();
     let mut changed = shape::instances(&api.http, changes.iter().map(|(one, _)| one));
     changed.iter_mut().zip(&changes).for_each(|(info, (_, action))| info.action = action);
     let hash_code = shape::hash_code(statuses.into_iter());

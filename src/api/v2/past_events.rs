@@ -75,7 +75,8 @@ fn scoped_name(instance: &PackedInstance) -> [Option<&str>; 3] {
 pub(super) struct PastEventWriter {
     members: BTreeMap<NodeId, FollowedMember>,
     /// The number of instances that get calls, for each service that has some.
-    serving: BTreeMap<ScopedServiceName, usize>,
+    #[expect(clippy::disallowed_types, reason = "it is never listed")]
+    serving: std::collections::HashMap<ScopedServiceName, usize>,
     /// What arrives during the join has not just happened.
     is_joining: bool,
     written: Vec<KeptEvent>,

@@ -146,6 +146,9 @@ impl NodeTree {
     }
 
     fn set(&mut self, path: &str, content: NodeContent) {
+        if self.nodes.get(path).is_some_and(|node| node.content.is_same_ephemeral(&content)) {
+            return;
+        }
         if self.nodes.get(path).is_some_and(|node| node.content.origin() != content.origin()) {
             self.remove(path);
         }

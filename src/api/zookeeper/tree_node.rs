@@ -152,6 +152,11 @@ impl NodeContent {
         }
     }
 
+    /// Whether both are the ephemeral node of one record. Nothing is decoded.
+    pub(super) fn is_same_ephemeral(&self, other: &Self) -> bool {
+        matches!((self, other), (Self::Ephemeral(a), Self::Ephemeral(b)) if a.is_same(b))
+    }
+
     /// The session that has created an ephemeral node, and when. With another origin, a path is another node.
     pub(super) fn origin(&self) -> Option<(i64, i64)> {
         let Self::Ephemeral(instance) = self else { return None };

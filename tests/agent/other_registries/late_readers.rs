@@ -90,7 +90,7 @@ fn random_instance(random: &mut Xoshiro256PlusPlus, step: usize) -> Instance {
         // These two are in one folder, but of different services.
         3 => put(&format!("any/{service}/http://h/")),
         4 => put(&format!("any/{service}/http://h/{port}")),
-        _ => Instance::new(service, SocketAddr::from(([10, 0, 0, 1], port))).unwrap().with_id(&*step.to_string()),
+        _ => Instance::new(service, SocketAddr::from(([10, 0, 0, 1], port))).unwrap().with_id(&step.to_string()),
     }
 }
 
