@@ -111,8 +111,9 @@ pub struct ServicesJson {
     pub outages: Option<Vec<OutageJson>>,
 }
 
-/// A service without a healthy instance whose weight is above 0. One that has lost all instances is listed for an hour,
-/// and one that `--expect-service` names until it has an instance.
+/// A service that has no healthy instance with a weight above 0. If its last instance has vanished after a failure, the
+/// service stays listed for an hour. A service that was drained or deregistered on purpose is not listed. But a service
+/// that `--expect-service` names is listed whatever the cause, and without a time limit.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct OutageJson {
     /// The name of the service.

@@ -24,8 +24,8 @@ pub(super) enum MemberStateJson {
     Left,
 }
 
-/// The tags of a member. A value has no comma and no control character. Written as `KEY=VALUE,KEY=VALUE`, all tags have
-/// at most 300 bytes.
+/// The tags of a member. A value has no comma and no control character. All tags together have at most 300 bytes,
+/// counted as the text `KEY=VALUE,KEY=VALUE`.
 #[derive(JsonSchema)]
 #[schemars(extend("propertyNames" = { "pattern": TAG_KEY }))]
 pub(super) struct MemberTagsJson(BTreeMap<String, String>);
