@@ -15,17 +15,20 @@ from tools import HERE, turn
 from verdict import faults
 
 PLAY_LIMIT_S = 3600
-# mixed.py is chosen like a row, but has no line in the table.
-MIXED = "mixed"
+# These scripts are chosen like rows, but have no line in the table. Each has the text for its failure.
+SCRIPTS = {
+    "mixed": ("mixed.py", "the services do not all reach each other"),
+    "from-eureka": ("from_eureka.py", "a caller with the settings of the guide does not do what the guide says"),
+}
 
 
 def main() -> None:
     options, rows = parse_options(), all_rows()
     if options.list:
-        print(*rows, MIXED, sep="\n")
+        print(*rows, *SCRIPTS, sep="\n")
         return
     for pattern in options.rows:
-        if not fnmatch.filter([*rows, MIXED], pattern):
+        if not fnmatch.filter([*rows, *SCRIPTS], pattern):
             sys.exit(f"there is no row '{pattern}'; --list names all rows")
     chosen = [row for row in rows.values() if any(fnmatch.fnmatch(row.name, one) for one in options.rows or ["*"])]
     if not options.no_run:
@@ -34,9 +37,10 @@ def main() -> None:
     if options.write:
         table.write(table.table(rows.values()))
     found = {row.name: faults(row) for row in chosen} | {"guides": stray_blocks()}
-    if not options.no_run and any(fnmatch.fnmatch(MIXED, one) for one in options.rows or ["*"]):
-        code = subprocess.run([sys.executable, "-B", str(HERE / "mixed.py")], check=False).returncode
-        found[MIXED] = ["the services do not all reach each other"] if code else []
+    for name, (script, failure) in SCRIPTS.items():
+        if not options.no_run and any(fnmatch.fnmatch(name, one) for one in options.rows or ["*"]):
+            code = subprocess.run([sys.executable, "-B", str(HERE / script)], check=False).returncode
+            found[name] = [failure] if code else []
     for name, texts in found.items():
         print(*(f"FAILED: {name}: {text}\n" for text in texts), sep="", end="")
     failed = sum(map(bool, found.values()))

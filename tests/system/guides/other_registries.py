@@ -3,8 +3,8 @@
 
     tests/system/guides/other_registries.py BINARY
 
-A client then uses the address that the guide names. tests/system/conformance/run.sh tests faults during a move from etcd
-or Consul. Needs Linux, unshare, ip (iproute2) and etcd, which root installs with apt. Takes a few seconds.
+A client then uses the address that the guide names. tests/system/conformance/run.sh tests faults during a move from
+etcd or Consul. Needs Linux, unshare, ip (iproute2) and etcd, which root installs with apt. Takes a few seconds.
 """
 
 import base64
