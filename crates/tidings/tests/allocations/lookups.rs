@@ -1,4 +1,4 @@
-//! Lookups, picks and their outcomes allocate no memory. The tests prove this with an allocator that counts.
+//! Lookups, picks and their outcomes allocate no memory.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
