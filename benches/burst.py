@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Measures a burst of registrations from 64 clients at one agent with a data directory, beside as many puts at etcd.
 
-    benches/burst.py TIDINGS ETCD
+    benches/burst.py TIDINGS ETCD [--release TIDINGS]
 
-Each instance has a TTL check, and a service has 50. The table has the medians of three runs. The written bytes include
+Each instance has a TTL check, and a service has 50. The table has the medians of five runs. The written bytes include
 the answers to the clients. The template is the one for nginx.
 The data directories are below TMPDIR, which should be on a disk.
 
@@ -92,15 +92,18 @@ def build_clients(folder: str) -> str:
     return f"{folder}/clients"
 
 
-def compare(tidings: str, etcd: str, clients: str, runs: int) -> None:
+def compare(tidings: str, etcd: str, release: str | None, clients: str, runs: int) -> None:
     cases = [("tidings", tidings, FEW), ("tidings", tidings, MANY), ("etcd", etcd, MANY)]
+    names = ["tidings", "tidings", "etcd", "the last release"]
+    if release:
+        cases.append(("tidings", release, MANY))
     rounds = [[burst(kind, program, clients, count) for kind, program, count in cases] for _ in range(runs)]
     medians = [Figures(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
     print("| | seconds | processor seconds | MB written | processor seconds of the clients | of a template |")
     print("|---" * 6 + "|")
-    for (kind, _, count), figures in zip(cases, medians):
-        print(f"| {kind}, {count:,} | {' | '.join(f'{figure:,.2f}' for figure in figures)} |")
-    few, many, _ = medians
+    for name, (_, _, count), figures in zip(names, cases, medians):
+        print(f"| {name}, {count:,} | {' | '.join(f'{figure:,.2f}' for figure in figures)} |")
+    few, many, *_ = medians
     print(f"\n{MANY // FEW} times the registrations cost {many.processor_s / few.processor_s:.1f} times", end=" ")
     print(f"the processor time, and {many.written_mb / few.written_mb:.1f} times the bytes.")
     print(f"A template costs {many.template_processor_s / few.template_processor_s:.1f} times the processor time.")
@@ -110,11 +113,12 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("tidings")
     parser.add_argument("etcd")
-    parser.add_argument("--runs", type=int, default=3)
+    parser.add_argument("--runs", type=int, default=5)
+    parser.add_argument("--release", help="the program of the last release, for a further row")
     arguments = parser.parse_args()
     only_loopback()
     with tempfile.TemporaryDirectory() as folder:
-        compare(arguments.tidings, arguments.etcd, build_clients(folder), arguments.runs)
+        compare(arguments.tidings, arguments.etcd, arguments.release, build_clients(folder), arguments.runs)
 
 
 if __name__ == "__main__":

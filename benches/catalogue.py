@@ -248,6 +248,21 @@ def measure_size(program: str, arguments: argparse.Namespace) -> Figures:
         return figures
 
 
+def measure_sizes(arguments: argparse.Namespace) -> list[tuple[str, Figures]]:
+    runs: dict[str, list[Figures]] = {program: [] for program in arguments.programs}
+    for program in arguments.programs * arguments.runs:
+        runs[program].append(measure_size(program, arguments))
+        print(program, runs[program][-1], file=sys.stderr, flush=True)
+    return [(program, medians(figures)) for program, figures in runs.items()]
+
+
+def medians(runs: list[Figures]) -> Figures:
+    def value(figure: str) -> float:
+        return float(figure.split()[0].replace(",", ""))
+
+    return {row: sorted((run[row] for run in runs), key=value)[len(runs) // 2] for row in runs[0]}
+
+
 def consul(program: str, folder: str) -> list[str]:
     """One server. The agent's cache answers health queries with `cached`, and DNS."""
     options = f"-server -bootstrap -node=n0 -bind={host(0)} -client={host(0)} -data-dir={folder}"
@@ -312,6 +327,7 @@ def parse_arguments() -> argparse.Namespace:
     size.add_argument("--owners", type=int, default=OWNERS_MIN, help="the least number of owners")
     size.add_argument("--per-owner", type=int, default=PER_OWNER, help="the most instances of an owner")
     size.add_argument("--changes", type=int, default=1_000)
+    size.add_argument("--runs", type=int, default=1, help="the programs take turns, and the table has the medians")
     queries = commands.add_parser("queries")
     queries.add_argument("programs", nargs="+")
     queries.add_argument("--consul")
@@ -322,14 +338,11 @@ def parse_arguments() -> argparse.Namespace:
 def main() -> None:
     arguments = parse_arguments()
     only_loopback()
-    columns = []
-    for program in arguments.programs:
-        if arguments.what == "size":
-            columns.append((program, measure_size(program, arguments)))
-        else:
-            columns.append((program, measure_queries(tidings(program, 0), arguments.seconds)))
-        print(columns[-1], file=sys.stderr, flush=True)
-    if arguments.what == "queries" and arguments.consul:
+    if arguments.what == "size":
+        print_table(measure_sizes(arguments))
+        return
+    columns = [(program, measure_queries(tidings(program, 0), arguments.seconds)) for program in arguments.programs]
+    if arguments.consul:
         with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
             columns.append(("Consul, cached", measure_queries(consul(arguments.consul, folder), arguments.seconds)))
     print_table(columns)

@@ -1,6 +1,7 @@
 """Runs the same trials on every system, and writes each sample to results.json. Arguments: DIRECTORY [TRIALS].
 
 With --only-tidings, it measures today's tidings and its release, and keeps the samples of the other systems.
+With --everyday, it measures all systems without faults, and keeps the samples of the other rows.
 With the further arguments PHASES PROGRAM..., it compares builds of the tidings member instead, and prints the figures.
 
 Each cluster has one thread, and the thread has its own network namespace, which its processes inherit.
@@ -28,6 +29,9 @@ from pathlib import Path
 IS_ONLY_TIDINGS = "--only-tidings" in sys.argv
 if IS_ONLY_TIDINGS:
     sys.argv.remove("--only-tidings")
+IS_EVERYDAY = "--everyday" in sys.argv
+if IS_EVERYDAY:
+    sys.argv.remove("--everyday")
 BUILDS = sys.argv[4:]
 RELEASE, RELEASE_COMMIT = "tidings-0.1.2", "d5a7355"  # run.sh builds it.
 OTHERS = ["serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
@@ -35,7 +39,8 @@ SYSTEMS = BUILDS or ["tidings", RELEASE, *([] if IS_ONLY_TIDINGS else OTHERS)]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
 ALL_PHASES = ["idle", "lookup", "change", "kill", "silence", "leave", "freezes", "loss10", "loss30"]
-PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else ALL_PHASES
+EVERYDAY_PHASES = ["idle", "lookup", "change", "leave"]
+PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else EVERYDAY_PHASES if IS_EVERYDAY else ALL_PHASES
 # All series of phases run at the same time. Two systems in four series are as many clusters as eight systems in one.
 SERIES = [ALL_PHASES[:-3], ["freezes"], ["loss10"], ["loss30"]] if IS_ONLY_TIDINGS else [PHASES]
 MEMBERS = 16
@@ -152,14 +157,25 @@ class Cluster:
         self.samples[row].append(max(self.reports[pair][1] for pair in pairs) - start if is_in_time else None)
 
     def usage(self):
-        """Packets, bytes and CPU seconds so far, and resident bytes. Of serf, only the agents count."""
+        """Packets, bytes, wake-ups and CPU seconds so far, and resident bytes. Of serf, only the agents count."""
         pids = [int(self.reports.get((name, "pid"), [process.pid])[0]) for name, process in self.members.items()]
         pids += [self.server.pid] if self.server else []
         packets, size = re.search(r"packets (\d+) bytes (\d+)", run("nft", "list chain peers in")).groups()
         cpu = sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)  # The clock id of clock_getcpuclockid(3).
         pages = sum(int(Path(f"/proc/{pid}/statm").read_text().split()[1]) for pid in pids)
         memory = pages * os.sysconf("SC_PAGE_SIZE")
-        return {"time": time.time(), "packets": int(packets), "bytes": int(size), "cpu": cpu, "memory": memory}
+        heap = 1024 * sum(status(Path(f"/proc/{pid}"), "RssAnon") for pid in pids)
+        threads = [thread for pid in pids for thread in Path(f"/proc/{pid}/task").iterdir()]
+        wakes = {thread: status(thread, "voluntary_ctxt_switches") for thread in threads}
+        counts = {"packets": int(packets), "bytes": int(size), "wakes": wakes}
+        return {"time": time.time(), **counts, "cpu": cpu, "memory": memory, "heap": heap}
+
+
+def status(task: Path, field: str) -> int:
+    try:
+        return int(re.search(rf"\n{field}:\s+(\d+)", (task / "status").read_text())[1])
+    except OSError:  # The thread has ended.
+        return 0
 
 
 def start(cluster, warm_s=WARM_S):
@@ -182,9 +198,12 @@ def idle(cluster):
         before = cluster.usage()
         pause(WINDOW_S)
         after = cluster.usage()
+        wakes = sum(max(0, count - before["wakes"].get(thread, 0)) for thread, count in after["wakes"].items())
+        cluster.samples["wakes"].append(wakes / (after["time"] - before["time"]) / MEMBERS)
         for row in ["packets", "bytes", "cpu"]:
             cluster.samples[row].append((after[row] - before[row]) / (after["time"] - before["time"]) / MEMBERS)
-        cluster.samples["memory"].append(after["memory"] / MEMBERS)
+        for row in ["memory", "heap"]:
+            cluster.samples[row].append(after[row] / MEMBERS)
 
 
 def lookup(cluster):
@@ -345,9 +364,14 @@ def save(this_run, samples):
     path, runs = Path("results.json"), [this_run]
     if IS_ONLY_TIDINGS:
         earlier = json.loads(path.read_text())
-        full_run = earlier["runs"][-1]
-        runs.append(full_run | {"versions": {system: full_run["versions"][system] for system in OTHERS}})
+        for kept in [one for one in earlier["runs"] if "etcd" in one["versions"]]:
+            runs.append(kept | {"versions": {system: kept["versions"][system] for system in OTHERS}})
         samples = samples | {system: earlier["samples"][system] for system in OTHERS}
+    if IS_EVERYDAY:
+        earlier = json.loads(path.read_text())
+        kept = [one | {"rows": "faults"} for one in earlier["runs"] if one.get("rows") != "everyday"]
+        runs = [this_run | {"rows": "everyday"}, *kept]
+        samples = {system: earlier["samples"][system] | samples[system] for system in SYSTEMS}
     results = {"members": MEMBERS, "timeout_s": TIMEOUT_S, "runs": runs, "samples": samples}
     rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
     # One line for each list of samples.
@@ -368,6 +392,7 @@ def main():
     assert len(sys.argv) != 4, "name at least one program after the phases"
     assert len(set(BUILDS)) == len(BUILDS), "a program is named twice: make a copy of it"
     assert not (BUILDS and IS_ONLY_TIDINGS), "--only-tidings takes no phases and programs"
+    assert not (IS_EVERYDAY and (BUILDS or IS_ONLY_TIDINGS)), "--everyday takes only a number of trials"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     this_run, began = {} if BUILDS else circumstances(), time.time()
     samples = {system: defaultdict(list) for system in SYSTEMS}

@@ -39,9 +39,12 @@ ROWS = {
     "loss 30": ("Wrong verdicts: 30 % loss", number),
     "packets": ("Idle: packets/s", number),
     "bytes": ("Idle: bytes/s", number),
+    "wakes": ("Idle: wake-ups/s", number),
     "cpu": ("Idle: CPU ms/s", lambda share: number(share * 1000)),
     "memory": ("Idle: memory, MiB", lambda size: number(size / 2**20)),
+    "heap": ("Idle: heap and stacks, MiB", lambda size: number(size / 2**20)),
 }
+MEASURED_ROWS = {"everyday": "the rows without faults for ", "faults": "crashes, freezes and loss for ", None: ""}
 
 
 def figures(system, row):
@@ -70,7 +73,7 @@ def origin(run):
         "One run measured {list}: on {date} in {minutes:.0f} minutes, with at least {trials} trials and rustc {rustc}, "
         "on {machine}. {note}"
     )
-    versions = ", ".join(map(" ".join, run["versions"].items()))
+    versions = MEASURED_ROWS[run.get("rows")] + ", ".join(map(" ".join, run["versions"].items()))
     return text.format(**run, minutes=run["duration_s"] / 60, list=versions).strip()
 
 
@@ -80,7 +83,7 @@ def caption():
         "of tidings."
     )
     if len(RESULTS["runs"]) > 1:
-        legend += " The columns are from two runs. Between these, CPU and times below 50 ms cannot be compared."
+        legend += " The figures are from several runs. Between these, CPU and times below 50 ms cannot be compared."
     return textwrap.wrap(" ".join([legend, *map(origin, RESULTS["runs"])]), 120, break_on_hyphens=False)
 
 
