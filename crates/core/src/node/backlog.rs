@@ -18,8 +18,8 @@ use crate::records::{Owner, Version};
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest};
 
-/// The pause after each fetch.
-const FETCH_AGAIN_AFTER: Duration = Duration::from_millis(100);
+/// The pause after each fetch. The sources take turns, so each level of the gossip tree may cost one for each owner.
+const FETCH_AGAIN_AFTER: Duration = Duration::from_millis(50);
 
 /// A backlog that does not shrink for this long is left to anti-entropy. One that was fetched is remembered for as
 /// long, because the last batch of a burst may leave only a small gap.
