@@ -4,8 +4,9 @@
     benches/tables.py NAME ...           runs the commands of these tables, one after another
     benches/tables.py --kept NAME ...    writes them from the output of the last run, which stays in target/tables
 
-The variables TIDINGS, TIDINGS_SIM, CONSUL and ETCD name the programs; without one, the program is taken from PATH. Most
-commands need root. The exit code is 2 if a command fails or prints no figures, and its table then stays as it is.
+The variables TIDINGS, TIDINGS_SIM, RELEASE (the agent of the last release), CONSUL and ETCD name the programs; without
+one, the program is taken from PATH. Most commands need root. The exit code is 2 if a command fails or prints no
+figures, and its table then stays as it is.
 """
 
 import argparse
@@ -24,7 +25,13 @@ from typing import Any
 from simulated import PAGE, ROOT, replace, stop
 
 KEPT = ROOT / "target/tables"
-PROGRAMS = {"TIDINGS": "tidings", "TIDINGS_SIM": "tidings-sim", "CONSUL": "consul", "ETCD": "etcd"}
+PROGRAMS = {
+    "TIDINGS": "tidings",
+    "TIDINGS_SIM": "tidings-sim",
+    "RELEASE": "tidings-0.1.2",
+    "CONSUL": "consul",
+    "ETCD": "etcd",
+}
 Rows = list[list[str]]
 
 
@@ -76,6 +83,10 @@ def packed(*outputs: str) -> Rows:
 
 def catalogue(*outputs: str) -> Rows:
     return side_by_side(["instances", "10,000", "100,000"], *(printed(output)[1:] for output in outputs))
+
+
+def all_apis(output: str) -> Rows:
+    return [["", "100,000 instances"], *printed(output)[1:]]
 
 
 def queries(output: str) -> Rows:
@@ -172,7 +183,9 @@ TABLES = [
     Table("packed", packed, [f"{BENCH} packed -- {count}" for count in (100_000, 1_000_000)]),
     Table("identity", printed, [f"{BENCH} identity"]),
     Table("catalogue", catalogue, [f"benches/catalogue.py size {count} $TIDINGS" for count in (10_000, 100_000)]),
-    Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD"]),
+    Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD --release $RELEASE"]),
+    Table("costs", printed, ["benches/costs.py $TIDINGS benches/peers/target/release/tidings"]),
+    Table("all_apis", all_apis, ["benches/all_apis.py $TIDINGS"]),
     Table("queries", queries, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),
     Table("delay", printed, ["benches/waiting.py delay $TIDINGS $CONSUL"]),
     Table("waiting", waiting, ["benches/waiting.py load $TIDINGS"]),
