@@ -6,7 +6,7 @@
 
 The variables TIDINGS, TIDINGS_SIM, RELEASE (the agent of the last release), CONSUL and ETCD name the programs; without
 one, the program is taken from PATH. Most commands need root. The exit code is 2 if a command fails or prints no
-figures, and its table then stays as it is.
+figures, and its table then stays as it is. MEMBER is by default the library's member that benches/peers builds.
 """
 
 import argparse
@@ -29,6 +29,7 @@ PROGRAMS = {
     "TIDINGS": "tidings",
     "TIDINGS_SIM": "tidings-sim",
     "RELEASE": "tidings-0.1.2",
+    "MEMBER": str(ROOT / "benches/peers/target/release/tidings"),
     "CONSUL": "consul",
     "ETCD": "etcd",
 }
@@ -184,7 +185,7 @@ TABLES = [
     Table("identity", printed, [f"{BENCH} identity"]),
     Table("catalogue", catalogue, [f"benches/catalogue.py size {count} $TIDINGS" for count in (10_000, 100_000)]),
     Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD --release $RELEASE"]),
-    Table("costs", printed, ["benches/costs.py $TIDINGS benches/peers/target/release/tidings"]),
+    Table("costs", printed, ["benches/costs.py $TIDINGS $MEMBER"]),
     Table("all_apis", all_apis, ["benches/all_apis.py $TIDINGS"]),
     Table("queries", queries, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),
     Table("delay", printed, ["benches/waiting.py delay $TIDINGS $CONSUL"]),
