@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Counts what an idle second, a received change and a registration cost. Counts hardly depend on the machine's speed.
+"""Counts what an idle second, a received change and a registration cost.
 
     benches/costs.py TIDINGS MEMBER
 

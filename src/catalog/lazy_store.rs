@@ -1,6 +1,6 @@
 //! Keeps a store of named entries, such as keys or nodes, in step with the view, and evicts what no client has read.
 //!
-//! Every change passes through the store, so its history and its watches do not depend on who has read what. But an
+//! Every change passes through the store, so its history and its watches do not depend on earlier reads. But an
 //! entry that has not changed since its creation follows from its instance and the revision of that creation. Until a
 //! client reads its service, only that revision is kept, under a hash of the name.
 
