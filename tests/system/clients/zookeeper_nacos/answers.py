@@ -9,7 +9,7 @@ from kazoo.security import READ_ACL_UNSAFE
 from original import AGENT, ORIGINAL, start_both
 from rig import main
 
-FOLDERS = "Every folder exists"
+FOLDERS = "the folder of every service exists at all agents"
 STORAGE = "tidings stores only service instances"
 WEB, NODE, ADDRESS = "/services/web", "/services/web/a", b"10.0.0.1:80"
 PROVIDER = "/dubbo/a.Cart/providers/tri%3A%2F%2F10.0.0.1%3A50051%2Fa.Cart%3Fversion%3D1"
@@ -111,7 +111,7 @@ main(
     {
         "a folder that was not created": FOLDERS,
         "a node in a folder that was not created": FOLDERS,
-        "the version of the children": "`cversion` is no count",
+        "the version of the children": "does not count the changes",
         "set in another session": "Only its own session can set the data of a node",
         "its number": "The number of a sequential node is random",
         "overwrite the mapping": "Every write adds to it",
