@@ -48,7 +48,7 @@ REASONS = {
     ],
     "A virtual address matches in any case": ["a virtual address in another case"],
     "A delta can have `MODIFIED` where Eureka has `ADDED`": ["the actions in a delta"],
-    "No `Accept` gets status 406": [f"Accept {name}: {path}" for name in ("text/xml", "HTML") for path in NEGOTIATED],
+    "never answers with status 406": [f"Accept {name}: {path}" for name in ("text/xml", "HTML") for path in NEGOTIATED],
     "`Content-Type` always names the format of the body": [
         *[f"Accept XML, then JSON: {path}" for path in NEGOTIATED],
         *[f"Accept JSON below XML: {path}" for path in NEGOTIATED if path != "apps/WEB/web-1"],
