@@ -78,14 +78,19 @@ pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<Dri
     rounds.next().await;
     loop {
         let mut task = program.spawn(async {});
+        // A runtime that was shut down cancels the task at once.
+        if task.is_finished() {
+            if task.await.is_err() {
+                break;
+            }
+            rounds.next().await;
+            continue;
+        }
         let mut tick_ends = Instant::now() + TICK;
         // Usually the task has ended by the next round. Waiting for the task itself would cost a wake-up.
         rounds.next().await;
         let mut ticks = 0u32;
-        let result = loop {
-            if let Ok(result) = timeout_at(tick_ends, &mut task).await {
-                break result;
-            }
+        while timeout_at(tick_ends, &mut task).await.is_err() {
             tick_ends = Instant::now() + TICK;
             ticks = ticks.saturating_add(1);
             if ticks == STALLED_AFTER_TICKS {
@@ -93,15 +98,12 @@ pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<Dri
             } else if ticks == STALLED_AFTER_TICKS + ANNOUNCED_AFTER_TICKS {
                 tell(RuntimeProgress::StallAnnounced);
             }
-        };
+        }
         if ticks >= STALLED_AFTER_TICKS {
             tell(RuntimeProgress::Running);
         }
-        if result.is_err() {
-            tracing::debug!(target: NODE_LOG, "the watchdog ends: the runtime that started the member was shut down");
-            return;
-        }
     }
+    tracing::debug!(target: NODE_LOG, "the watchdog ends: the runtime that started the member was shut down");
 }
 
 #[cfg(test)]
@@ -174,7 +176,7 @@ mod tests {
     fn a_runtime_that_was_shut_down_is_not_watched() {
         let gone = program().handle().clone();
         let (commands, mut told) = mpsc::unbounded_channel();
-        member_thread().block_on(async { timeout(3 * TICK, watch(gone, commands.downgrade())).await }).unwrap();
+        member_thread().block_on(async { timeout(2 * TICK, watch(gone, commands.downgrade())).await }).unwrap();
         assert!(told.try_recv().is_err());
     }
 }
