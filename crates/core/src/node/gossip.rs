@@ -345,7 +345,9 @@ impl Node {
     fn flush_records(&mut self, now: Time, out: &mut Outbox) {
         let mut due = self.gossip.records.take_due(|_| true);
         let has_late_copies = self.gossip.spare_copies.are_due(now);
-        self.gossip.spare_copies.regroup(now, &mut due, self.detector.has_clean_links() && !self.has_left);
+        let has_left =
+            |owner: Owner| self.gossip.leave_messages.get(&owner.id).is_some_and(|(_, left)| left.owner == owner);
+        self.gossip.spare_copies.regroup(now, &mut due, self.detector.has_clean_links() && !self.has_left, has_left);
         let reachable = self.roster.reachable_len();
         if reachable == 0 || due.is_empty() {
             return;
