@@ -84,21 +84,14 @@ fn time_passes_at_the_chosen_speed() {
 
 #[test]
 fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
-    // A single cluster may learn its pauses before one of them is reported.
-    let mut ejections_before = 0;
-    for members in 12..=15 {
-        let mut playground = Playground::new(members).expect("so many are allowed");
-        try_out(&mut playground, ["450ms", "80ms", "400ms", "30s"]);
-        let trials = try_out(&mut playground, ["450ms", "600ms", "400ms", "30s"]);
-        let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
-        let pauses_of_each = figure(0, "pauses") as f64 / members as f64;
-        assert!((2.0..=3.0).contains(&pauses_of_each), "each member pauses 2.5 times: {trials}");
-        assert_eq!(figure(0, "ejections"), 0, "{trials}");
-        assert!(figure(0, "detected_ms") > figure(1, "detected_ms"), "{trials}");
-        assert_eq!(trials[2]["settings"], json!(PlaySettings::default()));
-        ejections_before += figure(1, "ejections");
-    }
-    assert!(ejections_before > 0);
+    let mut playground = Playground::new(12).expect("twelve are allowed");
+    try_out(&mut playground, ["450ms", "80ms", "400ms", "30s"]);
+    let trials = try_out(&mut playground, ["450ms", "600ms", "400ms", "30s"]);
+    let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
+    assert!((24..=36).contains(&figure(0, "pauses")), "twelve members pause 2.5 times each: {trials}");
+    assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");
+    assert!(figure(0, "detected_ms") > figure(1, "detected_ms"), "{trials}");
+    assert_eq!(trials[2]["settings"], json!(PlaySettings::default()));
 }
 
 #[test]

@@ -42,6 +42,9 @@ pub(super) struct Heartbeats {
     missing: Option<NodeId>,
     /// Only the latest request counts. If two members ask, the other one misses a heartbeat and probes instead.
     requested: Option<RequestedHeartbeats>,
+    /// When the probe that follows the last heartbeat is overdue. Without a timer then, this member would not measure a
+    /// stall that its observer sees. The probe usually comes first, so the timer costs no wake-up.
+    next_request_by: Option<Time>,
 }
 
 #[derive(Debug)]
@@ -100,6 +103,7 @@ impl Heartbeats {
     pub(super) fn on_request(&mut self, now: Time, by: Peer, request: HeartbeatRequest) {
         let every = Duration::from_millis(request.every_ms.into()).max(PROBE_INTERVAL_MIN);
         let left = request.count.min(HEARTBEATS_MAX);
+        self.next_request_by = None;
         self.requested = (left > 0).then_some(RequestedHeartbeats { by, every, left, next_at: now + every });
     }
 
@@ -121,6 +125,7 @@ impl Heartbeats {
 
     /// Sends the next heartbeat, if it is due.
     pub(super) fn send(&mut self, now: Time, roster: &Roster, prober: &mut Prober) {
+        self.next_request_by.take_if(|by| *by <= now);
         let Some(requested) = self.requested.take_if(|requested| requested.next_at <= now) else { return };
         // A member that receives nothing must not look healthy. And heartbeats must not make an unreachable observer
         // believe that it is heard.
@@ -131,7 +136,13 @@ impl Heartbeats {
         let is_last = requested.left == 1 || !prober.has_clean_links();
         prober.act(DetectorAction::SendProbe { to: requested.by, probe: Probe::Heartbeat { is_last } });
         let rest = RequestedHeartbeats { left: requested.left - 1, next_at: now + requested.every, ..requested };
-        self.requested = (!is_last).then_some(rest);
+        if is_last {
+            let rtt = prober.links.rtt(rest.by.id).or(prober.links.overall);
+            let arrives_at = rest.next_at + rtt.map_or(Duration::ZERO, |rtt| rtt.smoothed);
+            self.next_request_by = Some(arrives_at + prober.settings.heartbeat_grace(rtt));
+        } else {
+            self.requested = Some(rest);
+        }
     }
 
     /// Whether the heartbeats of a member arrive in time, so that a round need not probe it.
@@ -142,6 +153,7 @@ impl Heartbeats {
     /// When the next heartbeat or probe is due.
     pub(super) fn next_at(&self) -> Option<Time> {
         let probe_at = self.expected.as_ref().map(|expected| expected.probe_at);
-        probe_at.into_iter().chain(self.requested.as_ref().map(|requested| requested.next_at)).min()
+        let send_at = self.requested.as_ref().map(|requested| requested.next_at);
+        [probe_at, send_at, self.next_request_by].into_iter().flatten().min()
     }
 }

@@ -88,9 +88,9 @@ use recovery::Recoveries;
 use rounds::{Rounds, Successors, random_unreachable};
 pub use settings::DetectorSettings;
 pub(crate) use settings::PROBE_INTERVAL_MIN;
-pub(crate) use stalls::OwnStalls;
 use stalls::PublishedStalls;
 pub use stalls::STALL_FIGURE_MAX;
+pub(crate) use stalls::{MeasuredStall, OwnStalls};
 use suspicion::Suspicions;
 pub use suspicion::{SUSPICIONS_MAX, SUSPICIONS_WHILE_CUT_OFF_MAX};
 
@@ -238,7 +238,7 @@ impl Detector {
     pub(crate) fn wake(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         let late = now.since(self.next_wake());
         if late >= STALL_MIN {
-            self.handle_stall(now, late);
+            self.handle_stall(now, late, roster);
         }
         self.heartbeats.send(now, roster, &mut self.prober);
         if self.heartbeats.take_probe_due(now) {
@@ -258,6 +258,16 @@ impl Detector {
             check.step(now, roster, rng, &mut self.prober);
         }
         self.prober.drop_old_awaited(now);
+        self.check_silence(now, roster);
+    }
+
+    /// Finds an isolation that no suspicion has found. If only one other member is reachable, either may be at fault.
+    fn check_silence(&mut self, now: Time, roster: &Roster) {
+        if roster.reachable_len() <= 1 {
+            self.prober.connectivity.count_silence_from(now);
+        } else if self.connectivity().is_silence_too_long(now) {
+            self.prober.cut_off();
+        }
     }
 
     /// Drops what is stored about members that are no longer present.
@@ -272,17 +282,17 @@ impl Detector {
     }
 
     /// Handles a stall: this process did not run for the time `stall`, so probes without an answer prove nothing.
-    pub(crate) fn handle_stall(&mut self, now: Time, stall: Duration) {
+    fn handle_stall(&mut self, now: Time, stall: Duration, roster: &Roster) {
         self.counters.stalls += 1;
         self.prober.connectivity.excuse_short_stall(now, self.next_wake());
-        self.prober.note_stall(now);
+        self.prober.note_stall(now, stall);
         self.quick_checks.suspend(now);
         // The next round starts again what is still needed. Repeating everything would add work to an overloaded
         // machine: 600 members on one processor stalled every few seconds, probed each other for suspicions that never
         // ended, and kept the processor busy for good.
         self.attempts.handle_stall(now);
         self.indirect_probes.clear();
-        self.suspicions.handle_stall(now, stall, &mut self.prober);
+        self.suspicions.handle_stall(now, stall, roster, &mut self.prober);
         self.cut_checks.handle_stall(now);
         self.recoveries.clear();
         // The next round comes at once. Members that have suspected this one during the stall say so in their answers.

@@ -191,10 +191,18 @@ impl Prober {
     }
 
     /// Notes that this process did not run for a while.
-    pub(super) fn note_stall(&mut self, now: Time) {
+    pub(super) fn note_stall(&mut self, now: Time, stall: Duration) {
         self.health.worsen(1);
         self.links.note_stall(now);
-        self.connectivity.excuse_silence(now);
+        self.connectivity.note_stall(now, stall);
+    }
+
+    /// Notes that no other member answers this one, and tells the node if that is new.
+    pub(super) fn cut_off(&mut self) {
+        if !self.connectivity.is_cut_off() {
+            self.connectivity.cut_off();
+            self.act(DetectorAction::CutOff(true));
+        }
     }
 
     /// Whether nearly all probes are answered (see [`CLEAN_LINKS_RATIO`]).

@@ -22,23 +22,46 @@ const STALL_PERIOD: Duration = Duration::from_secs(30 * 60);
 const USUAL_ONE_IN: usize = 10;
 const USUAL_MEMBERS_MIN: usize = 3;
 
+/// A report about this member that arrives this soon after a stall is taken to be about that stall.
+const REPORTED_WITHIN: Duration = Duration::from_secs(1);
+
+/// A member knows when a stall ended, but not when it began, because it may have been waiting for input then.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MeasuredStall {
+    pub(crate) ended: Time,
+    /// How late a timer was. No observer can have missed this member for longer.
+    pub(crate) at_least: Duration,
+    /// The time since the last input.
+    pub(crate) at_most: Duration,
+}
+
 /// The longest stalls of this member.
 #[derive(Debug)]
 pub(crate) struct OwnStalls {
     current: Duration,
     earlier: Duration,
     period_ends: Time,
+    latest: Option<MeasuredStall>,
 }
 
 impl OwnStalls {
     pub(crate) fn new(now: Time) -> Self {
-        Self { current: Duration::ZERO, earlier: Duration::ZERO, period_ends: now + STALL_PERIOD }
+        Self { current: Duration::ZERO, earlier: Duration::ZERO, period_ends: now + STALL_PERIOD, latest: None }
     }
 
-    /// Notes that a timer was this late. The stall began earlier, but no observer can have missed a heartbeat then.
-    pub(crate) fn note(&mut self, late: Duration) {
-        if late <= STALL_FIGURE_MAX {
-            self.current = self.current.max(late);
+    /// Counts a stall with its least length, because a larger figure delays the detection of a crash.
+    pub(crate) fn note(&mut self, stall: MeasuredStall) {
+        if (STALL_MIN..=STALL_FIGURE_MAX).contains(&stall.at_least) {
+            self.current = self.current.max(stall.at_least);
+            self.latest = Some(stall);
+        }
+    }
+
+    /// Counts a stall that got this member reported with its greatest length. The next one may be no longer, but begin
+    /// just before a heartbeat, and would be reported too.
+    pub(crate) fn note_report(&mut self, now: Time) {
+        if let Some(stall) = self.latest.filter(|stall| now.since(stall.ended) <= REPORTED_WITHIN) {
+            self.current = self.current.max(stall.at_most.min(STALL_FIGURE_MAX));
         }
     }
 
@@ -110,10 +133,24 @@ mod tests {
         Duration::from_millis(millis)
     }
 
+    fn stall(at_least: u64, at_most: u64) -> MeasuredStall {
+        MeasuredStall { ended: Time::ZERO, at_least: ms(at_least), at_most: ms(at_most) }
+    }
+
+    #[test]
+    fn only_a_reported_stall_counts_with_its_greatest_length() {
+        for (at_least, reported_after, figure) in [(150, 10, 400), (150, 2_000, 200), (20, 10, 0)] {
+            let mut stalls = OwnStalls::new(Time::ZERO);
+            stalls.note(stall(at_least, 310));
+            stalls.note_report(Time::from(ms(reported_after)));
+            assert_eq!(stalls.figure(), ms(figure));
+        }
+    }
+
     #[test]
     fn a_figure_leaves_out_long_stalls_and_decays_to_zero() {
         let mut stalls = OwnStalls::new(Time::ZERO);
-        [20, 370, 5_000].into_iter().for_each(|late| stalls.note(ms(late)));
+        [20, 370, 5_000].into_iter().for_each(|late| stalls.note(stall(late, late + 200)));
         let figures = [0, 1, 2, 3, 4].map(|periods| {
             stalls.decay(Time::from(STALL_PERIOD * periods));
             stalls.figure()

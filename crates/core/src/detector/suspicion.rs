@@ -334,7 +334,7 @@ impl Suspicions {
                 self.open.remove(&id);
                 continue;
             }
-            if now >= suspicion.until {
+            if self.is_time_over(now, suspicion, roster) {
                 self.close(now, id, roster, prober);
                 continue;
             }
@@ -346,10 +346,12 @@ impl Suspicions {
     }
 
     /// Ends all suspicions after a stall, because the missing answers prove nothing. Final checks go on, but without
-    /// the reports that they have so far.
-    pub(super) fn handle_stall(&mut self, now: Time, stall: Duration, prober: &mut Prober) {
-        self.open.retain(|_, suspicion| suspicion.is_final);
-        for suspicion in self.open.values_mut() {
+    /// the reports that they have so far. Those of the last member go on too, because they rest on closed ports alone.
+    pub(super) fn handle_stall(&mut self, now: Time, stall: Duration, roster: &Roster, prober: &mut Prober) {
+        let mut open = std::mem::take(&mut self.open);
+        open.retain(|_, suspicion| suspicion.is_final || self.is_refused_by_all(suspicion, roster));
+        self.open = open;
+        for suspicion in self.open.values_mut().filter(|suspicion| suspicion.is_final) {
             suspicion.discard_reports(prober.next_number());
             suspicion.burst.discard_unanswered(now);
             (suspicion.opened, suspicion.until) = (suspicion.opened + stall, suspicion.until + stall);
@@ -564,6 +566,22 @@ impl Suspicions {
         prober.add_to_history(id, Observation::Restarted);
     }
 
+    /// A member that is refused by the hosts of all others is the last one. The refusals show that its link works.
+    fn is_refused_by_all_helpers(&self, suspect: NodeId, roster: &Roster) -> bool {
+        let refusing = self.refusing.iter().filter(|other| **other != suspect && roster.is_reachable(**other));
+        refusing.count() == possible_helpers(suspect, roster)
+    }
+
+    fn is_refused_by_all(&self, suspicion: &Suspicion, roster: &Roster) -> bool {
+        suspicion.is_refused && self.is_refused_by_all_helpers(suspicion.burst.peer.id, roster)
+    }
+
+    /// Slow links and a poor local health score give answers more time. The last member has none to wait for.
+    fn is_time_over(&self, now: Time, suspicion: &Suspicion, roster: &Roster) -> bool {
+        let has_had_usual_time = now.since(suspicion.opened) >= SUSPICION_OPEN_FOR;
+        now >= suspicion.until || (has_had_usual_time && self.is_refused_by_all(suspicion, roster))
+    }
+
     /// Ends a suspicion whose time is over. The reports that have arrived may still confirm it.
     fn close(&mut self, now: Time, id: NodeId, roster: &Roster, prober: &mut Prober) {
         let others = possible_helpers(id, roster);
@@ -577,10 +595,7 @@ impl Suspicions {
         // If a suspect has answered again since this suspicion began, cut links are being restored. Members that sent
         // no report may then be reachable.
         let is_mending = self.last_cleared_at.is_some_and(|at| at >= opened);
-        // A member that is refused by the hosts of all others is the last one. The refusals show that its link works.
-        let is_last =
-            self.refusing.iter().filter(|other| **other != id && roster.is_reachable(**other)).count() == others;
-        if is_last || (reports > 0 && reports < QUORUM && is_all && !is_mending) {
+        if self.is_refused_by_all_helpers(id, roster) || (reports > 0 && reports < QUORUM && is_all && !is_mending) {
             let result = suspicion.assess(now, prober.timeout_after_loss(id), prober.answer_ratio, reports);
             if matches!(result, SuspicionState::Confirmed { .. } | SuspicionState::Refused { .. }) {
                 self.apply_result(now, id, result, prober);
@@ -595,11 +610,10 @@ impl Suspicions {
         self.backoffs.delay_all(now, prober.health);
         prober.add_to_history(id, Observation::Undecided { reports });
         let is_silent = !prober.connectivity.has_message_since(opened);
-        if reports == 0 && others > 0 && is_silent && !prober.connectivity.is_cut_off() {
+        if reports == 0 && others > 0 && is_silent {
             // The members that this one cannot reach stay suspects: if this member is the last one alive, they are
             // dead.
-            prober.connectivity.cut_off();
-            prober.act(DetectorAction::CutOff(true));
+            prober.cut_off();
         }
     }
 }

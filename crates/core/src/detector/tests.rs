@@ -59,6 +59,7 @@ impl DetectorBench {
     }
 
     fn receive(&mut self, from: u64, probe: Probe) {
+        self.detector.note_message(self.now);
         self.detector.receive(self.now, peer(from), probe, &self.roster);
     }
 
@@ -233,7 +234,7 @@ fn a_pause_is_waited_out_once_for_dead_neighbours_although_the_observer_stalls()
     let dead: Vec<_> = bench.roster.successors().take(2).map(|(id, _)| id).collect();
     let acts = bench.run(after(9_000), |id| !dead.contains(&id), |_, _| Some((6, 0)));
     assert_eq!(confirmed_failures(&acts), []);
-    bench.detector.handle_stall(bench.now, STALL_MIN);
+    bench.detector.handle_stall(bench.now, STALL_MIN, &bench.roster);
     let acts = bench.run(after(12_000), |id| !dead.contains(&id), |_, _| Some((6, 0)));
     assert_eq!(confirmed_failures(&acts).len(), 2);
 }
@@ -267,7 +268,7 @@ fn a_stall_ends_suspicions_and_indirect_probes() {
         &bench.roster,
     );
     assert!(matches!(bench.detector.queue_lengths(), (_, 1.., 1)), "{:?}", bench.detector.queue_lengths());
-    bench.detector.handle_stall(bench.now, Duration::from_secs(1));
+    bench.detector.handle_stall(bench.now, Duration::from_secs(1), &bench.roster);
     assert!(matches!(bench.detector.queue_lengths(), (_, 0, 0)), "{:?}", bench.detector.queue_lengths());
     // The suspect is probed again, and a new suspicion begins.
     let until = bench.now + Duration::from_secs(2);
@@ -651,4 +652,54 @@ fn a_helper_that_has_reported_long_ago_suspects_a_closed_port_itself() {
     bench.run(after(1_000), |_| true, |_, _| None);
     refuse(&mut bench, 5);
     assert!(bench.detector.has_suspicion(NodeId(5)));
+}
+
+/// Runs without any answers for some seconds. The process stalls after each of them.
+fn run_with_stalls(bench: &mut DetectorBench, seconds: u32, stall: Duration) -> Vec<DetectorAction> {
+    let mut acts = Vec::new();
+    for _ in 0..seconds {
+        acts.extend(bench.run(bench.now + Duration::from_secs(1), |_| false, |_, _| None));
+        bench.now = bench.detector.next_wake() + stall;
+        bench.detector.wake(bench.now, &bench.roster, &mut bench.rng);
+    }
+    acts
+}
+
+#[test]
+fn a_member_that_stalls_often_still_finds_itself_cut_off() {
+    for (others, is_cut_off) in [(1, false), (2, true), (20, true)] {
+        let mut bench = DetectorBench::new(others);
+        run_with_stalls(&mut bench, 16, STALL_MIN);
+        assert_eq!(bench.detector.connectivity().is_cut_off(), is_cut_off, "with {others} others");
+    }
+}
+
+#[test]
+fn the_time_of_own_stalls_is_no_silence_of_the_others() {
+    let mut bench = DetectorBench::new(2);
+    run_with_stalls(&mut bench, 3, Duration::from_secs(60));
+    assert!(!bench.detector.connectivity().is_cut_off());
+}
+
+#[test]
+fn the_last_member_reports_closed_ports_although_it_stalls() {
+    let mut bench = DetectorBench::new(3);
+    bench.detector.prober.health.worsen(8);
+    // After a long stall, the errors that have waited come before the wake-up.
+    bench.now = after(60_000);
+    (1..=3).for_each(|id| refuse(&mut bench, id));
+    bench.detector.wake(bench.now, &bench.roster, &mut bench.rng);
+    let acts = run_with_stalls(&mut bench, 3, STALL_MIN);
+    assert_eq!(confirmed_failures(&acts), [1, 2, 3].map(|id| (NodeId(id), Finding::Refused)));
+}
+
+#[test]
+fn a_member_that_was_nearly_alone_is_not_cut_off_when_others_appear() {
+    let mut bench = DetectorBench::new(1);
+    run_with_stalls(&mut bench, 30, STALL_MIN);
+    for id in 2..=3 {
+        bench.roster.insert(peer(id), MemberState::Reachable, bench.now);
+    }
+    run_with_stalls(&mut bench, 1, STALL_MIN);
+    assert!(!bench.detector.connectivity().is_cut_off());
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Node;
-use crate::detector::STALL_MIN;
+use crate::detector::{MeasuredStall, STALL_MIN};
 use crate::effect::Outbox;
 use crate::membership::{NodeId, Peer};
 use crate::records::{Key, Owner, Statement};
@@ -49,7 +49,8 @@ impl Node {
         let last_input = self.clock.now();
         if now.since(last_input) >= STALL_MIN && self.roster.present_len() > 0 && self.is_ready() {
             let due = self.detector.next_wake().min(self.clock.next_housekeeping());
-            self.own_stalls.note(now.since(due.max(last_input)));
+            let (at_least, at_most) = (now.since(due.max(last_input)), now.since(last_input));
+            self.own_stalls.note(MeasuredStall { ended: now, at_least, at_most });
         }
     }
 
