@@ -244,7 +244,7 @@ impl EvictedEntries {
         let created = &mut self.folders.entry(folder_of(name.as_bytes()).into()).or_insert_with(new).created;
         if created.len() == created.capacity() {
             // If the list doubled, a third of it would be unused.
-            created.reserve_exact(4 + created.len() / 8);
+            created.reserve_exact(2 + created.len() / 32);
         }
         created.insert(created.partition_point(|(other, _)| *other < hash), (hash, revision));
     }
