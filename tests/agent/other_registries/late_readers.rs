@@ -124,7 +124,8 @@ async fn a_late_first_read_gives_the_same_answer_as_an_early_one() {
         let (mut early, mut late) = (HistoryReader::of(&services).await, HistoryReader::of(&services).await);
         for step in 0..STEPS {
             // The zxid of a reply may be rounded up to that of the next change in the same millisecond.
-            eventually("the next step is later", async || unix_ms().cast_signed() > late.steps[step][1] / 1_000).await;
+            let last_zxid = early.steps[step][1].max(late.steps[step][1]);
+            eventually("the next step is later", async || unix_ms().cast_signed() > last_zxid / 1_000).await;
             change_at_random(services.registry(), &mut all, &mut random, step).await;
             early.note_step().await;
             late.note_step().await;
