@@ -27,7 +27,8 @@ const REDRAWS_IDLE: u32 = 4;
 /// The most events that are taken in a row, so that commands and signals get their turn during a flood.
 const EVENTS_IN_A_ROW_MAX: usize = 256;
 
-/// Lines are passed to the output when they have this many bytes. It counts texts, so this bounds its memory.
+/// Lines are passed to the output when they have this many bytes. The output limits only the number of waiting texts,
+/// so their size must have a limit here.
 const PASSED_TOGETHER_BYTES: usize = 2_048;
 
 /// The most events that are skipped at once: twice as many as can wait.

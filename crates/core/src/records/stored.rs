@@ -20,7 +20,7 @@ pub(crate) struct StoredRecord {
     rare: Option<Box<RareParts>>,
 }
 
-/// What most records lack. In place, it would take 16 more bytes of each.
+/// The fields that most records lack. They are boxed, which saves each of those records 16 bytes.
 #[derive(Debug)]
 struct RareParts {
     superseded: u8,

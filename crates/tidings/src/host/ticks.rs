@@ -24,7 +24,7 @@ impl Ticks {
     }
 }
 
-/// The side of the loop.
+/// The periodic tasks that the loop wakes.
 #[derive(Default, Debug)]
 pub(crate) struct TickSchedule(Vec<PeriodicTask>);
 
