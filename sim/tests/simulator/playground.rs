@@ -85,8 +85,9 @@ fn time_passes_at_the_chosen_speed() {
 #[test]
 fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
     let mut playground = Playground::new(12).expect("twelve are allowed");
-    try_out(&mut playground, ["450ms", "80ms", "400ms", "30s"]);
-    let trials = try_out(&mut playground, ["450ms", "600ms", "400ms", "30s"]);
+    // A pause below the interval may fall between two heartbeats, and be measured before any is reported.
+    try_out(&mut playground, ["450ms", "80ms", "700ms", "30s"]);
+    let trials = try_out(&mut playground, ["450ms", "600ms", "700ms", "30s"]);
     let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
     assert!((24..=36).contains(&figure(0, "pauses")), "twelve members pause 2.5 times each: {trials}");
     assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");

@@ -54,12 +54,12 @@ async function otherSettings(page) {
     await cell(1, 4).filter({ hasText: /^\d/ }).waitFor();
   };
   await page.getByLabel('Time between pauses').fill('10s');
-  await enter('Length of a pause', '400ms');
+  await enter('Length of a pause', '700ms');
   await cell(1, 3).filter({ hasText: /^[1-9]/ }).waitFor();
   await measure();
   await enter('Timeout', '600ms');
   await cell(1, 1).filter({ hasText: '450ms, 600ms' }).waitFor();
-  await cell(1, 2).filter({ hasText: /^[1-9]\d+400ms/ }).waitFor();
+  await cell(1, 2).filter({ hasText: /^[1-9]\d+700ms/ }).waitFor();
   await measure();
   check(await cell(1, 3).textContent() === '0', 'with a longer timeout, pauses eject no member');
   await enter('Heartbeat interval', '1ms');
