@@ -44,6 +44,8 @@ from_git() {
     local command commit url="file://$PWD"
     command="$(grep -m 1 '^cargo install .*--git URL ' "$PAGE")" || failed "$PAGE has no command with --git URL"
     commit="$(git rev-parse --short=12 HEAD)"
+    # Cargo would take the build of an earlier commit from the same URL for this one.
+    rm -rf "$CARGO_TARGET_DIR"/release/.fingerprint/tidings-*
     # As for a user without a checkout: in another directory, and the build must find its commit by itself.
     (cd "$work" && env -u TIDINGS_COMMIT URL="$url" sh -c "${command/URL/\"\$URL\"}")
     [[ "$("$CARGO_INSTALL_ROOT/bin/tidings" --version)" == *"$commit"* ]] || failed "--version does not name $commit"
