@@ -44,7 +44,7 @@ ROWS = {
     "memory": ("Idle: memory, MiB", lambda size: number(size / 2**20)),
     "heap": ("Idle: heap and stacks, MiB", lambda size: number(size / 2**20)),
 }
-MEASURED_ROWS = {"everyday": "the rows without faults for ", "faults": "crashes, freezes and loss for ", None: ""}
+MEASURED_ROWS = {"everyday": "The rows without faults, for ", "faults": "Crashes, freezes and loss, for ", None: ""}
 
 
 def figures(system, row):
@@ -69,10 +69,8 @@ def cell(system, row, mark):
 
 def origin(run):
     """Says which columns are from this run."""
-    text = (
-        "One run measured {list}: on {date} in {minutes:.0f} minutes, with at least {trials} trials and rustc {rustc}, "
-        "on {machine}. {note}"
-    )
+    text = "- {list}: on {date} in {minutes:.0f} minutes, with at least {trials} trials and rustc {rustc}, "
+    text += "on {machine}. {note}"
     versions = MEASURED_ROWS[run.get("rows")] + ", ".join(map(" ".join, run["versions"].items()))
     return text.format(**run, minutes=run["duration_s"] / 60, list=versions).strip()
 
@@ -84,7 +82,8 @@ def caption():
     )
     if len(RESULTS["runs"]) > 1:
         legend += " The figures are from several runs. Between these, CPU and times below 50 ms cannot be compared."
-    return textwrap.wrap(" ".join([legend, *map(origin, RESULTS["runs"])]), 120, break_on_hyphens=False)
+    item = textwrap.TextWrapper(120, subsequent_indent="  ", break_on_hyphens=False)
+    return [*textwrap.wrap(legend, 120), "", *(line for run in RESULTS["runs"] for line in item.wrap(origin(run)))]
 
 
 def table():
