@@ -33,6 +33,19 @@ fn try_out(playground: &mut Playground, typed: [&str; 4]) -> Value {
     json!(playground.snapshot())["trials"].take()
 }
 
+/// The median detection time of nine pulled cables. A single one depends on whether its observer pauses just then.
+fn median_detection_ms(playground: &mut Playground) -> u64 {
+    let mut times: [u64; 9] = std::array::from_fn(|index| {
+        for command in [Repair, PullCable(index + 2)] {
+            playground.apply(command).expect("the command is valid");
+            playground.advance(Duration::from_secs(15));
+        }
+        json!(playground.snapshot())["trials"][0]["detected_ms"].as_u64().expect("it was detected")
+    });
+    times.sort_unstable();
+    times[times.len() / 2]
+}
+
 fn post(host: &str, origin: &str, body: &str) -> (u16, String) {
     let request = Request::post(format!("http://{host}/command")).header("origin", format!("http://{origin}"));
     let response = PlayServer::default().respond(&mut request.body(Body::from(body.to_owned())).expect("it is valid"));
@@ -86,12 +99,15 @@ fn time_passes_at_the_chosen_speed() {
 fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
     let mut playground = Playground::new(12).expect("twelve are allowed");
     // A pause below the interval may fall between two heartbeats, and be measured before any is reported.
-    try_out(&mut playground, ["450ms", "80ms", "700ms", "30s"]);
+    let before = try_out(&mut playground, ["450ms", "80ms", "700ms", "30s"]);
+    assert!(before[0]["ejections"].as_u64() > Some(0), "{before}");
+    let sooner_ms = median_detection_ms(&mut playground);
     let trials = try_out(&mut playground, ["450ms", "600ms", "700ms", "30s"]);
     let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
     assert!((24..=36).contains(&figure(0, "pauses")), "twelve members pause 2.5 times each: {trials}");
     assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");
-    assert!(figure(0, "detected_ms") > figure(1, "detected_ms"), "{trials}");
+    let later_ms = median_detection_ms(&mut playground);
+    assert!(later_ms > sooner_ms, "{later_ms} ms with the longer timeout, and {sooner_ms} ms without");
     assert_eq!(trials[2]["settings"], json!(PlaySettings::default()));
 }
 
