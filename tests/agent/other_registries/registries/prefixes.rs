@@ -32,7 +32,7 @@ async fn the_longest_prefix_of_a_key_names_its_namespace() {
     eventually("b has all keys", async || b.keys().await == all.map(|(key, _)| format!("{key}=h:1"))).await;
     assert_eq!(b.delete("/test/web/1").await.unwrap().deleted, 1);
     b.revoke(id).await.unwrap();
-    assert!(a.keys().await.is_empty());
+    eventually("a has heard of the revocation", async || a.keys().await.is_empty()).await;
 }
 
 #[tokio::test]
