@@ -88,7 +88,9 @@ pub(crate) fn line(now: &str, change: &ClusterChange) -> String {
             ("mass_drop", format!("{service}: {lost} instances lost at once, {kept} left; all are kept"))
         }
         ClusterChange::MassDropOver { service } => ("mass_drop_over", service.to_string()),
-        ClusterChange::Isolated(true) => ("isolated", "no member answers this one; it suspects no member".to_owned()),
+        ClusterChange::Isolated(true) => {
+            ("isolated", "no member answers this one; it reports none as failed".to_owned())
+        }
         ClusterChange::Isolated(false) => ("rejoined", "members answer again".to_owned()),
         ClusterChange::ServiceUp(listed) => ("service_up", instance_text(listed)),
         ClusterChange::ServiceChanged(listed) => ("service_changed", instance_text(listed)),
