@@ -59,7 +59,7 @@ step "tar archive"
 install -D -m 755 "$program" "$stage/tar/tidings-$version/tidings"
 install -m 755 "$simulator" "$stage/tar/tidings-$version/tidings-sim"
 install -m 644 README.md CHANGELOG.md LICENSE-* dist/LICENCES.txt "$stage/tar/tidings-$version"
-pack "$stage/tar" "tidings-$version" | xz -9 >"$program.tar.xz"
+pack "$stage/tar" "tidings-$version" | xz --x86 --lzma2=preset=9 >"$program.tar.xz"
 
 step "Debian package"
 deb="$stage/deb"
