@@ -7,6 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use ring::hkdf;
 use rustls::SignatureScheme;
+use rustls::crypto::ring::default_provider;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use zeroize::Zeroizing;
@@ -15,7 +16,7 @@ use super::IdentityError;
 use crate::NODE_LOG;
 use crate::host::clock::unix_s;
 use crate::trust::key_file::mode_if_exposed;
-use crate::trust::tls::{PemError, all_algorithms, certificates, private_key, reset_secret};
+use crate::trust::tls::{PemError, certificates, private_key, reset_secret};
 use tidings_core::identity::{Attestation, Authorities, Certified};
 
 /// One scheme of TLS 1.3 for each kind of key.
@@ -117,7 +118,7 @@ impl FolderContent {
         let authorities = Authorities::new(cluster, &self.authorities);
         let authorities = authorities.map_err(|error| invalid(dir, format!("ca.crt: {error}")))?;
         let certified = authorities.read_unverified(&self.chain).map_err(|error| invalid(dir, error))?;
-        let key = match CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &all_algorithms()) {
+        let key = match CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &default_provider()) {
             Ok(key) => Arc::new(key),
             Err(rustls::Error::InconsistentKeys(_)) => {
                 return Err(invalid(dir, "tls.key is not the key of the first certificate in tls.crt"));

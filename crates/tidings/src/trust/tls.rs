@@ -498,7 +498,7 @@ pub struct Https {
 pub fn https(certificate: &Path, key: &Path, client_authority: Option<&Path>) -> Result<Https, PemError> {
     let chain = certificates(certificate, "certificate")?;
     let private = private_key(key)?;
-    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(all_algorithms()))
+    let mut server = rustls::ServerConfig::builder_with_provider(Arc::new(ring_provider::default_provider()))
         .with_protocol_versions(&[&rustls::version::TLS13])
         .map_err(TlsError::from)?
         .with_client_cert_verifier(client_verifier(client_authority)?)
@@ -516,7 +516,7 @@ fn client_verifier(authority: Option<&Path>) -> Result<Arc<dyn ClientCertVerifie
     for certificate in certificates(path, "certificate authority")? {
         roots.add(certificate).map_err(|error| failed(&error))?;
     }
-    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), all_algorithms().into());
+    let builder = WebPkiClientVerifier::builder_with_provider(roots.into(), ring_provider::default_provider().into());
     builder.allow_unauthenticated().build().map_err(|error| failed(&error))
 }
 
@@ -532,12 +532,6 @@ pub(super) fn alpn(cluster_tag: u32) -> Vec<u8> {
     format!("tidings/1/{cluster_tag:08x}").into_bytes()
 }
 
-/// All algorithms that ring offers to TLS.
-#[allow(deprecated, reason = "from 0.23.48 on, rustls warns that ring has no post-quantum algorithms")]
-pub(crate) fn all_algorithms() -> CryptoProvider {
-    ring_provider::default_provider()
-}
-
 /// The few algorithms that members use. A short list keeps the first packet short, and leaves no weaker algorithm to
 /// negotiate.
 pub(super) fn provider() -> CryptoProvider {
@@ -547,7 +541,7 @@ pub(super) fn provider() -> CryptoProvider {
             ring_provider::cipher_suite::TLS13_CHACHA20_POLY1305_SHA256,
         ],
         kx_groups: vec![ring_provider::kx_group::X25519],
-        ..all_algorithms()
+        ..ring_provider::default_provider()
     }
 }
 
