@@ -53,7 +53,7 @@ async function otherSettings(page) {
     await page.getByRole('button', { name: 'Pull a cable' }).press('Enter');
     await cell(1, 4).filter({ hasText: /^\d/ }).waitFor();
   };
-  await page.getByLabel('Time between pauses').fill('10s');
+  // As the page suggests. Only the first few pauses can eject a member, and with shorter gaps none may do so.
   await enter('Length of a pause', '700ms');
   await cell(1, 3).filter({ hasText: /^[1-9]/ }).waitFor();
   await measure();
