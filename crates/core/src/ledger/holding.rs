@@ -19,9 +19,10 @@ use crate::time::Time;
 /// The time in which gossip usually brings a change to all members.
 pub const GOSSIP_WAIT: Duration = Duration::from_millis(250);
 /// Statements that are made ahead of need count as changes. Operators keep half of the limit for themselves, and
-/// absent holders leave room for sessions.
+/// absent holders leave room for sessions. Repeated registrations are the most common, and leave room for all others.
 const SESSIONS_STATED_BELOW: usize = CHANGES_MAX / 2;
 const ABSENCES_STATED_BELOW: usize = CHANGES_MAX / 4;
+const REPEATS_STATED_BELOW: usize = CHANGES_MAX / 8;
 
 /// What an agent must do with one of its copies.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -165,12 +166,14 @@ impl Ledger {
     }
 
     /// The statements that tell which session each copy is in. They decide later whether the closing of a session has
-    /// ended an operator's change. An id that passes from one session to another gets them ahead of need, because a
-    /// change may be hidden behind a partition.
+    /// ended an operator's change. An id that is registered again gets them ahead of need, because a change may be
+    /// hidden behind a partition. That also holds within one session: only the earlier copy shows since when the
+    /// session has had the id.
     pub(super) fn unstated_sessions(&self, id: &SharedId, history: &IdHistory<'_>) -> Vec<RankedStatement> {
         let passes_on = history.copies.windows(2).any(|pair| pair[0].session() != pair[1].session());
+        let repeats = history.copies.windows(2).any(|pair| pair[0].rank.time_us != pair[1].rank.time_us);
         let has_change = history.statements.iter().any(|one| one.claim.is_change());
-        if !(has_change || (passes_on && self.may_state_sessions_ahead())) {
+        if !(has_change || (passes_on && self.may_state_sessions_ahead()) || (repeats && self.may_state_repeats())) {
             return Vec::new();
         }
         let stated = |copy: &KnownCopy| history.stated_session_at(copy.rank).and_then(|(_, session)| session);
@@ -182,6 +185,10 @@ impl Ledger {
 
     pub(super) const fn may_state_sessions_ahead(&self) -> bool {
         self.store.units(StatementClass::Changes) < SESSIONS_STATED_BELOW
+    }
+
+    const fn may_state_repeats(&self) -> bool {
+        self.store.units(StatementClass::Changes) < REPEATS_STATED_BELOW
     }
 
     /// States what the copies of an id show now, and what must still be known when they are gone.

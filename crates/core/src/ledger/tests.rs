@@ -163,6 +163,33 @@ fn the_revocation_by_a_predecessor_never_ends_a_change() {
 }
 
 #[test]
+fn a_change_behind_a_partition_outlasts_its_session_if_the_successor_has_registered_twice() {
+    let mut all = [agent(1), started(2, Duration::from_secs(1), Vec::new())];
+    registered(&mut all[0], "web/1", 7);
+    all[0].change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
+    registered(&mut all[1], "web/1", 8);
+    all[1].close_session(SessionKey { space: IdSpace::Etcd, id: 7 }, false).unwrap();
+    let copy = registered(&mut all[1], "web/1", 8);
+    see(&mut all[0], NodeId(2), &copy);
+    run(&mut all, Duration::from_secs(1));
+    assert!(all.iter().all(|ledger| ledger.changes_for(&copy).weight.is_some()));
+}
+
+#[test]
+fn repeated_registrations_make_few_statements() {
+    let mut ledger = agent(1);
+    for _ in 0..100 {
+        registered(&mut ledger, "web/leased", 7);
+        registered(&mut ledger, "web/lasting", 0);
+    }
+    assert_eq!(ledger.statements_len(), 2);
+    for number in 0..CHANGES_MAX / 4 {
+        registered(&mut ledger, &format!("web/{}", number / 2), 7);
+    }
+    assert_eq!(ledger.statements_len(), CHANGES_MAX / 8);
+}
+
+#[test]
 fn a_session_that_came_and_went_behind_a_partition_ends_an_earlier_change() {
     let mut all = [agent(1), started(2, Duration::from_secs(1), Vec::new())];
     registered(&mut all[0], "web/1", 7);
