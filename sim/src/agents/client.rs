@@ -58,8 +58,6 @@ pub(super) struct SimulatedClient {
     pub(super) informed: Option<BTreeSet<HostIndex>>,
     /// Whether the model decides. With wrong clocks, a client that writes anywhere only needs all views to agree.
     pub(super) is_modelled: bool,
-    /// Whether an agent has ended before it answered one of its writes.
-    pub(super) has_unanswered_write: bool,
 }
 
 impl SimulatedClient {
@@ -79,7 +77,6 @@ impl SimulatedClient {
             must_register: false,
             informed: None,
             is_modelled: true,
-            has_unanswered_write: false,
         }
     }
 
@@ -128,7 +125,6 @@ impl SimulatedClient {
             }
             (_, AgentAnswer::Lost) => {
                 self.model.leave_open(effect);
-                self.has_unanswered_write = true;
                 self.informed.iter_mut().for_each(BTreeSet::clear);
             }
         }

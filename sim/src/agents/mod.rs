@@ -35,10 +35,6 @@ const CLIENTS: usize = 12;
 /// How long after the faults the members must have found each other.
 const SETTLED_WITHIN: Duration = Duration::from_secs(120);
 
-/// A write that was never answered may have reached only the member that is no agent. That member must have dropped it
-/// within this time.
-const UNANSWERED_DROPPED_WITHIN: Duration = Duration::from_secs(70);
-
 /// The result of one history.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
@@ -121,22 +117,10 @@ impl HistoryRun {
             self.run_until(self.fleet.now() + Duration::from_secs(1))?;
         }
         // The leases that are no longer renewed run out.
-        self.run_and_rest(Duration::from_secs(SESSION_TTL_S + 4))?;
-        let (agents, members) = (self.fleet.agents_len(), self.fleet.members().count());
-        self.check_all(|client| if client.has_unanswered_write { agents } else { members })?;
-        if self.check_all(|_| members).is_ok() {
-            return Ok(());
-        }
-        self.run_and_rest(UNANSWERED_DROPPED_WITHIN)?;
-        self.check_all(|_| members)
-    }
-
-    /// Runs for `span`, and for one more second without requests, so that no write is on its way.
-    fn run_and_rest(&mut self, span: Duration) -> Result<(), String> {
-        self.run_until(self.fleet.now() + span)?;
-        let rested_at = self.fleet.now() + Duration::from_secs(1);
-        self.clients.iter_mut().for_each(|client| client.next_at = rested_at);
-        self.run_until(rested_at)
+        self.run_until(self.fleet.now() + Duration::from_secs(SESSION_TTL_S + 4))?;
+        self.clients.iter_mut().for_each(|client| client.next_at = limit + SETTLED_WITHIN);
+        self.run_until(self.fleet.now() + Duration::from_secs(1))?;
+        (0..CLIENTS).try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))
     }
 
     fn run_until(&mut self, end: Time) -> Result<(), String> {
@@ -188,19 +172,13 @@ impl HistoryRun {
         Ok(())
     }
 
-    /// `views` says how many members must agree on the instance of a client. The agents come first.
-    fn check_all(&self, views: impl Fn(&SimulatedClient) -> usize) -> Result<(), String> {
-        self.clients.iter().enumerate().try_for_each(|(number, client)| {
-            self.check(client, views(client)).map_err(|what| self.with_history(Some(number), &what))
-        })
-    }
-
-    fn check(&self, client: &SimulatedClient, views: usize) -> Result<(), String> {
+    fn check(&self, number: usize) -> Result<(), String> {
+        let client = &self.clients[number];
         let held: Vec<_> = self.fleet.members().filter_map(|member| member.held(&client.key)).collect();
         if held.len() > 1 {
             return Err(format!("is held by {} agents", held.len()));
         }
-        for (host, member) in self.fleet.members().take(views).enumerate() {
+        for (host, member) in self.fleet.members().enumerate() {
             let listed = member.listed(SERVICE, &client.key);
             if listed != held {
                 return Err(format!("is listed at {host} as {listed:?}, and held as {held:?}"));
