@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+from harness.packages import from_debian
 from harness.waiting import until
 
 HERE = Path(__file__).resolve().parent
@@ -16,10 +17,8 @@ BUILT = Path(os.environ.get("APPLICATIONS") or ROOT / "target/applications")
 
 def need(program: str, package: str) -> None:
     """Installs Debian's package, unless the program is there."""
-    script = 'work="$1"; . "$2"; TIDINGS_REQUIRE_PEERS=1 need "$3" "$4"'
     with turn("apt"):
-        need_sh = HERE.parent / "harness/need.sh"
-        subprocess.run(["bash", "-c", script, "-", BUILT, need_sh, program, package], check=True)
+        from_debian(program, package)
 
 
 def build(*command: str | Path, cwd: Path = HERE) -> None:
