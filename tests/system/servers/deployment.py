@@ -22,7 +22,7 @@ from typing import NamedTuple
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 from harness.agents import HTTP_PORT, NO_ANSWER, Agent, Process, ask
-from harness.hosts import only_loopback
+from harness.hosts import only_loopback, shell
 from harness.waiting import until
 
 HERE = Path(__file__).resolve().parent
@@ -81,6 +81,12 @@ PROXIES = [
 ]
 
 
+def config_for_dns(proxy: Proxy) -> str:
+    manual = (ROOT / "docs/interfaces/dns.md").read_text()
+    [lines] = re.findall(rf"(?s)### {proxy.name}\n+```\n(.*?)```", manual)
+    return proxy.for_dns % lines
+
+
 class Site(contextlib.ExitStack):
     """An agent and the programs of `web`."""
 
@@ -101,9 +107,7 @@ class Site(contextlib.ExitStack):
 
     def start_proxy(self, proxy: Proxy, way: str) -> None:
         if way == "DNS":
-            manual = (ROOT / "docs/interfaces/dns.md").read_text()
-            [lines] = re.findall(rf"(?s)### {proxy.name}\n+```\n(.*?)```", manual)
-            (self.folder / "config").write_text(proxy.for_dns % lines)
+            (self.folder / "config").write_text(config_for_dns(proxy))
             (self.folder / "made").touch()
         else:
             (self.folder / "config").write_text(proxy.for_template)
@@ -162,6 +166,8 @@ def deploy(site: Site, proxy: Proxy, way: str) -> Counter[str]:
 
 def main() -> int:
     only_loopback()
+    # The usual MTU of loopback would hide DNS responses that are too large for Ethernet.
+    shell("ip link set lo mtu 1500")
     # The page about templates asks for this.
     Path("/proc/sys/net/ipv4/tcp_migrate_req").write_text("1")
     print("| proxy | finds the programs by | requests | failed |\n|---|---|---|---|")

@@ -1,6 +1,7 @@
 #!/bin/bash
 # Tests the DNS server with the programs that use it: dig and kdig, the forwarders unbound, dnsmasq and bind9, and the
-# proxies HAProxy, Caddy and nginx. Starts three agents on this machine, and prints each query with its response.
+# proxies HAProxy, Caddy and nginx. Starts three agents, and prints each query with its response. All run in a network
+# namespace whose loopback has the MTU of Ethernet, because the usual 65,536 bytes hide responses that are too large.
 #
 # Usage: tests/system/servers/dns.sh [all|ask|forward|haproxy|caddy|nginx|speed] ...; the default is all but speed. TIDINGS is
 # the command under test, by default target/debug/tidings; speed needs a release build. Missing programs are installed
@@ -100,16 +101,32 @@ start_cluster() {
     agent 0 --dns-txt --dns-ttl 'slow=30s'
     agent 1
     pid_1=${pids[-1]}
-    agent 2
+    agent 2 --dns-udp-max-bytes 4096
     for n in 0 1 2; do within 30 members "$n" 3 || { cat "$work/node-$n.log" >&2; lack "the three agents do not find each other"; }; done
 }
 
-need curl curl dig bind9-dnsutils
+# The namespace has no way to the packages.
+if [ -z "${DNS_TEST_IS_ISOLATED:-}" ]; then
+    need curl curl dig bind9-dnsutils ip iproute2 unshare util-linux
+    for part in $parts; do
+        case $part in
+            ask) need kdig knot-dnsutils ;;
+            forward) need unbound unbound dnsmasq dnsmasq-base named bind9 ;;
+            haproxy | caddy | nginx) need "$part" "$part" python3 python3 ;;
+            speed) need dnsperf dnsperf unbound unbound ;;
+        esac
+    done
+    unshare=(unshare --net)
+    [ "$(id -u)" = 0 ] || unshare+=(--map-root-user)
+    "${unshare[@]}" true 2>/dev/null || lack "network namespaces are not allowed here"
+    cleanup
+    DNS_TEST_IS_ISOLATED=1 exec "${unshare[@]}" "$BASH" "$0" "$@"
+fi
+ip link set lo up mtu 1500
 start_cluster
 
 part_ask() {
     echo "== questions, by dig and kdig"
-    need kdig knot-dnsutils
     offer 0 '{"service": "web", "id": "web-0", "address": {"host": "127.0.0.1", "port": 8080}, "tags": ["v1"], "weight": 10,
         "version": "1.2.0", "meta": {"rack": "b7"}}'
     offer 1 '{"service": "web", "id": "web-1", "address": {"host": "10.9.9.9", "port": 8081}, "tags": ["v2"]}'
@@ -140,6 +157,9 @@ part_ask() {
     show 'flags: [a-z ]*tc' "${dig[@]}" +ignore +bufsize=1232 many.service.tidings SRV
     show 'ANSWER: 60,' "${dig[@]}" +bufsize=1232 many.service.tidings SRV
     show 'ANSWER: 60;' kdig "@127.0.0.1" -p "$dns" +tcp +keepopen many.service.tidings SRV wEb.SeRvIcE.tidings A
+    # This response is larger than the MTU, and +ignore keeps dig from asking again over TCP.
+    within 10 answers "$((dns + 2))" many.service.tidings A 60 || wrong "60 instances are known at the third agent"
+    show 'ANSWER: 60,' dig +noall +comments +tries=1 @127.0.0.1 -p "$((dns + 2))" +ignore +bufsize=4096 many.service.tidings SRV
     show 'TC' kdig "@127.0.0.1" -p "$dns" +ignore +noedns many.service.tidings SRV
     show 'wEb\.SeRvIcE\.tidings' "${dig[@]}" wEb.SeRvIcE.tidings A
     show 'BADVERS' "${dig[@]}" +edns=1 +noednsnegotiation web.service.tidings A
@@ -149,7 +169,6 @@ part_ask() {
 
 part_forward() {
     echo "== forwarders"
-    need unbound unbound dnsmasq dnsmasq-base named bind9
     offer 0 '{"service": "fwd", "id": "f0", "address": {"host": "127.0.0.1", "port": 90}}'
     offer 1 '{"service": "fwd", "id": "f1", "address": {"host": "10.7.7.1", "port": 90}}'
     within 10 answers "$dns" fwd.service.tidings A 2 || wrong "both are known"
@@ -215,7 +234,6 @@ names() {
 
 part_haproxy() {
     echo "== HAProxy, server-template on SRV"
-    need haproxy haproxy python3 python3
     local proxied=$((first + 50)) checked=$((first + 51)) admin="$work/haproxy.sock" n
     for n in 0 1 2; do
         backend "b$n" $((first + 40 + n))
@@ -330,7 +348,6 @@ under_load() {
 
 part_caddy() {
     echo "== Caddy, dynamic upstreams by SRV"
-    need caddy caddy python3 python3
     local site=$((first + 54))
     start_cart
     # The transport resolves the names in the SRV records, by default with the resolver of the system. Caddy retries
@@ -361,7 +378,6 @@ CONF
 
 part_nginx() {
     echo "== nginx, by A records"
-    need nginx nginx python3 python3
     local site=$((first + 55))
     start_cart
     mkdir -p "$work/nginx"
@@ -387,7 +403,6 @@ http { access_log off; client_body_temp_path $work/nginx; proxy_temp_path $work/
 
 part_speed() {
     echo "== queries per second, compared with unbound and the same data"
-    need dnsperf dnsperf unbound unbound
     local port=$((first + 33)) n seconds=${SECONDS_EACH:-10}
     {
         echo "server:"
