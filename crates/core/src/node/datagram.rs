@@ -201,6 +201,7 @@ impl Node {
         let ours = self.fingerprints(false);
         let (told, own) = ((theirs.records, theirs.members), (ours.records, ours.members));
         self.note_fingerprints(sender.id, theirs);
+        self.gossip.note_fingerprints(theirs);
         if theirs.records == ours.records {
             self.notices.confirm_bulk(sender.id);
         }

@@ -44,6 +44,10 @@ const DIRECT_SENDS_MAX: usize = 6;
 /// Minimum time between two deliveries of the latest status updates to a member whose fingerprints differ.
 const SEND_RECENT_EVERY: Duration = Duration::from_millis(150);
 
+/// Up to this many records are repeated without a sign that any member lacks them. That costs few bytes, and a member
+/// that has missed a single change need not ask for it. A join leaves a repeat for each record of each new member.
+const BLIND_REPEATS_MAX: usize = 4;
+
 const _: () = assert!(
     crate::wire::HEADER_BYTES + 3 + 8 + STATUS_UPDATES_MAX * STATUS_UPDATE_BYTES_MAX + 3 + 17 + crate::wire::SEAL_BYTES
         <= crate::wire::DATAGRAM_BYTES_MAX
@@ -61,6 +65,8 @@ pub(super) struct Gossip {
     leave_messages: BTreeMap<NodeId, (Time, Record)>,
     /// When this member repeats its own leave message.
     own_leave_repeats_at: Vec<Time>,
+    /// The fingerprints over records and over members that arrived last, from any member.
+    last_heard: Option<(u64, u64)>,
     flushed_at: Time,
     flush_at: Option<Time>,
 }
@@ -74,6 +80,7 @@ impl Gossip {
             recent_updates_sent_at: BTreeMap::new(),
             leave_messages: BTreeMap::new(),
             own_leave_repeats_at: Vec::new(),
+            last_heard: None,
             flushed_at: now,
             flush_at: None,
         }
@@ -99,6 +106,11 @@ impl Gossip {
     /// it on.
     pub(super) fn receive_update_again(&mut self, update: &StatusUpdate, until: u64) {
         self.updates.receive_again(&(update.subject, update.generation), update.version(), until);
+    }
+
+    /// Notes the fingerprints of another member, which show whether repeats are needed.
+    pub(super) const fn note_fingerprints(&mut self, theirs: Fingerprints) {
+        self.last_heard = Some((theirs.records, theirs.members));
     }
 
     /// Whether the leave message of an unknown member can be kept.
@@ -422,6 +434,21 @@ impl Node {
                 self.counters.bugs += 1;
             }
         }
+        if !self.can_record_repeats_wait() {
+            self.repeat_records(to, builder);
+        }
+        self.canaries.repeat(self.clock.now(), to.id, builder);
+    }
+
+    /// Many repeats wait while the others seem to have the records. A member that lacks some sees that in the
+    /// fingerprints of a heartbeat, and asks again. Its own fingerprints then end the wait, so the answer has repeats.
+    fn can_record_repeats_wait(&self) -> bool {
+        self.gossip.records.waiting_len() > BLIND_REPEATS_MAX
+            && self.detector.has_clean_links()
+            && self.gossip.last_heard == Some((self.table.fingerprint(), self.members_fingerprint()))
+    }
+
+    fn repeat_records(&mut self, to: &Peer, builder: &mut DatagramBuilder) {
         let records = self.gossip.take_record_repeats(to.id, builder.room(), &self.table);
         if !records.is_empty() {
             self.counters.rumors_sent += records.len() as u64;
@@ -430,6 +457,5 @@ impl Node {
                 self.counters.bugs += 1;
             }
         }
-        self.canaries.repeat(self.clock.now(), to.id, builder);
     }
 }

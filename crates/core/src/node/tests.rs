@@ -574,6 +574,40 @@ fn a_change_that_reaches_all_members_shows_no_difference() {
     assert_eq!(differences(&nodes), before);
 }
 
+/// Registers ten instances at the second member, and lets gossip spread them.
+fn register_ten(nodes: &mut TestNodes) {
+    for number in 0..10 {
+        nodes.handle_input(addr(2), Input::Register(instance(&format!("new-{number}"), 1))).expect("registered");
+    }
+    nodes.run(Duration::from_millis(20));
+}
+
+#[test]
+fn many_records_are_not_repeated_to_members_that_have_them() {
+    let mut nodes = TestNodes::joined(6);
+    nodes.run(Duration::from_secs(20));
+    register_ten(&mut nodes);
+    assert!(nodes.is_agreed());
+    // The owner has not heard yet that the others have the records.
+    let sent = |nodes: &TestNodes| [1, 3, 4, 5, 6].map(|n| nodes.node(n).counters().rumors_sent);
+    let before = sent(&nodes);
+    nodes.run(Duration::from_secs(20));
+    assert_eq!(sent(&nodes), before);
+}
+
+#[test]
+fn a_member_that_has_missed_many_records_gets_their_repeats() {
+    let mut nodes = TestNodes::joined(6);
+    nodes.run(Duration::from_secs(20));
+    let missing = nodes.nodes.remove(&addr(5)).expect("a node");
+    let before = missing.counters().rumors_new;
+    register_ten(&mut nodes);
+    nodes.nodes.insert(addr(5), missing);
+    nodes.run(Duration::from_secs(1));
+    assert!(nodes.is_agreed());
+    assert_eq!(nodes.node(5).counters().rumors_new - before, 10);
+}
+
 #[test]
 fn joining_members_wait_for_a_busy_seed_but_not_for_ever() {
     let mut nodes = TestNodes::joined(1);
