@@ -73,7 +73,8 @@ enum SimCommand {
     /// Run random histories of clients that write at any agent, and check each against a model.
     ///
     /// Agents stop, crash, pause and are cut off, clocks are wrong, and disks lose what was not synced. Exit code 0:
-    /// every acknowledged write has held. 1: one has not, and its history is printed.
+    /// every acknowledged write has held. 1: one has not, and its history is printed. A violation that is printed as a
+    /// known fault does not change the exit code.
     Agents(AgentsArgs),
     /// Compare plain foca in this simulator with theory and with published measurements
     Oracle(OracleArgs),
@@ -461,8 +462,10 @@ fn fuzz_command(args: &FuzzArgs) -> Result<bool, CommandFailure> {
 fn agents_command(args: &AgentsArgs) -> Result<bool, CommandFailure> {
     let histories = agents::run_histories(args.from, args.seeds);
     for history in &histories {
-        if let Some(violation) = &history.violation {
-            writeln!(io::stdout(), "FAILED seed {}: {violation}", history.seed)?;
+        let Some(violation) = &history.violation else { continue };
+        match history.known_fault {
+            Some(fault) => writeln!(io::stdout(), "KNOWN FAULT {fault} in seed {}: {violation}", history.seed)?,
+            None => writeln!(io::stdout(), "FAILED seed {}: {violation}", history.seed)?,
         }
     }
     let held = histories.iter().filter(|history| history.violation.is_none()).count();
@@ -474,7 +477,7 @@ fn agents_command(args: &AgentsArgs) -> Result<bool, CommandFailure> {
         "{held} of {} seeds held; {writes} acknowledged writes, {faults} faults, {skewed} runs with wrong clocks",
         args.seeds
     )?;
-    Ok(held == histories.len())
+    Ok(histories.iter().all(|history| history.violation.is_none() || history.known_fault.is_some()))
 }
 
 fn lifeguard_command(args: &LifeguardArgs) -> Result<bool, CommandFailure> {

@@ -107,6 +107,21 @@ impl SimulatedClient {
         Some((agent, request))
     }
 
+    /// Asks for a registration, without a random choice.
+    #[cfg(test)]
+    pub(super) fn ask_to_register(&mut self) -> AgentRequest {
+        let (effect, request) = self.registration();
+        self.open = Some(effect);
+        request
+    }
+
+    /// Asks for a lasting removal of its id, without a random choice.
+    #[cfg(test)]
+    pub(super) fn ask_to_remove(&mut self) -> AgentRequest {
+        (self.open, self.is_wanted) = (Some(ModelEffect::Remove), false);
+        AgentRequest::Remove(Removal::Id(self.id(), Retention::Lasting))
+    }
+
     /// Takes the answer of `agent`, and returns what was asked. `next` is the agent to try after a failure.
     pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex) -> ModelEffect {
         let effect = self.open.take().expect("an agent answers each request once");

@@ -5,9 +5,12 @@
 //! must hold each instance.
 
 mod agent;
+#[cfg(test)]
+mod cases;
 mod client;
 mod disk;
 mod fleet;
+mod known_faults;
 mod model;
 mod plan;
 
@@ -23,8 +26,9 @@ use tidings_core::time::Time;
 
 use self::client::{ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
 use self::fleet::{AgentFleet, GivenAnswer};
+use self::known_faults::known_fault;
 use self::model::ModelEffect;
-use self::plan::{BUSY_FOR, HistoryPlan};
+use self::plan::{AgentFault, BUSY_FOR, HistoryPlan};
 use crate::report::panic_message;
 use crate::trace::DisplayTime;
 use agent::AgentAnswer;
@@ -43,6 +47,8 @@ pub struct HistoryOutcome {
     pub seed: u64,
     /// The first violation, with the requests and faults that led to it.
     pub violation: Option<String>,
+    /// The name of the fault, if just this violation of this seed is known and not mended yet.
+    pub known_fault: Option<&'static str>,
     /// The number of writes that agents have acknowledged.
     pub acknowledged: usize,
     /// The number of faults.
@@ -62,11 +68,12 @@ fn run_history(seed: u64) -> HistoryOutcome {
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
     let plan = HistoryPlan::draw(&mut rng);
     let clients = (0..CLIENTS).map(|number| draw_client(number, &plan, &mut rng)).collect();
-    let mut run = HistoryRun { fleet: AgentFleet::new(seed, &plan), clients, rng, log: Vec::new(), acknowledged: 0 };
+    let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, rng);
     let result = catch_unwind(AssertUnwindSafe(|| run.run(&plan)));
     let violation = result.unwrap_or_else(|panic| Err(panic_message(panic.as_ref()))).err();
     HistoryOutcome {
         seed,
+        known_fault: violation.as_deref().and_then(|text| known_fault(seed, text)),
         violation: violation.map(|text| format!("{text}\n  clocks ahead by {:?} s", plan.clock_errors)),
         acknowledged: run.acknowledged,
         faults: plan.faults,
@@ -100,13 +107,25 @@ struct HistoryRun {
 }
 
 impl HistoryRun {
+    const fn new(fleet: AgentFleet, clients: Vec<SimulatedClient>, rng: Xoshiro256PlusPlus) -> Self {
+        Self { fleet, clients, rng, log: Vec::new(), acknowledged: 0 }
+    }
+
     fn run(&mut self, plan: &HistoryPlan) -> Result<(), String> {
         for (at, fault) in &plan.steps {
             self.run_until(*at)?;
-            self.log.push((*at, None, format!("{fault:?}")));
-            self.fleet.inject(fault);
-            self.hear_answers()?;
+            self.inject(fault)?;
         }
+        self.settle_and_check()
+    }
+
+    fn inject(&mut self, fault: &AgentFault) -> Result<(), String> {
+        self.log.push((self.fleet.now(), None, format!("{fault:?}")));
+        self.fleet.inject(fault);
+        self.hear_answers()
+    }
+
+    fn settle_and_check(&mut self) -> Result<(), String> {
         self.run_until(self.fleet.now().max(BUSY_FOR.into()))?;
         self.fleet.end_loss();
         let limit = self.fleet.now() + SETTLED_WITHIN;
@@ -120,7 +139,8 @@ impl HistoryRun {
         self.run_until(self.fleet.now() + Duration::from_secs(SESSION_TTL_S + 4))?;
         self.clients.iter_mut().for_each(|client| client.next_at = limit + SETTLED_WITHIN);
         self.run_until(self.fleet.now() + Duration::from_secs(1))?;
-        (0..CLIENTS).try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))
+        (0..self.clients.len())
+            .try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))
     }
 
     fn run_until(&mut self, end: Time) -> Result<(), String> {

@@ -1,0 +1,107 @@
+//! Named histories whose faults and requests are written out, so that they do not depend on what a seed draws.
+
+use std::time::Duration;
+
+use rand::SeedableRng as _;
+use rand::rngs::Xoshiro256PlusPlus;
+use tidings_core::time::Time;
+
+use super::HistoryRun;
+use super::client::{ClientKind, SimulatedClient};
+use super::fleet::AgentFleet;
+use super::plan::{AgentFault, HistoryPlan};
+use crate::world::HostIndex;
+
+/// The known fault `unanswered-write`: a member with the library acts on a removal that no agent has answered or kept.
+///
+/// The agents are the hosts 0 and 1, and the member with the library is host 2.
+fn unanswered_removal() -> HistoryCase {
+    HistoryCase {
+        agents: 2,
+        clients: vec![ClientKind::Lasting; 2],
+        steps: vec![
+            (3_000, CaseStep::Register { client: 0, agent: 0 }),
+            (5_000, CaseStep::Fault(AgentFault::CutOff(vec![0]))),
+            // This write keeps the disk busy, so the crash is certain to lose the removal.
+            (5_100, CaseStep::Register { client: 1, agent: 1 }),
+            (5_100, CaseStep::Remove { client: 0, agent: 1 }),
+            (5_100, CaseStep::Fault(AgentFault::Crash(1))),
+            // The new start replaces the records of the old one before the other agent can get them.
+            (5_400, CaseStep::Fault(AgentFault::Start(1))),
+            (9_000, CaseStep::Fault(AgentFault::Heal)),
+        ],
+    }
+}
+
+/// Agents with disks and right clocks, on links without loss.
+struct HistoryCase {
+    agents: usize,
+    clients: Vec<ClientKind>,
+    /// Each with its time in milliseconds. The clients make no other requests.
+    steps: Vec<(u64, CaseStep)>,
+}
+
+enum CaseStep {
+    Fault(AgentFault),
+    Register { client: usize, agent: HostIndex },
+    Remove { client: usize, agent: HostIndex },
+}
+
+impl HistoryCase {
+    /// Returns the first violation. `seed` decides only the delays of links and disks, and the choices of members.
+    fn violation(&self, seed: u64) -> Option<String> {
+        let plan = HistoryPlan {
+            agents: self.agents,
+            has_disks: true,
+            clock_errors: Vec::new(),
+            loss: 0.0,
+            steps: Vec::new(),
+            faults: 0,
+        };
+        let clients = self.clients.iter().enumerate().map(|(number, kind)| passive_client(number, *kind)).collect();
+        let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, Xoshiro256PlusPlus::seed_from_u64(seed));
+        let followed = self.steps.iter().try_for_each(|(at_ms, step)| {
+            run.run_until(Duration::from_millis(*at_ms).into())?;
+            step.apply(&mut run)
+        });
+        followed.and_then(|()| run.settle_and_check()).err()
+    }
+}
+
+impl CaseStep {
+    fn apply(&self, run: &mut HistoryRun) -> Result<(), String> {
+        let (agent, client, request) = match *self {
+            Self::Fault(ref fault) => return run.inject(fault),
+            Self::Register { client, agent } => (agent, client, run.clients[client].ask_to_register()),
+            Self::Remove { client, agent } => (agent, client, run.clients[client].ask_to_remove()),
+        };
+        run.fleet.request(agent, client, request);
+        run.hear_answers()
+    }
+}
+
+/// A client whose first request of its own would come long after the end of the history.
+fn passive_client(number: usize, kind: ClientKind) -> SimulatedClient {
+    let mut client = SimulatedClient::new(number, kind, Time::ZERO);
+    client.next_at = Duration::from_secs(3_600).into();
+    client
+}
+
+#[test]
+fn known_fault_a_member_with_the_library_acts_on_an_unanswered_removal() {
+    for seed in 1..=5 {
+        let violation = unanswered_removal().violation(seed);
+        let violation = violation.expect("if the fault is mended, require that here, and correct the docs");
+        assert!(violation.starts_with("lasting-0/ is listed at 2 as [], and held as [Instance"), "{violation}");
+        assert!(violation.contains("Remove at 1: Lost"), "{violation}");
+    }
+}
+
+#[test]
+fn an_unanswered_removal_that_reaches_another_agent_holds_in_all_views() {
+    let mut case = unanswered_removal();
+    case.steps.retain(|(_, step)| !matches!(step, CaseStep::Fault(AgentFault::CutOff(_))));
+    for seed in 1..=5 {
+        assert_eq!(case.violation(seed), None);
+    }
+}
