@@ -170,9 +170,11 @@ def measured(output: str) -> Rows:
     return [["figure", "in the scenario", "by `ping`, or as set"], *figures]
 
 
-def sizes(output: str) -> Rows:
-    files = matches(r"^(\d+)\tdist/(.*(?:linux|xz|deb|tar))$", output)
-    return [["file", "size"], *([f"`{name}`", f"{int(size) / 1e6:.0f} MB"] for size, name in files)]
+def sizes(of_files: str, of_archive: str) -> Rows:
+    files = [[size, f"`{name}`"] for size, name in matches(r"^(\d+)\tdist/(.*(?:linux|xz|deb|tar))$", of_files)]
+    ((simulator,),) = matches(r"^\S+ \S+ +(\d+) .*/tidings-sim$", of_archive)
+    files.append([simulator, "`tidings-sim`, unpacked"])
+    return [["file", "size"], *([name, f"{int(size) / 1e6:.0f} MB"] for size, name in files)]
 
 
 # The profile of `cargo install`.
@@ -197,13 +199,14 @@ TABLES = [
     Table("watchers", watchers, [f"benches/{name}_watchers/run.sh $TIDINGS" for name in ("etcd", "zookeeper")]),
     Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
     Table("prometheus", prometheus, ["tests/system/servers/prometheus.sh"]),
+    Table("page", printed, ["benches/page/run.sh $TIDINGS"]),
     Table("trust", trust, [
         f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2 --lasts 300 --crashes 24 --pauses-of {name}"
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
         for name in ("process", "machine")
     ]),
     Table("measured", measured, ["tests/system/network/measure.sh $TIDINGS $TIDINGS_SIM"]),
-    Table("sizes", sizes, ["contrib/release.sh"]),
+    Table("sizes", sizes, ["contrib/release.sh", "tar -tvf dist/*.tar.xz"]),
 ]
 
 

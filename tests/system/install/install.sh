@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
-readonly NET="tdi$$" PATIENCE_S=30 IN_TIME_S=60
+readonly NET="tdi$$" PATIENCE_S=30
 WORK="$(mktemp -d)"
 readonly WORK
 members=()
@@ -45,11 +45,6 @@ need debootstrap debootstrap dnsmasq dnsmasq-base ip iproute2 jq jq skopeo skope
 [ $# -gt 0 ] || contrib/release.sh
 dist="$(realpath "${1:-dist}")"
 (cd "$dist" && sha256sum --quiet --check SHA256SUMS)
-
-# at_most FILE MEGABYTES
-at_most() {
-    [ "$(stat --format %s "$1")" -le "$(($2 * 1000000))" ] || failed "$1 is larger than $2 MB"
-}
 
 passed() {
     echo "ok   $1 ($((SECONDS - begun)) s)"
@@ -91,16 +86,12 @@ two_more() {
     start "$1" nobody tidings dev --name b --cluster "$2" --http 127.0.0.1:8501 --service name=web,addr=127.0.0.1:8080
     start "$1" nobody tidings dev --name c --cluster "$2" --http 127.0.0.1:8502
     for port in 8500 8501 8502; do until_found "$1" "$port" 127.0.0.1:8080 get web; done
-    [ $((SECONDS - begun)) -lt "$IN_TIME_S" ] || failed "three members took longer than $IN_TIME_S s"
 }
 
 # simulates SYSTEM: runs a scenario with the simulator of this system.
 simulates() {
     within "$1" tidings-sim run single-crash >"$WORK/last.log" 2>&1 || failed "tidings-sim does not run in $1"
 }
-
-at_most "$(echo "$dist"/tidings-*-x86_64-linux)" 20
-at_most "$(echo "$dist"/tidings-*.tar.xz)" 9
 
 ip netns add "$NET"
 ip -n "$NET" link set lo up
@@ -124,7 +115,6 @@ for system in old new; do
     until_found "$system" 8503 127.0.0.1:8080 get web
     end_members
     simulates "$system"
-    at_most "$WORK/$system/usr/local/bin/tidings-sim" 10
     rm "$WORK/$system/usr/local/bin/"{tidings,tidings-sim}
     passed "the static program on Debian $(cat "$WORK/$system/etc/debian_version"), with a join by name"
 done

@@ -3,7 +3,7 @@
 # thousand members. Usage: tests/system/servers/page.sh [DIR]; DIR keeps the installed programs and gets the screenshots, by
 # default a temporary directory. TIDINGS is the command under test, by default target/debug/tidings. Chromium is
 # installed with apt, playwright-core and axe-core with npm. If that fails the test is skipped, or fails with
-# TIDINGS_REQUIRE_PEERS=1.
+# TIDINGS_REQUIRE_PEERS=1. DRIVER names a script to run in place of page/drive.mjs, beside the other files of page/.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -24,6 +24,7 @@ need node nodejs npm npm chromium chromium ip iproute2 nft nftables
     lack "playwright-core and axe-core cannot be installed: $(tail -1 "$work/npm.log")"
 
 cp "$here/page/"*.mjs "$kept/"
+[ -z "${DRIVER:-}" ] || cp "$DRIVER" "$kept/drive.mjs"
 # The test drops packets, so it gets a network namespace of its own.
 [ "$(id -u)" = 0 ] && namespaces=-n || namespaces=-rn
 PAGE="$here/../../../src/api/ui" TIDINGS="$tidings" WORK="$work" SHOTS="${SHOTS:-$kept}" \
