@@ -115,7 +115,8 @@ def readme_program(tree: Path) -> tuple[str, list[str]]:
 def manifest(package: Json, programs: list[str], code: str) -> str:
     """A package with those dependencies of the release that its programs name."""
     features: dict[tuple[str, str], set[str]] = defaultdict(set)
-    for each in package["dependencies"]:
+    # The package depends on itself, to turn on all features for its tests.
+    for each in (each for each in package["dependencies"] if each["name"] != package["name"]):
         if re.search(rf"(?<![\w:]){each['name'].replace('-', '_')}::", code):
             features[each["name"], each["req"]] |= {*each["features"], *(["default"] * each["uses_default_features"])}
     lines = [f"# {HEADER}", "[workspace]", "[package]", 'name = "programs"', f'edition = "{package["edition"]}"']

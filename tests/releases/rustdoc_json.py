@@ -78,7 +78,7 @@ class Item:
 
     @property
     def origin(self) -> Origin:
-        return origin_of(self.crate, self.json["id"])
+        return origin_of(self.crate, self.inner["id"] if self.kind == "use" else self.json["id"])
 
     @property
     def is_hidden(self) -> bool:
@@ -139,7 +139,8 @@ class Workspace:
             name = item.name
             if item.kind == "use":
                 name, is_glob = item.inner["name"], item.inner["is_glob"]
-                item = self.items[origin_of(item.crate, item.inner["id"])]
+                # An item from outside the workspace stays a `use`, so only its path is checked.
+                item = self.items[item.origin] if is_glob else self.items.get(item.origin, item)
                 if item.is_hidden:
                     continue
                 if is_glob:
