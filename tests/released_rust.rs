@@ -20,6 +20,7 @@ use serde_json::Value;
 include_releases! {
     release_f32790b = "releases/f32790b/rust/tidings_agent.rs",
     release_d5a7355 = "releases/d5a7355/rust/tidings_agent.rs",
+    release_d28bbb6 = "releases/d28bbb6/rust/tidings_agent.rs",
 }
 
 fn releases() -> PathBuf {

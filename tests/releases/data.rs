@@ -1,4 +1,4 @@
-//! What a release stored opens whole: data directories and settings.
+//! What a release stored opens whole: data directories, settings and files of tokens.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -15,9 +15,11 @@ use tonic::transport::Channel;
 use crate::agent::{Agent, MEMBERS, leaves, list, text};
 use crate::command_line::{CommandLine, captured};
 use crate::release::{Facts, Program, Release, files_below};
+use crate::signed_data::signed_data;
 use crate::support::blocking::{block_on, eventually};
 use crate::support::files::root;
 use crate::support::members::soon;
+use crate::tokens::token_decisions;
 
 #[test]
 fn what_each_release_stored_opens_whole() {
@@ -30,6 +32,12 @@ fn what_each_release_stored_opens_whole() {
         found.extend(first.intersection(&second).cloned());
         if !release.plan["lookups"].is_null() {
             found.extend(found_by_clients(&tidings, &release));
+        }
+        if !release.plan["policy"].is_null() {
+            found.extend(signed_data(&tidings, &release));
+        }
+        if !release.plan["tokens"].is_null() {
+            found.extend(token_decisions(&tidings, &release));
         }
         found.extend(configs(&tidings));
         release.require("data.txt", Program::Agent, &found);
@@ -83,7 +91,7 @@ fn found_by_clients(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     found
 }
 
-async fn etcd_keys(agent: &Agent) -> Facts {
+pub(crate) async fn etcd_keys(agent: &Agent) -> Facts {
     let channel = Channel::from_shared(format!("http://{}", agent.http)).expect("a URL").connect_lazy();
     let mut client = tonic::client::Grpc::new(channel);
     client.ready().await.expect("the channel is new");
@@ -141,19 +149,29 @@ fn saved_again(name: &str, agent: &Agent, dir: &Path) -> Facts {
     fields.iter().map(|field| format!("saved fields: {name} {field}")).collect()
 }
 
-/// The fields of all entries of a state file, each with the id of its entry and its value. In a journal, the last line
-/// about an id holds.
+/// The fields of all entries of a state file, each with the id of its entry and its value.
 pub(crate) fn state_file_fields(path: &Path) -> Facts {
+    let entries = state_file_entries(path);
+    entries.iter().flat_map(|entry| lasting_fields(entry).map(|field| format!("{} {field}", id_of(entry)))).collect()
+}
+
+/// The entries of a state file. In a journal, the last line about an id holds.
+pub(crate) fn state_file_entries(path: &Path) -> Vec<Value> {
     let mut entries = BTreeMap::new();
     for line in fs::read_to_string(path).expect("it is there").lines().skip(1) {
         let entry = serde_json::from_str::<Value>(line).expect("JSON")["entry"].take();
         if let Some(id) = entry["removed"].as_str() {
             entries.remove(id);
         } else if entry["changes"].is_null() {
-            entries.insert(entry["id"].as_str().unwrap_or(line).to_owned(), entry);
+            entries.insert(id_of(&entry).as_str().unwrap_or(line).to_owned(), entry);
         }
     }
-    entries.values().flat_map(|entry| lasting_fields(entry).map(|field| format!("{} {field}", entry["id"]))).collect()
+    entries.into_values().collect()
+}
+
+/// A statement has a key in place of an id.
+fn id_of(entry: &Value) -> &Value {
+    if entry["statement"].is_null() && entry["clock"].is_null() { &entry["id"] } else { &entry["key"] }
 }
 
 /// Paths with their values, but for those that change while a member runs.

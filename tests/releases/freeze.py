@@ -16,6 +16,8 @@ import time
 from pathlib import Path
 from urllib.parse import urlencode
 
+sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
+
 from members import (
     ENVIRONMENT,
     HERE,
@@ -29,11 +31,12 @@ from members import (
     sources_of,
     until,
 )
+from signed_data import store_signed_data
 
 PROGRAMS = ["tidings", "tidings-sim"]
 
 # What people write, and not the programs. It is taken over from the release before, and NEXT is laid over it.
-WRITTEN = ["plan.json", "config", "scenarios", "fields.j2", "reason.j2"]
+WRITTEN = ["plan.json", "config", "scenarios", "tokens", "policy.toml", "fields.j2", "reason.j2"]
 NEXT = HERE / "next"
 
 GOLDEN = {
@@ -164,10 +167,9 @@ def write_as_nacos_client(member: Member) -> None:
         post(f"http://{address}/nacos/v1/ns/instance", urlencode({"ip": "127.0.0.1", "port": 1, **instance}).encode())
 
 
-def store_data(tidings: Path) -> None:
+def store_data(tidings: Path, options: dict[str, str]) -> None:
     """Writes the data directories of two members, and a recording. Runs in a network namespace."""
     Path("throwaway.key").write_text(run(tidings, "keygen"))
-    options = json.loads(Path("plan.json").read_text())["members"]
     alpha = Member(tidings, 0, "alpha", f"{options['alpha']} --data-dir alpha --record member.rec").ready()
     beta = Member(tidings, 1, "beta", f"{options['beta']} --data-dir beta --join {alpha.gossip}").ready()
     members = {"alpha": alpha, "beta": beta}
@@ -210,7 +212,8 @@ def write_lists(commit: str, programs: Path) -> None:
     lists = [HERE / commit / name for name in ("data.txt", "surface.txt")]
     for path in lists:
         path.touch()
-    tests = ["cargo", "test", "--locked", "--tests", "each_release", "--", "--test-threads", "1"]
+    targets = ["--test", "releases", "--test", "simulator"]
+    tests = ["cargo", "test", "--locked", *targets, "each_release", "--", "--test-threads", "1"]
     environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
     subprocess.run(tests, cwd=ROOT, env=environment, check=True)
     for path in lists:
@@ -228,11 +231,15 @@ def write_from_sources(commit: str) -> None:
 def store(commit: str) -> None:
     isolate()
     tidings, simulator = programs_of(commit, *PROGRAMS)
+    before = HERE / releases()[-1]
     for name in WRITTEN:
-        copy(HERE / releases()[-1] / name, Path(name))
+        if (before / name).exists():
+            copy(before / name, Path(name))
     if NEXT.exists():
         shutil.copytree(NEXT, ".", dirs_exist_ok=True)
-    store_data(tidings)
+    options = json.loads(Path("plan.json").read_text())["members"]
+    store_data(tidings, options)
+    store_signed_data(tidings, options)
     store_results(simulator)
     shutil.copytree(".", HERE / commit)
 

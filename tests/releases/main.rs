@@ -9,4 +9,6 @@ mod command_line;
 mod data;
 mod frozen;
 mod release;
+mod signed_data;
 mod surface;
+mod tokens;

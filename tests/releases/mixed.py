@@ -3,14 +3,19 @@
 
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
 see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
-the key. Then a tag and an import cross a member of the release, and each version imports a region of the other.
-At last, clients of other registries move between the versions: see moves.py.
+the key. With a release that has identities, all this runs a second time with them in place of the key: each version
+then renews a certificate, applies a policy and revokes an identity. Then a tag and an import cross a member of the
+release, and each version imports a region of the other. At last, clients of other registries move between the versions:
+see moves.py.
 """
 
 import argparse
+import shutil
 import signal
 import sys
+from itertools import permutations
 from pathlib import Path
+from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
@@ -21,23 +26,42 @@ MEMBERS = 4
 TAG_BYTES_MAX = 300
 # The members of 0.1.1 pass tags and imports on, but do not show them.
 BEFORE_TAGS_AND_IMPORTS = "f32790b"
+BEFORE_IDENTITIES = [BEFORE_TAGS_AND_IMPORTS, "d5a7355"]
+# Two policies.
+ONLY_AGENTS = '[[allow]]\nidentities = ["agent/*"]\nservices = ["*"]\nrights = ["change"]\n'
+ALSO_GUESTS = f'{ONLY_AGENTS}[[allow]]\nidentities = ["service/*"]\nservices = ["web"]\n'
 
 
 class Cluster:
+    """Members with a cluster key."""
+
+    kind = "keys"
+
     def __init__(self, commit: str, program: Path) -> None:
-        self.folder = commit
+        self.folder = f"{commit}-{self.kind}"
         self.programs_with_tags = [TODAY] if commit == BEFORE_TAGS_AND_IMPORTS else [TODAY, program]
         Path(self.folder).mkdir()
-        Path(self.folder, "key").write_text(run(program, "keygen"))
+        self.make_secrets(program)
         self.members = [self.start(number, program, is_first=number == 0) for number in range(MEMBERS)]
         self.ids = [member.id() for member in self.members]
         self.weight = 1
         for number, member in enumerate(self.members):
             member.must("PUT", f"/v2/registrations/{member.name}", instance(member.name, 80 + number))
 
+    def make_secrets(self, program: Path) -> None:
+        Path(self.folder, "key").write_text(run(program, "keygen"))
+
+    def secret_of(self, name: str) -> str:
+        """The option with which a member gets its secret."""
+        return f"--key-file {self.folder}/key"
+
+    def change_secrets(self, member: Member, other: Member) -> None:
+        """`other` runs the other version."""
+        member.rotate_key()
+
     def start(self, number: int, program: Path, is_first: bool = False) -> Member:
         seeds = ",".join(f"127.0.0.1:{7900 + other}" for other in range(MEMBERS) if other != number)
-        options = f"--key-file {self.folder}/key --data-dir {self.folder}/{number}"
+        options = f"{self.secret_of(f'm{number}')} --data-dir {self.folder}/{number}"
         return Member(program, number, f"m{number}", options if is_first else f"{options} --join {seeds}").ready()
 
     def restart(self, number: int, program: Path) -> None:
@@ -92,6 +116,94 @@ class Cluster:
         crashed.kill()
         self.agree({member.name for member in self.members if member is not crashed})
         self.restart(number, crashed.program)
+
+
+class IdentityCluster(Cluster):
+    """Members with identities and no key. They refuse what is not signed, so each record shows a good signature."""
+
+    kind = "identities"
+
+    def make_secrets(self, program: Path) -> None:
+        run(program, "ca", "init", "--cluster", "demo", "--dir", f"{self.folder}/ca")
+        for identity in ["operator/ann", *(f"agent/m{number}" for number in range(MEMBERS))]:
+            self.issue(program, identity)
+
+    def secret_of(self, name: str) -> str:
+        return f"--identity {self.folder}/{name}"
+
+    def change_secrets(self, member: Member, other: Member) -> None:
+        self.renew(member, other.program)
+        self.hide_and_revoke_guest(member, other)
+        self.open_rules(member, other.program)
+        self.remove_shared_instance(member, other)
+
+    def change_everywhere(self) -> None:
+        super().change_everywhere()
+        until("no member offends", lambda: all(one.get("offending_members") == 0 for one in self.identities()))
+        until("all have the same rules", lambda: len({str(one["signed_rules"]) for one in self.identities()}) == 1)
+
+    def identities(self) -> list[Any]:
+        return [member.get("/v2/identity") for member in self.members]
+
+    def issue(self, program: Path, identity: str, *options: str) -> None:
+        out = f"{self.folder}/{identity.split('/')[1]}"
+        run(program, "ca", "issue", identity, "--dir", f"{self.folder}/ca", "--out", out, *options)
+
+    def operate(self, program: Path, at: Member, *command: str) -> None:
+        run(program, *command, "--identity", f"{self.folder}/ann", "--api", at.http)
+
+    def apply(self, program: Path, at: Member, policy: str) -> None:
+        Path("policy.toml").write_text(policy)
+        self.operate(program, at, "policy", "apply", "policy.toml")
+
+    def renew(self, member: Member, issuer: Path) -> None:
+        def ends() -> set[int]:
+            certificates = (one for identity in self.identities() for one in identity["members"])
+            return {one["not_after"] for one in certificates if one["member"] == member.name}
+
+        before = ends()
+        self.issue(issuer, f"agent/{member.name}", "--valid-for", f"{self.weight}d")
+        until(f"all have the new certificate of {member.name}", lambda: len(now := ends()) == 1 and now != before)
+
+    def hide_and_revoke_guest(self, member: Member, other: Member) -> None:
+        """The guest and the operator's commands have the version of `member`, and talk to `other`."""
+        name, names = f"guest{self.weight}", {one.name for one in self.members}
+        self.issue(member.program, f"service/{name}")
+        self.apply(member.program, other, ALSO_GUESTS)
+        guest = Member(member.program, MEMBERS, name, f"{self.secret_of(name)} --join {other.gossip}").ready()
+        rules = other.get("/v2/identity")["rules"]
+        until("the guest has the policy", lambda: guest.get("/v2/identity")["rules"] == rules)
+        guest.must("POST", "/v2/registrations", {**instance(name, 89), "weight": self.weight})
+        self.agree(names | {name})
+        self.apply(member.program, other, ONLY_AGENTS)
+        self.agree(names)
+        self.apply(member.program, other, ALSO_GUESTS)
+        self.agree(names | {name})
+        self.operate(member.program, other, "revoke", f"service/{name}")
+        self.agree(names)
+        until("all have dropped the guest", lambda: all(name not in generations(one) for one in self.members))
+        guest.kill()
+
+    def open_rules(self, member: Member, program: Path) -> None:
+        """A member of the other version has nothing but the file of rules of `member`."""
+        rules = member.get("/v2/identity")["rules"]
+        saved, copy = Path(self.folder, member.name[1:], "rules.jsonl"), Path(self.folder, f"alone{self.weight}")
+        until(f"{member.name} has saved the rules", lambda: str(rules["signed_at_ms"]) in saved.read_text())
+        copy.mkdir()
+        shutil.copy(saved, copy)
+        alone = Member(program, MEMBERS + 1, "alone", f"{self.secret_of(member.name)} --data-dir {copy}").ready()
+        if alone.get("/v2/identity")["rules"] != rules:
+            sys.exit(f"FAILED: the other version does not read the rules that {member.name} has saved")
+        alone.stop()
+
+    def remove_shared_instance(self, holder: Member, other: Member) -> None:
+        """The removal travels as a signed statement."""
+        names = {member.name for member in self.members}
+        service = {"ID": "shared", "Service": "web", "Port": 88, "Weights": {"Passing": self.weight, "Warning": 1}}
+        holder.must("PUT", "/v1/catalog/register", {"Node": "outside", "Address": "127.0.0.9", "Service": service})
+        self.agree(names | {"outside/shared"})
+        other.must("PUT", "/v1/catalog/deregister", {"Node": "outside", "ServiceID": "shared"})
+        self.agree(names)
 
 
 def instance(name: str, port: int) -> dict[str, object]:
@@ -174,19 +286,19 @@ def link_region(abroad: Member, importer: Path) -> None:
     abroad.stop()
 
 
-def upgrade_and_roll_back(commit: str, released: Path) -> None:
-    cluster = Cluster(commit, released)
+def upgrade_and_roll_back(commit: str, released: Path, kind: type[Cluster]) -> None:
+    cluster = kind(commit, released)
     cluster.change_everywhere()
     for step, program in [("upgrade", TODAY), ("rollback", released)]:
         for number in range(MEMBERS):
             cluster.restart(number, program)
-            print(f"{commit}: {step} of m{number}", flush=True)
+            print(f"{commit}: {step} of m{number}, with {cluster.kind}", flush=True)
             if number + 1 == MEMBERS // 2:
-                for one in (0, MEMBERS - 1):
+                for one, other in permutations([0, MEMBERS - 1]):
                     cluster.crash(one)
-                    cluster.members[one].rotate_key()
+                    cluster.change_secrets(cluster.members[one], cluster.members[other])
                     cluster.change_everywhere()
-                print(f"{commit}: a crash and a new key at a member of each version", flush=True)
+                print(f"{commit}: a crash and new {cluster.kind} at a member of each version", flush=True)
     for member in cluster.members:
         member.stop()
 
@@ -202,7 +314,9 @@ def main() -> None:
     failed = []
     for commit, program in programs.items():
         if not options.only_moves:
-            upgrade_and_roll_back(commit, program)
+            upgrade_and_roll_back(commit, program, Cluster)
+            if commit not in BEFORE_IDENTITIES:
+                upgrade_and_roll_back(commit, program, IdentityCluster)
             pass_on_tags(commit, program)
             pass_on_imports(commit, program)
             if commit != BEFORE_TAGS_AND_IMPORTS:

@@ -8,11 +8,17 @@ use crate::agent::{Agent, leaves, lines_until, list, text};
 use crate::command_line::{CommandLine, captured};
 use crate::release::{Facts, Program, Release};
 use crate::support::blocking::eventually;
+use crate::support::cluster;
 use crate::support::files::root;
 use crate::support::process::ANY_PORT;
 
 /// The address that a plan gives for its second member.
 const PLANNED_BETA: &str = "127.0.0.1:7901";
+
+/// Fields that must not be frozen. Stalls occur only on a busy machine, and an agent notes the reason of an outage in
+/// the background.
+const DEPEND_ON_TIMING: [&str; 4] =
+    [".stalls.classes[]", ".members[].stall_figure_ms", ".member.stall_figure_ms", "--output json .outages[].reason"];
 
 #[test]
 fn the_names_of_each_release_still_work() {
@@ -31,22 +37,41 @@ fn the_names_of_each_release_still_work() {
         }
 
         let mut found = tidings.names("tidings", &release.frozen("surface.txt", Program::Agent));
-        found.extend(routes(&release, &alpha, &beta));
+        found.extend(routes(&release.plan, &alpha, &beta.gossip));
         found.extend(metrics(&alpha));
-        found.extend(calls(&release, &tidings, &alpha));
+        found.extend(calls(&release.plan, &tidings, &alpha));
         found.extend(control(&release, &mut alpha));
-        // A measurement lists stalls only on a busy machine, so they must not be frozen.
-        found.retain(|fact| !fact.contains(".stalls.classes[]"));
+        if !release.plan["identities"].is_null() {
+            found.extend(with_identity(&release, &tidings));
+        }
+        found.retain(|fact| !DEPEND_ON_TIMING.iter().any(|field| fact.contains(field)));
         release.require("surface.txt", Program::Agent, &found);
     }
 }
 
-fn routes(release: &Release, alpha: &Agent, beta: &Agent) -> Facts {
+/// The names that only an agent with an identity has. Its authority is new, because the frozen one is for another
+/// cluster name than that of the test.
+fn with_identity(release: &Release, tidings: &CommandLine<'_>) -> Facts {
+    let plan = &release.plan["identities"];
+    let works = |line: &&str| tidings.run(&line.replace("demo", cluster())).code == Some(0);
+    let mut found: Facts =
+        list(&plan["setup"]).iter().map(text).filter(works).map(|it| format!("calls: {it}")).collect();
+    let agent = Agent::start(tidings, release, "epsilon", "");
+    found.extend(calls(plan, tidings, &agent));
+    eventually("the agent has counted", || !agent.get("/v2/identity")["offending_members"].is_null());
+    eventually("the expected service is missed", || !list(&agent.get("/v2/services")["outages"]).is_empty());
+    found.extend(routes(plan, &agent, PLANNED_BETA));
+    found.extend(metrics(&agent));
+    found
+}
+
+/// `beta` is the real address of the second member.
+fn routes(plan: &Value, agent: &Agent, beta: &str) -> Facts {
     let mut found = Facts::new();
-    for request in list(&release.plan["requests"]) {
+    for request in list(&plan["requests"]) {
         let (method, path) = (text(&request[0]), text(&request[1]));
-        let body = serde_json::from_str(&request[2].to_string().replace(PLANNED_BETA, &beta.gossip)).expect("JSON");
-        let (status, answer) = alpha.ask(method, path, &body);
+        let body = serde_json::from_str(&request[2].to_string().replace(PLANNED_BETA, beta)).expect("JSON");
+        let (status, answer) = agent.ask(method, path, &body);
         if (200..300).contains(&status) {
             found.insert(format!("routes: {method} {path} {status}"));
             let kind =
@@ -79,9 +104,9 @@ fn metrics(agent: &Agent) -> Facts {
     found
 }
 
-fn calls(release: &Release, tidings: &CommandLine<'_>, agent: &Agent) -> Facts {
+fn calls(plan: &Value, tidings: &CommandLine<'_>, agent: &Agent) -> Facts {
     let mut found = Facts::new();
-    for line in release.planned("calls").filter(|line| Program::of(line) == Program::Agent) {
+    for line in list(&plan["calls"]).iter().map(text).filter(|line| Program::of(line) == Program::Agent) {
         let finished = tidings.run(&format!("TIDINGS_HTTP_ADDR={} {line}", agent.http));
         if finished.code == Some(0) {
             found.insert(format!("calls: {line}"));

@@ -31,9 +31,16 @@ include_releases! {
     embed_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/embed.rs",
     readme_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/readme.rs",
     tonic_d5a7355 = "../../../tests/releases/d5a7355/rust/programs/tonic.rs",
+    library_d28bbb6 = "../../../tests/releases/d28bbb6/rust/tidings.rs",
+    axum_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/axum.rs",
+    call_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/call.rs",
+    embed_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/embed.rs",
+    readme_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/readme.rs",
+    tonic_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/tonic.rs",
     [only_compiled]
     "../../../tests/releases/f32790b/rust/programs/shop.rs",
     "../../../tests/releases/d5a7355/rust/programs/shop.rs",
+    "../../../tests/releases/d28bbb6/rust/programs/shop.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.
