@@ -24,7 +24,7 @@ spec:
         - operator: Exists
       containers:
         - name: tidings
-          image: tidings:0.1.3
+          image: tidings:0.1.4
           command: [/usr/bin/tidings, node]
           env:
             - name: TIDINGS_NAME

@@ -55,7 +55,7 @@ spec:
               app: tidings-importer
       containers:
         - name: tidings
-          image: tidings:0.1.3
+          image: tidings:0.1.4
           command: [/usr/bin/tidings, node]
           env:
             - name: TIDINGS_KUBERNETES
