@@ -32,13 +32,16 @@ SOURCES = Path(__file__).resolve().parents[1] / "applications/go/etcd"
 OWNER, OTHER = 0, 1
 # The consumers call 20 times a second, each provider in turn.
 LAST_CALLS = 20
+# 0.1.1 has no planned restart, so SIGUSR2 would kill it before it has saved its view.
+STOPS_WITH_SIGTERM = "f32790b"
 
 
 class Upgrade:
     """Two agents of a release, with providers and consumers."""
 
-    def __init__(self, machine: Machine, release: Path) -> None:
-        self.machine = machine
+    def __init__(self, machine: Machine, commit: str) -> None:
+        self.machine, release = machine, program_of(commit)
+        self.stop_signal = signal.SIGTERM if commit == STOPS_WITH_SIGTERM else signal.SIGUSR2
         self.agents = [machine.start_agent(number, "--etcd", program=str(release)) for number in (OWNER, OTHER)]
         self.consumers: list[Process] = []
         self.ports: list[int] = []
@@ -69,7 +72,8 @@ class Upgrade:
 
     def replace(self, agent: int) -> None:
         """A key is deleted while the agent without the providers is down."""
-        self.agents[agent].stop(signal.SIGUSR2)
+        self.agents[agent].stop(self.stop_signal)
+        assert self.agents[agent].returncode == 0
         if agent == OTHER:
             self.delete_oldest_key()
         self.agents[agent] = self.machine.start_agent(agent, "--etcd")
@@ -87,13 +91,13 @@ def last_called(consumer: Process, since_ms: float) -> list[int] | None:
     return sorted({int(words[3]) for words in calls}) if len(calls) == LAST_CALLS else None
 
 
-def upgrade_from(release: Path) -> None:
+def upgrade_from(commit: str) -> None:
     with Machine(sys.argv[1]) as machine:
         # A provider registers the address of its host's name.
         (machine.folder / "hosts").write_text(f"127.0.0.1 localhost {socket.gethostname()}\n")
         shell(f"mount --bind {machine.folder}/hosts /etc/hosts")
         machine.callback(shell, "umount --lazy /etc/hosts")
-        upgrade = Upgrade(machine, release)
+        upgrade = Upgrade(machine, commit)
         upgrade.add_provider()
         upgrade.add_provider()
         # The first consumers resume from the revision of an event, and the others from that of a range.
@@ -117,7 +121,7 @@ def main() -> None:
     commits = [commit for commit in sys.argv[2:] or releases() if has_etcd_api(program_of(commit))]
     assert commits, "no release has etcd's API"
     for commit in commits:
-        upgrade_from(program_of(commit))
+        upgrade_from(commit)
         print(f"{commit}: after the upgrade of each agent, all four resolvers see a new and a removed address")
 
 
