@@ -29,6 +29,10 @@ pub(super) fn follow(
     look_up: HostLookup<'_>,
     counters: &DnsCounters,
 ) -> Option<Query> {
+    // The alias itself is the answer to such a query (RFC 1034 section 3.6.2).
+    if kind == RecordType::CNAME {
+        return None;
+    }
     for followed in 0..=ALIASES_MAX {
         let query = Query::query(alias_target(reply.answers.get(followed)?)?.clone(), kind);
         if followed < ALIASES_MAX {

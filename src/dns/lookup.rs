@@ -250,7 +250,7 @@ impl QueryContext<'_> {
         random: &mut RandomNumbers,
     ) -> LookupResult {
         let kind = self.question.kind();
-        let is_told = matches!(kind, RecordType::A | RecordType::AAAA | RecordType::SRV)
+        let is_told = matches!(kind, RecordType::A | RecordType::AAAA | RecordType::CNAME | RecordType::SRV)
             || (kind == RecordType::TXT && self.zone.config.has_txt_records);
         if kind == RecordType::ANY {
             return self.minimal_answer();

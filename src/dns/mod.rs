@@ -19,8 +19,10 @@ mod seen_names;
 mod selection;
 mod server;
 mod service_records;
+mod tcp;
 #[cfg(test)]
 mod tests;
+mod udp;
 mod wire;
 mod zone;
 mod zone_ranks;
@@ -35,10 +37,8 @@ pub use self::lookup::ANSWERS_MAX;
 pub use self::rate_limit::{NETWORK_SLOTS, RATE_DEFAULT};
 pub use self::recursors::RECURSORS_MAX;
 pub use self::seen_names::SEEN_NAMES_MAX;
-pub use self::server::{
-    DNS_CLOSE_MAX, DnsError, DnsServer, TCP_CONNECTIONS_MAX, TCP_CONNECTIONS_PER_PREFIX_MAX, TCP_IDLE_MAX,
-    TCP_WRITE_MAX,
-};
+pub use self::server::{DNS_CLOSE_MAX, DnsError, DnsServer};
+pub use self::tcp::{TCP_CONNECTIONS_MAX, TCP_CONNECTIONS_PER_PREFIX_MAX, TCP_IDLE_MAX, TCP_WRITE_MAX};
 pub use self::wire::QUESTION_BYTES_MAX;
 
 /// Log target of the DNS server.

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use hickory_proto::op::{Message, MessageType, OpCode, Query, ResponseCode};
-use hickory_proto::rr::Record;
+use hickory_proto::rr::{Record, RecordType};
 use ring::rand::SystemRandom;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpStream, UdpSocket};
@@ -27,6 +27,9 @@ pub const RECURSORS_MAX: usize = 3;
 
 /// The time for one recursor. All of them together take less than the five seconds that most clients wait.
 const RECURSOR_TIMEOUT: Duration = Duration::from_millis(1_500);
+
+/// A query without a response is sent again after this time, because datagrams get lost (RFC 1035 section 4.2.1).
+const RESEND_AFTER: Duration = Duration::from_millis(400);
 
 /// Maximum number of queries that wait for a recursor. Each takes a file descriptor.
 const RECURSIONS_MAX: u64 = 64;
@@ -100,20 +103,39 @@ async fn ask(recursor: SocketAddr, query: &Query) -> io::Result<DnsResponse> {
     }
     match response.metadata.response_code {
         code @ (ResponseCode::NoError | ResponseCode::NXDomain) => {
-            Ok(DnsResponse { answers: answers_to(query, &response.answers)?, ..DnsResponse::new(code) })
+            let answers = answers_to(query, &response.answers)?;
+            let has_address = answers.iter().any(|record| record.record_type() == query.query_type);
+            if code == ResponseCode::NoError && !has_address && is_referral(&response) {
+                return Err(io::Error::other("it does not recurse, and only refers to other servers"));
+            }
+            Ok(DnsResponse { answers, ..DnsResponse::new(code) })
         }
         code => Err(io::Error::other(format!("its answer is \"{code}\""))),
     }
 }
 
+/// Whether a response without an address leaves the question open, and does not say that there is none (RFC 2308
+/// section 2.2). A server that does not recurse can say that only for a name of its own.
+fn is_referral(response: &Message) -> bool {
+    let has_authority = |kind| response.authorities.iter().any(|record| record.record_type() == kind);
+    let is_own_name = response.metadata.authoritative && response.answers.is_empty();
+    let can_tell = response.metadata.recursion_available || is_own_name;
+    !has_authority(RecordType::SOA) && (has_authority(RecordType::NS) || !can_tell)
+}
+
+/// Sends the request until a response comes. The caller limits the time.
 async fn over_udp(recursor: SocketAddr, request: &Message) -> io::Result<Message> {
     let any: IpAddr = if recursor.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
     let socket = UdpSocket::bind((any, 0)).await?;
     socket.connect(recursor).await?;
-    socket.send(&request.to_vec().map_err(io::Error::other)?).await?;
+    let datagram = request.to_vec().map_err(io::Error::other)?;
     let mut bytes = vec![0; UDP_BYTES_MAX.into()];
-    let len = socket.recv(&mut bytes).await?;
-    response_to(request, &bytes[..len])
+    loop {
+        socket.send(&datagram).await?;
+        if let Ok(len) = timeout(RESEND_AFTER, socket.recv(&mut bytes)).await {
+            return response_to(request, &bytes[..len?]);
+        }
+    }
 }
 
 async fn over_tcp(recursor: SocketAddr, request: &Message) -> io::Result<Message> {

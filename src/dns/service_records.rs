@@ -81,9 +81,13 @@ impl<'a> AnswerInstances<'a> {
             });
             return LookupResult::Records(record.into_iter().collect(), Vec::new());
         }
-        let ips = if self.query.question.kind() == RecordType::A { &hosts.v4 } else { &hosts.v6 };
+        let ips: &[_] = match self.query.question.kind() {
+            RecordType::A => &hosts.v4,
+            RecordType::AAAA => &hosts.v6,
+            _ => &[],
+        };
         if ips.is_empty() {
-            // All addresses are of the other IP version, so the name exists, but has no records of the queried type.
+            // The name has addresses, but no records of the queried type.
             return LookupResult::NoData;
         }
         let ips = self.drawn(ips, random).into_iter().map(|(_, ip)| *ip).collect();

@@ -256,6 +256,14 @@ fn write_opt(edns: EdnsParameters, code: ResponseCode, payload: u16, out: &mut V
     out.extend([code.high(), 0, if edns.wants_dnssec { 0x80 } else { 0 }, 0, 0, 0]);
 }
 
+/// A written response as a truncated one, with only its question and its OPT record.
+pub(super) fn without_records(response: &[u8]) -> Option<Vec<u8>> {
+    let mut message = Message::from_vec(response).ok()?;
+    (message.answers, message.authorities, message.additionals) = Default::default();
+    message.metadata.truncation = true;
+    message.to_vec().ok()
+}
+
 /// Writes an error response. It is only a header, so it is never longer than the query.
 pub(super) fn write_error(question: &[u8], code: ResponseCode, out: &mut Vec<u8>) {
     out.clear();

@@ -232,12 +232,39 @@ async fn a_service_in_capitals_that_comes_later_is_found_soon() {
     eventually("it is found", async || Header::of(&over_udp(dns.addr(), &asked).await).answers > 0).await;
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_response_comes_from_the_queried_address() {
     let a = member("a", &[]).await;
     let dns = DnsServer::open(&a, DnsServerConfig::new(SocketAddr::from(([0, 0, 0, 0], 0)))).expect("it opens");
     let _offered = a.register(web(80)).await.expect("it is registered");
-    // 127.0.0.2 is another address of this machine. The connected socket accepts a response only from there.
+    // On Linux, 127.0.0.2 is another address of this machine. The connected socket accepts a response only from there.
     let to = SocketAddr::from(([127, 0, 0, 2], dns.addr().port()));
     assert_eq!(Header::of(&over_udp(to, &question(3, "web.service.tidings", A)).await).answers, 1);
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn a_response_above_the_mtu_arrives_whole() {
+    if crate::support::namespace::has_passed_in_own_network("dns::a_response_above_the_mtu_arrives_whole") {
+        return;
+    }
+    let a = member("a", &[]).await;
+    for port in 1..=60 {
+        soon(a.register(web(port).with_id(port.to_string().as_str()))).await.expect("it is registered").keep();
+    }
+    let mut asked = question(1, "web.service.tidings", SRV);
+    let buffer_size = asked.len() - 8;
+    asked[buffer_size..][..2].copy_from_slice(&8_192_u16.to_be_bytes());
+    for (bind, client) in [("127.0.0.1", "127.0.0.1"), ("[::]", "127.0.0.1"), ("[::]", "[::1]")] {
+        let Ok(socket) = UdpSocket::bind(format!("{client}:0")).await else { continue };
+        let mut config = DnsServerConfig::new(format!("{bind}:0").parse().expect("an address"));
+        config.udp_bytes_max = 4_096;
+        // The machine may have no IPv6.
+        let Ok(dns) = DnsServer::open(&a, config).inspect_err(|_| assert_eq!(bind, "[::]")) else { continue };
+        socket.send_to(&asked, format!("{client}:{}", dns.addr().port())).await.expect("it is sent");
+        let mut answer = [0; 4_096];
+        let len = soon(socket.recv(&mut answer)).await.expect("an answer");
+        assert!(len > 1_500 && Header::of(&answer).answers == 60, "{bind} to {client}: {len} bytes");
+    }
 }
