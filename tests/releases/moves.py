@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import moving_clients as clients
+from harness import etcd
 from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint, Failed
 from harness.waiting import until
 from members import TODAY, Member
@@ -45,6 +46,7 @@ def move_clients(commit: str, released: Path) -> list[str]:
             cluster.in_both_directions(remove_anywhere, ALL_KINDS)
             cluster.in_both_directions(changes_move_along, MOVING_KINDS)
             cluster.in_both_directions(override_moves_along, [clients.Eureka])
+            cluster.in_both_directions(watcher_moves, [clients.Key])
             remove_while_holder_is_stopped(cluster)
             roll_back_data(cluster)
         cluster.stop_all()
@@ -185,6 +187,26 @@ def override_moves_along(cluster: MixedCluster, client: Client, first: Endpoint,
         ender.eureka_override(client.id, False)
         cluster.expect(f"its end at {ender}", client, Listed(client.version))
     client.remove(second)
+
+
+def watcher_moves(cluster: MixedCluster, client: Client, first: Endpoint, second: Endpoint) -> None:
+    """It resumes from the revision of a range, and then of events. It is never cancelled, and misses no change."""
+    prefix = f"/services/{client.service}/"
+    client.register(first)
+    cluster.expect("the registration", client, Listed(client.version))
+    keys, revision = etcd.read(first, prefix)
+    for turn, at in enumerate([second, first, second, first]):
+        is_removed = turn % 3 == 1
+        (client.remove if is_removed else client.register)(first)
+        cluster.expect(f"change {turn}", client, *([] if is_removed else [Listed(client.version)]))
+        with contextlib.closing(etcd.Watch(at, prefix, revision + 1)) as watch:
+            # The first response only says that the watch exists.
+            events = watch.next_events() or watch.next_events()
+        assert events, f"{at} has cancelled the watch from revision {revision}"
+        changed = {**keys, **{event.key: event.value for event in events}}
+        keys, revision = {key: value for key, value in changed.items() if value}, events[-1].revision
+        assert keys == etcd.read(at, prefix).keys, f"after change {turn}, the watcher at {at} has {keys}"
+    client.remove(first)
 
 
 def move_until_lease_ends(cluster: MixedCluster, client: Client, first: Endpoint, second: Endpoint) -> None:

@@ -200,7 +200,10 @@ mod tests {
     const VALUE: Option<&KeyContent> = Some(CONTENT);
 
     /// One hour, as a distance between revisions.
-    const HOUR: i64 = 3_600_000_000 * 4_096;
+    const HOUR: i64 = 36_000 << 19;
+
+    /// How far the revisions of 0.1.3 are ahead at the end of 2026.
+    const TO_0_1_3: i64 = 490_000_000_000 << 19;
 
     fn watch(keyspace: &Keyspace, start_revision: i64) -> KeyWatch {
         let request =
@@ -232,7 +235,7 @@ mod tests {
     fn a_watcher_that_moves_is_cancelled_only_if_one_of_its_keys_is_unknown_whatever_the_clocks_say() {
         let mut numbers = (0..u64::MAX).map(|count| xxhash_rust::xxh3::xxh3_64(&count.to_le_bytes()));
         let mut below = |end: u64| numbers.next().unwrap() % end;
-        for skew in [-HOUR, 0, HOUR].repeat(300) {
+        for skew in [-HOUR, 0, HOUR, TO_0_1_3].repeat(300) {
             let [(mut from, _), (mut to, known)] = [(); 2].map(|()| {
                 let keys: Vec<_> = (0..8).map(|_| format!("web/{}", below(6)).into_bytes()).collect();
                 let mut keyspace = Keyspace::default();
@@ -248,6 +251,7 @@ mod tests {
             assert_eq!(response.canceled, held.iter().any(|key| !known.contains(key)));
             if response.canceled {
                 assert!(response.compact_revision > start);
+                assert_eq!(response.compact_revision < 1 << 53, skew != TO_0_1_3);
                 held.clear();
                 response = after_waiting(&mut watch(&to, response.compact_revision), &mut to);
             }
@@ -255,6 +259,18 @@ mod tests {
                 let _ = if kind == 0 { held.insert(kv.unwrap().key) } else { held.remove(&kv.unwrap().key) };
             }
             assert_eq!(held, keys(&to));
+        }
+    }
+
+    #[test]
+    fn a_watcher_from_0_1_2_goes_on_with_all_keys_and_deletions() {
+        let mut keyspace = Keyspace::default();
+        keyspace.set(b"web/1", VALUE);
+        keyspace.set(b"web/2", None);
+        // The microseconds of 2026, and of 2040.
+        for start in [1_798_000_000_000_001, 2_208_988_800_000_000] {
+            let response = after_waiting(&mut watch(&keyspace, start), &mut keyspace);
+            assert_eq!((response.canceled, response.events.len()), (false, 2));
         }
     }
 }

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 
 use super::messages::{KeyValue, ResponseHeader};
-use super::revision::{self, KeySetHash, KeySetStamp};
+use super::revision::{self, KeySetHash, KeySetStamp, RevisionClock};
 use crate::api::state::HttpState;
 use crate::catalog::changes::{Changes, Topic};
 use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
@@ -51,9 +51,10 @@ impl SharedKeyspace {
     pub(super) fn start(http: &HttpState) -> Arc<Self> {
         let cluster_id = xxhash_rust::xxh3::xxh3_64(http.cluster.as_bytes());
         let header = ResponseHeader { cluster_id, member_id: http.registry.id().0, revision: 0, raft_term: 1 };
-        let (prefixes, nonce) = (http.apis.prefixes.clone(), http.registry.peer().nonce);
-        let mut keyspace = LazyStore::new(Keyspace { header, prefixes, nonce, ..Keyspace::default() });
-        keyspace.next_revision(None);
+        let (prefixes, clock) =
+            (http.apis.prefixes.clone(), RevisionClock::new(http.registry.name(), http.registry.peer().nonce));
+        let mut keyspace = LazyStore::new(Keyspace { header, prefixes, clock, ..Keyspace::default() });
+        keyspace.started_at = keyspace.next_revision(None);
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
         keyspace.restore(saved.unwrap_or_default(), http.reader.services(), http.registry.id());
@@ -132,7 +133,9 @@ pub(super) struct Keyspace {
     stamped: [BTreeSet<i64>; 2],
     /// The revision at which the keys were those that the last start has saved.
     restored_at: i64,
-    nonce: u64,
+    /// The first revision of this start.
+    started_at: i64,
+    clock: RevisionClock,
 }
 
 impl Keyspace {
@@ -153,6 +156,13 @@ impl Keyspace {
     pub(super) fn has_issued(&self, revision: i64) -> bool {
         self.stamped.iter().any(|stamped| stamped.contains(&revision))
             || self.latest_revisions.binary_search_by_key(&revision, |(at, _)| *at).is_ok()
+    }
+
+    /// Whether a range has changed since a revision, as far as this agent can tell. A client with several endpoints may
+    /// read the next page of a range with the revision of another agent, which cannot be compared with the own ones.
+    pub(super) fn is_outdated(&self, revision: i64, range: &KeyRange) -> bool {
+        let is_foreign = revision::is_marked(revision) && revision < self.started_at;
+        !is_foreign && self.changed_after(revision, range).next().is_some()
     }
 
     /// Issues the form of `revision` for a client that has these keys.
@@ -259,7 +269,7 @@ impl Keyspace {
     }
 
     fn next_revision(&mut self, created_or_deleted: Option<&[u8]>) -> i64 {
-        self.header.revision = revision::next(self.header.revision, self.nonce);
+        self.header.revision = self.clock.next(self.header.revision);
         if self.latest_revisions.len() == REVISIONS_KEPT {
             self.latest_revisions.pop_front();
         }

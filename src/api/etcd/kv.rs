@@ -35,7 +35,7 @@ pub(super) fn range(api: &EtcdApi, request: &RangeRequest) -> Result<RangeRespon
     }
     let range = KeyRange::new(&request.key, &request.range_end);
     let keyspace = api.keyspace.read_range(&range);
-    if request.revision > 0 && keyspace.changed_after(request.revision, &range).next().is_some() {
+    if request.revision > 0 && keyspace.is_outdated(request.revision, &range) {
         let text = format!("keys changed after revision {}, and tidings keeps only the latest", request.revision);
         return Err(Status::failed_precondition(text));
     }

@@ -81,3 +81,33 @@ async fn agents_that_start_together_give_out_different_indexes() {
         assert!(get_with_index(&a, path).await.0.abs_diff(get_with_index(&b, path).await.0) > 1_000_000);
     }
 }
+
+#[tokio::test]
+async fn a_watch_from_a_revision_that_has_been_a_double_gets_only_what_is_new() {
+    let a = agent("a", &[]).await;
+    for number in 0..20 {
+        a.put("web/1", &format!("h:{}", number + 1), 0).await.unwrap();
+        let mut watch = a.watch(read_web(&a).await as f64 as i64).await;
+        a.put(&format!("web/new-{number}"), "h:1", 0).await.unwrap();
+        assert_eq!(events(&mut watch).await, [format!("web/new-{number}=h:1")]);
+    }
+}
+
+#[tokio::test]
+async fn a_watcher_that_moves_gets_the_values_of_its_new_agent_although_both_have_stamped_the_same_keys() {
+    let (a, b) = (agent("a", &[]).await, agent("b", &[]).await);
+    let mut starts = Vec::new();
+    for port in 1..=30 {
+        a.put("web/1", &format!("at-a:{port}"), 0).await.unwrap();
+        b.put("web/1", &format!("at-b:{port}"), 0).await.unwrap();
+        starts.push([read_web(&a).await, read_web(&b).await]);
+    }
+    assert!(starts.iter().all(|[at_a, _]| starts.iter().all(|[_, at_b]| at_a != at_b)));
+    let [at_a, at_b] = starts[29];
+    assert_eq!(events(&mut b.watch(at_a).await).await, ["web/1=at-b:30"]);
+    assert_eq!(events(&mut a.watch(at_b).await).await, ["web/1=at-a:30"]);
+    // So does the next page of a range.
+    for (agent, revision) in [(&a, at_b - 1), (&b, at_a - 1)] {
+        agent.etcd::<RangeResponse>("KV/Range", RangeRequest { revision, ..every_key() }).await.unwrap();
+    }
+}
