@@ -466,7 +466,7 @@ async fn filters_the_version_and_missing_keys_are_those_of_consul() {
         let entries = a.get(&format!("/v1/health/service/web?filter={filter}")).await.json();
         assert_eq!(service_ids(&entries).len(), count, "{filter}");
     }
-    assert_eq!(a.get("/v1/agent/self").await.json()["Config"]["Version"], "1.7.3");
+    assert_eq!(a.get("/v1/agent/self").await.json()["Config"]["Version"], "1.8.0");
     let missing = a.get("/v1/kv/config/web/?recurse").await;
     assert_eq!((missing.status, missing.text().as_str()), (404, ""));
     let waiting = a.poll(&format!("/v1/kv/?index={}&wait=10m", missing.index()));

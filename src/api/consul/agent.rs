@@ -33,9 +33,9 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
 
-/// The version of Consul whose answers this API gives, see `tests/system/conformance`. Nomad places jobs only where it
-/// is high enough.
-const CONSUL_VERSION: &str = "1.7.3";
+/// The lowest version of Consul at which Nomad places a job with a service. What 1.8 has added to the API belongs to the
+/// service mesh and to ACLs, which this agent refuses. A later version would promise more, such as checks by HTTP/2.
+const CONSUL_VERSION: &str = "1.8.0";
 
 pub(super) async fn leader(State(http): State<Arc<HttpState>>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
     // There is no leader. Clients that ask for it want to know whether the cluster works, so this agent names itself.
@@ -69,6 +69,7 @@ impl<'a> AgentMember<'a> {
     fn of(http: &HttpState, member: &'a Member) -> Self {
         let (min, max) = member.wire;
         let mut tags: BTreeMap<_, _> = member.tags.iter().map(|(key, value)| (key, value.to_owned())).collect_tree();
+        tags.entry("segment").or_default();
         // These win over the member's own tags, because clients of Consul tell servers and datacenters by them.
         tags.extend([
             ("dc", http.datacenter.to_string()),
@@ -119,7 +120,8 @@ pub(super) async fn agent_self(State(api): State<ConsulApi>, query: ConsulQuery)
             "Version": CONSUL_VERSION,
             "Revision": "",
         },
-        "DebugConfig": {},
+        // Nomad reads these to keep jobs that need the service mesh away. -1 is a closed port.
+        "DebugConfig": { "ConnectEnabled": false, "GRPCPort": -1 },
         "Coord": null,
         "Member": member.map(|member| AgentMember::of(&api.http, member)),
         "Meta": node.map(|node| node.meta),

@@ -192,7 +192,7 @@ impl ConsulShapes {
         };
         self.instance_checks(&base, offered, local.as_deref(), &mut checks);
         checks.extend(status_check(listed, base, &checks));
-        ServiceEntry { node, service, checks }
+        ServiceEntry { node, service, checks, gets_calls: listed.gets_calls }
     }
 
     /// Adds the checks of an instance to `checks`. For an instance of this agent, these are its real checks. For an

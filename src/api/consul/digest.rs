@@ -58,8 +58,8 @@ fn entry_hashes(shapes: &ConsulShapes, scope: &LookupScope) -> Vec<Arc<EntryHash
         let mut checks = ResponseHasher { shapes, hash: Xxh3::new() };
         checks.hash.write_u64(registrations_hash(part));
         for entry in entries_without_output(shapes, part) {
-            entries.add(&entry);
-            checks.add(&entry.checks);
+            entries.add(&(&entry, entry.gets_calls));
+            checks.add(&(&entry.checks, entry.gets_calls));
         }
         let own = shapes.own_id();
         let is_local = part.packed().any(|one| one.member.peer.id == own);

@@ -60,7 +60,7 @@ pub(super) async fn checks(
     let services = api.services_named(&name, &query);
     let entries = services.iter().flat_map(|service| api.shapes.entries(service));
     let entries = entries.filter(|entry| query.meets_node_meta(&entry.node));
-    let checks = entries.flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty());
+    let checks = entries.flat_map(ServiceEntry::into_lone_checks);
     Ok(query.answer(index, &checks.filter(|check| filter.matches(check)).collect::<Vec<_>>()))
 }
 
@@ -77,15 +77,10 @@ pub(super) async fn node(
         if let Some(member) = members.iter().find(|member| uuid(member.peer.id) == node.id) {
             checks = api.shapes.member_checks(&node, member);
         }
-        checks.extend(of_services(on));
+        checks.extend(on.into_iter().flat_map(ServiceEntry::into_lone_checks));
     }
     checks.retain(|check| filter.matches(check));
     Ok(query.answer(index, &checks))
-}
-
-/// The checks of instances. Checks of their node are left out, because they would be repeated for each instance.
-fn of_services<'a>(entries: Vec<ServiceEntry<'a>>) -> impl Iterator<Item = ConsulCheck<'a>> {
-    entries.into_iter().flat_map(|entry| entry.checks).filter(|check| !check.service_id.is_empty())
 }
 
 pub(super) async fn state(
@@ -127,7 +122,7 @@ impl Serialize for ChecksInState<'_> {
         }
         for service in api.http.within(&query.scope).services() {
             let entries = api.shapes.entries(&service).into_iter().filter(|entry| query.meets_node_meta(&entry.node));
-            of_services(entries.collect()).try_for_each(&mut write)?;
+            entries.flat_map(ServiceEntry::into_lone_checks).try_for_each(&mut write)?;
         }
         list.end()
     }

@@ -79,6 +79,23 @@ pub(super) struct ServiceEntry<'a> {
     pub(super) node: ConsulNode<'a>,
     pub(super) service: ConsulService<'a>,
     pub(super) checks: Vec<ConsulCheck<'a>>,
+    #[serde(skip)]
+    pub(super) gets_calls: bool,
+}
+
+impl<'a> ServiceEntry<'a> {
+    /// The checks of the instance for a list in which each check stands alone, without those of the node.
+    ///
+    /// Clients such as fabio call an instance if any one of them passes. So all are critical if it gets no calls.
+    pub(super) fn into_lone_checks(self) -> impl Iterator<Item = ConsulCheck<'a>> {
+        self.checks.into_iter().filter(|check| !check.service_id.is_empty()).map(move |check| {
+            if self.gets_calls || check.status == "critical" {
+                return check;
+            }
+            let output = format!("The instance gets no calls. This check alone is {}. {}", check.status, check.output);
+            ConsulCheck { status: "critical", output: Cow::Owned(output.trim_end().to_owned()), ..check }
+        })
+    }
 }
 
 /// An instance and its node in one flat object, as in `/v1/catalog/service`.

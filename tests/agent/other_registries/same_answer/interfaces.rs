@@ -114,6 +114,15 @@ impl Interfaces {
         rows(&answer).filter(serves).map(|entry| port(&entry["Service"]["Port"])).collect()
     }
 
+    /// `NODE ID` of each instance that a client such as fabio would call, from any of Consul's lists of checks.
+    pub(super) fn ids_with_a_passing_check(&self, service: &str) -> BTreeSet<String> {
+        let lists = ["state/any", "state/passing", "node/b", &format!("checks/{service}")];
+        let lists = lists.map(|list| self.get(&format!("/v1/health/{list}")));
+        let checks = lists.iter().flat_map(rows).filter(|check| check["ServiceName"] == service);
+        let id = |check: &Value| ["Node", "ServiceID"].map(|key| check[key].as_str().unwrap()).join(" ");
+        checks.filter(|check| check["Status"] != "critical").map(id).collect()
+    }
+
     async fn dns(&self, service: &str) -> BTreeSet<u16> {
         let texts = self.resolve(service, RecordType::TXT).await;
         assert_public(&texts.answers.iter().map(ToString::to_string).collect::<String>());

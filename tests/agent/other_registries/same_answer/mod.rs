@@ -146,6 +146,11 @@ async fn every_interface_gives_the_same_instances_in_every_situation() {
                 wrong.push(format!("{}: {interface:?} gives {ports:?}, not {expected:?}", situation.name));
             }
         }
+        let passing = interfaces.ids_with_a_passing_check(situation.name);
+        let called = situation.instances.iter().filter(|(_, _, port, _)| expected.contains(port));
+        let called: Vec<_> = called.map(|(member, id, ..)| format!("{member} {}/{id}", situation.name)).collect();
+        let uncalled = passing.iter().filter(|id| !called.contains(id));
+        wrong.extend(uncalled.map(|id| format!("{id} gets no calls, but has a check that passes")));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     let failures = interfaces.get("/v1/health/state/critical").to_string();
