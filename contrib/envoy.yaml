@@ -15,6 +15,9 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: services
+                # Ends a call to a program that hangs. Raise it for long polls and streams that are silent for longer.
+                stream_idle_timeout: 300s
+                upgrade_configs: [{ upgrade_type: websocket }]
                 rds: { route_config_name: /services, config_source: { ads: {} } }
                 http_filters:
                   - name: router

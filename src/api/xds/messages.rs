@@ -164,6 +164,9 @@ pub struct RouteMatch {
 pub struct RouteAction {
     #[prost(string, tag = "1")]
     pub cluster: String,
+    /// An empty message is no limit.
+    #[prost(message, optional, tag = "8")]
+    pub timeout: Option<()>,
 }
 
 #[derive(Clone, PartialEq, Message)]
@@ -175,10 +178,47 @@ pub struct XdsCluster {
     pub discovery_type: i32,
     #[prost(message, optional, tag = "3")]
     pub eds_cluster_config: Option<EdsClusterConfig>,
+    #[prost(message, optional, tag = "10")]
+    pub circuit_breakers: Option<CircuitBreakers>,
     #[prost(message, optional, tag = "27")]
     pub common_lb_config: Option<CommonLbConfig>,
+    #[prost(message, optional, tag = "30")]
+    pub upstream_connection_options: Option<UpstreamConnectionOptions>,
     #[prost(btree_map = "string, message", tag = "36")]
     pub typed_extension_protocol_options: BTreeMap<String, AnyMessage>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct CircuitBreakers {
+    #[prost(message, repeated, tag = "1")]
+    pub thresholds: Vec<CircuitThresholds>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct CircuitThresholds {
+    #[prost(message, optional, tag = "2")]
+    pub max_connections: Option<u32>,
+    #[prost(message, optional, tag = "3")]
+    pub max_pending_requests: Option<u32>,
+    #[prost(message, optional, tag = "4")]
+    pub max_requests: Option<u32>,
+}
+
+#[derive(Clone, PartialEq, Message)]
+pub struct UpstreamConnectionOptions {
+    #[prost(message, optional, tag = "1")]
+    pub tcp_keepalive: Option<XdsTcpKeepalive>,
+}
+
+/// The times are in seconds.
+#[derive(Clone, PartialEq, Message)]
+pub struct XdsTcpKeepalive {
+    #[prost(message, optional, tag = "1")]
+    pub keepalive_probes: Option<u32>,
+    #[prost(message, optional, tag = "2")]
+    pub keepalive_time: Option<u32>,
+    #[prost(message, optional, tag = "3")]
+    pub keepalive_interval: Option<u32>,
 }
 
 #[derive(Clone, PartialEq, Message)]

@@ -7,10 +7,11 @@ use std::sync::Arc;
 use prost::Message;
 
 use super::messages::{
-    AnyMessage, ApiListener, AssignmentPolicy, ClusterLoadAssignment, CommonLbConfig, ConfigSource, EdsClusterConfig,
-    HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint, Listener, LocalityLbEndpoints, Rds, Route,
-    RouteAction, RouteConfiguration, RouteMatch, UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster,
-    XdsEndpoint, XdsLocality, XdsSocketAddress,
+    AnyMessage, ApiListener, AssignmentPolicy, CircuitBreakers, CircuitThresholds, ClusterLoadAssignment,
+    CommonLbConfig, ConfigSource, EdsClusterConfig, HttpConnectionManager, HttpFilter, HttpProtocolOptions, LbEndpoint,
+    Listener, LocalityLbEndpoints, Rds, Route, RouteAction, RouteConfiguration, RouteMatch, UpstreamConnectionOptions,
+    UseDownstreamHttpConfig, VirtualHost, XdsAddress, XdsCluster, XdsEndpoint, XdsLocality, XdsSocketAddress,
+    XdsTcpKeepalive,
 };
 use crate::catalog::changes::Topic;
 use crate::catalog::listing::listed;
@@ -147,18 +148,34 @@ fn all_routes(services: &[Arc<str>]) -> RouteConfiguration {
 
 fn virtual_host(cluster: &str, domains: Vec<String>) -> VirtualHost {
     let matches = Some(RouteMatch { prefix: Some(String::new()) });
-    let route = Route { matches, route: Some(RouteAction { cluster: cluster.to_owned() }) };
+    // By default Envoy cuts each response after 15 s, and its user cannot edit this route.
+    let route = Route { matches, route: Some(RouteAction { cluster: cluster.to_owned(), timeout: Some(()) }) };
     VirtualHost { name: cluster.to_owned(), domains, routes: vec![route] }
 }
+
+/// By default, Envoy and gRPC clients refuse calls to a service beyond 1,024 open ones, however many instances it has.
+/// Clients in Java read this number with a sign.
+const NO_CALL_LIMIT: Option<u32> = Some(i32::MAX as u32);
+
+/// A call has no time limit, so these probes end one that waits for a host that has fallen silent, after 25 s.
+const KEEPALIVE: XdsTcpKeepalive =
+    XdsTcpKeepalive { keepalive_time: Some(10), keepalive_interval: Some(5), keepalive_probes: Some(3) };
 
 fn cluster(name: &str) -> XdsCluster {
     const OPTIONS: &str = "envoy.extensions.upstreams.http.v3.HttpProtocolOptions";
     let both = UseDownstreamHttpConfig { http_protocol_options: Some(()), http2_protocol_options: Some(()) };
     let options = extension(OPTIONS, &HttpProtocolOptions { use_downstream_protocol_config: Some(both) });
+    let thresholds = vec![CircuitThresholds {
+        max_connections: NO_CALL_LIMIT,
+        max_pending_requests: NO_CALL_LIMIT,
+        max_requests: NO_CALL_LIMIT,
+    }];
     XdsCluster {
         name: name.to_owned(),
         discovery_type: 3,
         eds_cluster_config: Some(EdsClusterConfig { eds_config: ADS }),
+        circuit_breakers: Some(CircuitBreakers { thresholds }),
+        upstream_connection_options: Some(UpstreamConnectionOptions { tcp_keepalive: Some(KEEPALIVE) }),
         // By default Envoy calls unhealthy instances too once they are more than half.
         common_lb_config: Some(CommonLbConfig { healthy_panic_threshold: Some(()) }),
         typed_extension_protocol_options: BTreeMap::from([(OPTIONS.to_owned(), options)]),

@@ -1,5 +1,7 @@
 //! Streams of xDS.
 
+use tidings_agent::http::xds::messages::{RouteConfiguration, XdsCluster};
+
 use crate::other_registries::*;
 
 #[tokio::test]
@@ -15,6 +17,25 @@ async fn xds_pushes_a_new_instance_and_ends_with_the_agent() {
     }
     a.http.close().await;
     assert_refused(soon(responses.message()).await, "shutting down");
+}
+
+#[tokio::test]
+async fn xds_limits_neither_the_time_nor_the_number_of_calls() {
+    let a = agent("a", &[]).await;
+    a.put("web/1", "10.0.0.1:80", 0).await.unwrap();
+    let resource = async |kind: ResourceType, name: &str| {
+        let (type_url, resource_names) = (kind.url().into(), vec![name.into()]);
+        let request = tokio_stream::once(DiscoveryRequest { type_url, resource_names, ..Default::default() });
+        let responses = a.stream::<_, DiscoveryResponse>(ADS, request.chain(tokio_stream::pending())).await;
+        next(&mut responses.unwrap()).await.resources.remove(0).value
+    };
+    for name in ["web", "/services"] {
+        let routes = RouteConfiguration::decode(&*resource(ResourceType::Routes, name).await).unwrap();
+        assert_eq!(routes.virtual_hosts[0].routes[0].route.as_ref().unwrap().timeout, Some(()), "{name}");
+    }
+    let cluster = XdsCluster::decode(&*resource(ResourceType::Cluster, "web").await).unwrap();
+    assert!(cluster.circuit_breakers.unwrap().thresholds[0].max_requests > Some(1_000_000));
+    assert!(cluster.upstream_connection_options.unwrap().tcp_keepalive.is_some());
 }
 
 #[tokio::test]
