@@ -4,6 +4,7 @@
 
 mod any_certificate;
 mod response_body;
+mod server_trust;
 mod tls;
 
 use std::io;
@@ -21,7 +22,7 @@ use tokio::task::JoinSet;
 
 pub use self::response_body::{ResponseBody, ResponseBodyError};
 pub use self::tls::{TlsSetupError, verifying_config};
-pub(crate) use self::tls::{unverified_config, verifying_config_of};
+pub(crate) use self::tls::{handshake_advice, unverified_config, verifying_config_of};
 
 /// The name of HTTP/1.1 in a handshake of TLS (ALPN).
 pub const HTTP1: &[u8] = b"http/1.1";
@@ -58,7 +59,7 @@ pub enum ConnectError {
     #[error("{0:?}: {1}")]
     ServerName(String, InvalidDnsNameError),
     /// The handshake failed.
-    #[error("TLS: {0}")]
+    #[error("TLS: {}{}", .0, handshake_advice(.0))]
     Tls(io::Error),
 }
 

@@ -281,7 +281,7 @@ fn no_tls(error: std::io::Error) -> SourceError {
         Some(rustls::Error::InvalidMessage(_)) => "; does it serve plain HTTP?",
         _ => "",
     };
-    SourceError::new(format!("no TLS: {error}{advice}"))
+    SourceError::new(format!("no TLS: {error}{advice}{}", connector::handshake_advice(&error)))
 }
 
 fn broken(error: hyper::Error) -> SourceError {

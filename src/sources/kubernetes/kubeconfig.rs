@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde::Deserialize;
-use serde::de::IgnoredAny;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use tidings_core::text_file::read_text_file;
 
 use crate::connector::verifying_config_of;
@@ -17,6 +17,9 @@ const KUBECONFIG_BYTES_MAX: u64 = 4 << 20;
 
 /// The most contexts that an error names.
 const CONTEXTS_NAMED_MAX: usize = 8;
+
+/// The most merge keys (`<<`) that lead from one to the next.
+const MERGE_DEPTH_MAX: usize = 8;
 
 const USE_OWN_CREDENTIALS: &str = "give the user a token, a tokenFile or a client certificate instead";
 
@@ -170,12 +173,12 @@ static ANONYMOUS: UserEntry = UserEntry {
 };
 
 impl KubeconfigFile {
-    /// The parser's own message is not shown, because it can quote a secret.
     fn parse(text: &str) -> Result<Self, String> {
-        yaml_serde::from_str(text).map_err(|error| {
-            let place = error.location().map(|at| format!(" at line {}, column {}", at.line(), at.column()));
-            format!("it is not a valid kubeconfig{}; check it with kubectl config view", place.unwrap_or_default())
-        })
+        // Only a tree of values can resolve merge keys. But only read from the text does a name such as `1.30` stay.
+        match only_document(text).ok().map(with_merges_resolved).transpose()?.flatten() {
+            Some(merged) => only_document(&merged).map_err(|_| invalid(None)),
+            None => only_document(text),
+        }
     }
 
     fn context<'f>(&'f self, asked: Option<&'f str>) -> Result<(&'f str, &'f ClusterEntry, &'f UserEntry), String> {
@@ -199,6 +202,38 @@ impl KubeconfigFile {
     }
 }
 
+/// Empty documents may follow, as after a closing `---`.
+fn only_document<T: DeserializeOwned>(text: &str) -> Result<T, String> {
+    let mut found = None;
+    for document in yaml_serde::Deserializer::from_str(text) {
+        let content = Option::<T>::deserialize(document).map_err(|error| invalid(error.location()))?;
+        if content.is_some() && found.is_some() {
+            return Err("it has several documents; join them with kubectl config view --flatten".to_owned());
+        }
+        found = found.or(content);
+    }
+    found.ok_or_else(|| "it is empty; write it with kubectl config view --flatten".to_owned())
+}
+
+/// The text of the tree without its merge keys; `None` if it has none.
+fn with_merges_resolved(mut tree: yaml_serde::Value) -> Result<Option<String>, String> {
+    // Each pass resolves one level.
+    for depth in 0..=MERGE_DEPTH_MAX {
+        let before = tree.clone();
+        tree.apply_merge().map_err(|_| invalid(None))?;
+        if tree == before {
+            return (depth > 0).then(|| yaml_serde::to_string(&tree).map_err(|_| invalid(None))).transpose();
+        }
+    }
+    Err(format!("it has over {MERGE_DEPTH_MAX} merge keys in a row; resolve them with kubectl config view --flatten"))
+}
+
+/// The parser's own message is not shown, because it can quote a secret.
+fn invalid(at: Option<yaml_serde::Location>) -> String {
+    let place = at.map(|at| format!(" at line {}, column {}", at.line(), at.column()));
+    format!("it is not a valid kubeconfig{}; check it with kubectl config view", place.unwrap_or_default())
+}
+
 impl ClusterEntry {
     fn check_supported(&self) -> Result<(), String> {
         if self.insecure_skip_tls_verify == Some(true) {
@@ -212,6 +247,7 @@ impl ClusterEntry {
 
     fn server(&self) -> Result<ApiServer, String> {
         let text = filled(&self.server).ok_or("its cluster has no server; add one")?;
+        let text = if text.contains("://") { text.to_owned() } else { format!("https://{text}") };
         let path_begins = text.match_indices('/').nth(2).map_or(text.len(), |(at, _)| at);
         let (url, prefix) = text.split_at(path_begins);
         let url: SourceUrl = url.parse()?;
@@ -330,9 +366,26 @@ mod tests {
             (file(SERVER, "").replace("user: u", "user: v"), "names the user \"v\""),
             (file(SERVER, "").replace("current-context: c", ""), "--kubernetes-context, such as: c"),
             ("secret".to_owned(), "not a valid kubeconfig"),
+            (file(SERVER, "<<: secret"), "not a valid kubeconfig"),
+            ([file(SERVER, ""), file(SERVER, "")].join("---\n"), "several documents"),
+            ("---\n".to_owned(), "it is empty"),
         ] {
             let error = open(&text).unwrap_err();
             assert!(error.contains(reason) && !error.replace("secrets", "").contains("secret"), "{text}: {error}");
+        }
+    }
+
+    #[test]
+    fn the_forms_that_kubectl_reads_give_the_same_server() {
+        let plain = file(SERVER, "token: t");
+        for text in [
+            format!("---\n{plain}---\n# the end\n"),
+            format!("shared: &shared {{{SERVER}}}\n{}", file("<<: *shared", "token: t")),
+            format!("a: &a {{{SERVER}}}\nb: &b {{<<: *a}}\n{}", file("<<: *b", "token: t")),
+            format!("# cat <<EOF\n{}", plain.replace("context: c", "context: '1.30'").replace("name: c", "name: 1.30")),
+            plain.replace("https://", ""),
+        ] {
+            assert_eq!(open(&text).unwrap().server, open(&plain).unwrap().server, "{text}");
         }
     }
 
