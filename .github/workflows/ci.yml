@@ -34,8 +34,11 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
-  macos:
-    runs-on: macos-15
+  build:
+    strategy:
+      matrix:
+        machine: [macos-15, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.machine }}
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4

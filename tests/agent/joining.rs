@@ -30,6 +30,8 @@ async fn diagnosis(seed: SocketAddr) -> String {
     failure.diagnosis.expect("the seed was examined")
 }
 
+// Only Linux has all of 127.0.0.0/8.
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_seed_answers_from_the_address_that_was_asked() {
     for bind in ["0.0.0.0:0", "[::]:0"] {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use crate::support;
 use crate::support::PATIENCE;
+use crate::support::namespace::has_passed_in_own_network;
 use crate::support::polling::eventually;
 use crate::support::process::{Process, output, tidings, tidings_at};
 use crate::support::request::request;
@@ -66,6 +67,10 @@ fn counter(http: &str, name: &str) -> u64 {
 
 #[test]
 fn members_whose_addresses_other_clusters_have_taken_are_down_and_their_instances_are_not_kept() {
+    let test = "members_whose_addresses_other_clusters_have_taken_are_down_and_their_instances_are_not_kept";
+    if has_passed_in_own_network(&format!("known_deaths::{test}")) {
+        return;
+    }
     let dir = tempfile::tempdir().expect("a directory");
     let ours = key_file(&dir, "ours");
     let theirs = key_file(&dir, "theirs");
@@ -87,6 +92,11 @@ fn members_whose_addresses_other_clusters_have_taken_are_down_and_their_instance
 
 #[tokio::test]
 async fn a_refusal_proves_nothing_without_a_fresh_quote_or_from_the_member_itself() {
+    if has_passed_in_own_network(
+        "known_deaths::a_refusal_proves_nothing_without_a_fresh_quote_or_from_the_member_itself",
+    ) {
+        return;
+    }
     let dir = tempfile::tempdir().expect("a directory");
     let key = key_file(&dir, "key");
     let (agent, http) = Process::agent("a", &["--key-file", &key]);

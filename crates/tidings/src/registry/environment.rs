@@ -245,8 +245,6 @@ fn unique_name() -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::PermissionsExt as _;
-
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
@@ -271,7 +269,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary directory");
         let (file, key) = (dir.path().join("key"), ClusterKey::new([7; 32]));
         std::fs::write(&file, format!("\u{feff}# the key\r\n{}\r\n", *key.secret_text())).expect("it is written");
-        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).expect("it is ours");
+        #[cfg(unix)]
+        std::fs::set_permissions(&file, std::os::unix::fs::PermissionsExt::from_mode(0o600)).expect("it is ours");
         let seed = soon(Registry::builder(cluster(), "seed").key(key).start()).await.expect("it starts");
         let (_silent, other) = silent();
         let join = format!("{other},{}", seed.local_addr());

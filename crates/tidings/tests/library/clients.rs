@@ -1,6 +1,7 @@
 //! The options of clients take effect, through `HttpClient`, reqwest and tonic.
 
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -169,10 +170,18 @@ async fn only_a_marked_grpc_call_leaves_a_frozen_server() {
         let mut client = HealthClient::new(Channel::new(shop.service("payments").prefer_own_zone(&shop)));
         timeout(PATIENCE, client.check(request)).await.unwrap()
     };
-    let unmarked = check(Call::new().within(Duration::from_secs(2)));
-    let (marked, unmarked, ()) = tokio::join!(check(Call::new().idempotent()), unmarked, cluster.pause("a"));
-    marked.unwrap();
-    assert_eq!(unmarked.unwrap_err().code(), tonic::Code::DeadlineExceeded);
+    let frozen = frozen.unwrap();
+    let (mut marked, mut unmarked) = (pin!(check(Call::new().idempotent())), pin!(check(Call::new())));
+    let _connections = tokio::select! {
+        connections = async { [frozen.accept().await.unwrap(), frozen.accept().await.unwrap()] } => connections,
+        ended = async { tokio::join!(&mut marked, &mut unmarked) } => panic!("the calls went elsewhere: {ended:?}"),
+    };
+    assert_eq!(check(Call::new().within(SHORT)).await.unwrap_err().code(), tonic::Code::DeadlineExceeded);
+
+    // A closed port is proof at once. On a machine that stalls, the members would wait out a pause for long.
+    cluster.kill("a").await;
+    marked.await.unwrap();
+    assert!(timeout(SHORT, unmarked).await.is_err(), "it still waits for the frozen server");
 }
 
 #[tokio::test]
