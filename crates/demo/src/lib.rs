@@ -88,6 +88,12 @@ pub async fn run(nodes: u64, print: impl AsyncFn(String)) -> Result<(), DemoErro
     stage.done(begin, &format!("{} tags its instance \"canary\"; every member sees it", actors[0].name)).await;
 
     let begin = now();
+    // Without these connections, the crash is only noticed later.
+    if tokio::time::timeout(STEP_MAX, until_neighbours_are_connected(&actors)).await.is_ok() {
+        stage.done(begin, "each has connected to its neighbours, which watch it").await;
+    }
+
+    let begin = now();
     let killed = actors.pop().expect("there are at least three");
     let name = kill(killed);
     stage.say(&format!("            {name} is killed, and sends no leave message ...")).await;
@@ -175,6 +181,16 @@ async fn start(n: u64, seed: Option<String>) -> Result<(String, Registry), DemoE
 async fn register_instance(name: &str, registry: &Registry) -> Result<Registration, DemoError> {
     let instance = Instance::new("web", registry.local_addr()).map_err(|e| failed("instance", e))?.with_tag("v1");
     registry.register(instance).await.map_err(|e| failed(&format!("register on {name}"), e))
+}
+
+async fn until_neighbours_are_connected(actors: &[DemoMember]) {
+    for actor in actors {
+        while let Ok(stats) = actor.registry.stats().await
+            && stats.driver.neighbours_connected < stats.driver.neighbours.max(1)
+        {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
 }
 
 /// Ends a member as a crash does: its thread stops and its port closes, but no message is sent. Returns its name.
