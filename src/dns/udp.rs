@@ -171,8 +171,7 @@ mod tests {
         // No datagram can be this long.
         bytes.resize(70_000, 0);
 
-        let mut to = RecvMeta::default();
-        to.addr = client.local_addr().unwrap();
+        let to = RecvMeta { addr: client.local_addr().unwrap(), ..RecvMeta::default() };
         server.send(&to, &bytes).await;
         let len = tidings_test_support::members::soon(client.recv(&mut bytes)).await.unwrap();
         let received = Message::from_vec(&bytes[..len]).unwrap();

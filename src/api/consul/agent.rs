@@ -33,8 +33,8 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::records::Key;
 
-/// The lowest version of Consul at which Nomad places a job with a service. What 1.8 has added to the API belongs to the
-/// service mesh and to ACLs, which this agent refuses. A later version would promise more, such as checks by HTTP/2.
+/// The lowest version of Consul at which Nomad places a job with a service. What 1.8 has added to the API belongs to
+/// the service mesh and to ACLs, which this agent refuses. A later version would promise more, such as H2PING checks.
 const CONSUL_VERSION: &str = "1.8.0";
 
 pub(super) async fn leader(State(http): State<Arc<HttpState>>, query: ConsulQuery) -> Result<Response, ErrorResponse> {
