@@ -87,14 +87,10 @@ pub async fn run(nodes: u64, print: impl AsyncFn(String)) -> Result<(), DemoErro
         .await?;
     stage.done(begin, &format!("{} tags its instance \"canary\"; every member sees it", actors[0].name)).await;
 
-    let begin = now();
-    // Without these connections, the crash is only noticed later.
-    if tokio::time::timeout(STEP_MAX, until_neighbours_are_connected(&actors)).await.is_ok() {
-        stage.done(begin, "each has connected to its neighbours, which watch it").await;
-    }
-
-    let begin = now();
     let killed = actors.pop().expect("there are at least three");
+    // Without a connection, the crash is only noticed later.
+    let _ = tokio::time::timeout(STEP_MAX, until_connected_to_a_neighbour(&killed.registry)).await;
+    let begin = now();
     let name = kill(killed);
     stage.say(&format!("            {name} is killed, and sends no leave message ...")).await;
     wait_in_every_view(&actors, CRASH_MAX, "the dead member's instance out of every view", |registry| {
@@ -183,13 +179,10 @@ async fn register_instance(name: &str, registry: &Registry) -> Result<Registrati
     registry.register(instance).await.map_err(|e| failed(&format!("register on {name}"), e))
 }
 
-async fn until_neighbours_are_connected(actors: &[DemoMember]) {
-    for actor in actors {
-        while let Ok(stats) = actor.registry.stats().await
-            && stats.driver.neighbours_connected < stats.driver.neighbours.max(1)
-        {
-            tokio::time::sleep(LOOK_EVERY).await;
-        }
+/// A member connects to its neighbours a second or two after its start. They notice at once when it ends.
+async fn until_connected_to_a_neighbour(registry: &Registry) {
+    while registry.stats().await.is_ok_and(|stats| stats.driver.neighbours_connected == 0) {
+        tokio::time::sleep(LOOK_EVERY).await;
     }
 }
 
