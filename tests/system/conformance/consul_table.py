@@ -19,6 +19,7 @@ NO_INSTANCE = "A known service without a fitting instance gets NODATA, not NXDOM
 REVERSE = "Reverse lookups give names in the domain `tidings`"
 
 # The cases that differ, each with its reason in the words of docs/interfaces/consul.md.
+NO_CALLS = "all checks of an instance that gets no calls are critical"
 INTENDED = {
     "write: an unknown field": "Unknown fields and `Address: 0.0.0.0` are accepted",
     "write: address 0.0.0.0": "Unknown fields and `Address: 0.0.0.0` are accepted",
@@ -30,6 +31,9 @@ INTENDED = {
     "read: health/service/heavy Weights": "keeps the weight of `Passing`",
     "read: health/checks/two": ONE_CHECK,
     "read: health/checks/bare": ONE_CHECK,
+    "read: health/checks/fab": NO_CALLS,
+    "read: health/state/critical": NO_CALLS,
+    "read: agent/self": "`Config.Version` is 1.8.0",
     "header: content-encoding": "Responses are not compressed",
     "dns: web.service.consul ANY": "ANY gets a minimal response",
     "dns: no.web.service.consul A": NO_INSTANCE,
