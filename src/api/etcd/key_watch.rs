@@ -5,7 +5,7 @@ use std::time::Duration;
 use prost::Message as _;
 use tokio::time::Instant;
 
-use super::keyspace::{KeyRange, Keyspace};
+use super::keyspace::{KeyRange, KeySetGuesses, Keyspace};
 use super::messages::{KeyEvent, ResponseHeader, WatchCreateRequest, WatchResponse};
 use super::revision::{self, KeySetHash, KeySetStamp};
 
@@ -68,7 +68,7 @@ impl KeyWatch {
             wants_previous: request.prev_kv,
             wants_progress: request.progress_notify,
         };
-        watch.check_coverage(keyspace, now, true);
+        watch.check_coverage(keyspace, now, Some(KeySetGuesses::AlsoReordered));
         if watch.deadline().is_none() && keyspace.changed_after(sent_until, &watch.range).next().is_none() {
             watch.note_sent(keyspace.revision());
         }
@@ -116,7 +116,7 @@ impl KeyWatch {
         let has_news =
             self.deadline().is_some() && keyspace.changed_after(self.hashed_at, &self.range).next().is_some();
         self.update_hash(keyspace);
-        self.check_coverage(keyspace, now, has_news);
+        self.check_coverage(keyspace, now, has_news.then_some(KeySetGuesses::Past));
         if let Some(deadline) = self.deadline() {
             return (now >= deadline).then(|| self.cancellation(id, keyspace));
         }
@@ -143,15 +143,20 @@ impl KeyWatch {
         self.hashed_at = keyspace.revision();
     }
 
-    /// `has_news` if the range has changed since the last check.
-    fn check_coverage(&mut self, keyspace: &Keyspace, now: Instant, has_news: bool) {
-        let until = match self.coverage {
-            WatchCoverage::Known(since) if keyspace.forgotten_until() > since.max(self.sent_until) => now,
-            WatchCoverage::Awaited(until) if has_news => until,
+    /// `guesses` are for a watch that waits; `None` if nothing has changed. Each guess can match by accident, so only
+    /// the first check and the last one try all.
+    fn check_coverage(&mut self, keyspace: &Keyspace, now: Instant, guesses: Option<KeySetGuesses>) {
+        let (until, guesses) = match (self.coverage, guesses) {
+            (WatchCoverage::Known(since), _) if keyspace.forgotten_until() > since.max(self.sent_until) => {
+                (now, KeySetGuesses::AlsoReordered)
+            }
+            (WatchCoverage::Awaited(until), _) if now >= until => (until, KeySetGuesses::AlsoReordered),
+            (WatchCoverage::Awaited(until), Some(guesses)) => (until, guesses),
             _ => return,
         };
         let [_, wants_deletions] = self.wants_kind;
-        let is_covered = !wants_deletions || self.client_keys.is_some_and(|keys| keyspace.knows_all(keys, &self.range));
+        let is_covered =
+            !wants_deletions || self.client_keys.is_some_and(|keys| keyspace.knows_all(keys, &self.range, guesses));
         self.coverage =
             if is_covered { WatchCoverage::Known(keyspace.forgotten_until()) } else { WatchCoverage::Awaited(until) };
     }
@@ -272,5 +277,22 @@ mod tests {
             let response = after_waiting(&mut watch(&keyspace, start), &mut keyspace);
             assert_eq!((response.canceled, response.events.len()), (false, 2));
         }
+    }
+
+    #[test]
+    fn a_watcher_with_an_unknown_key_is_seldom_accepted_however_busy_its_range_is_meanwhile() {
+        let mut keyspace = Keyspace::default();
+        let add = |keyspace: &mut Keyspace, number: u32| keyspace.set(format!("web/{number}").as_bytes(), VALUE);
+        (0..70).for_each(|number| add(&mut keyspace, number));
+        let start = |number: u32| KeySetHash::of(&number.to_le_bytes()).stamp().on(keyspace.revision() + HOUR) + 1;
+        let now = Instant::now();
+        let mut watches: Vec<_> = (0..100).map(|number| watch(&keyspace, start(number))).collect();
+        for number in 70..170 {
+            add(&mut keyspace, number);
+            watches.retain_mut(|watch| watch.next_response(0, &mut keyspace, now).is_none());
+        }
+        watches.retain_mut(|watch| after_waiting(watch, &mut keyspace).canceled);
+        // All guesses after each change would accept one in twenty.
+        assert!(watches.len() >= 99, "{}", watches.len());
     }
 }

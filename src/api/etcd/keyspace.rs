@@ -109,6 +109,15 @@ pub(super) struct StoredKey {
     pub(super) is_generated: bool,
 }
 
+/// Which sets of keys are compared with the stamp of a watcher.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum KeySetGuesses {
+    /// Those that this agent has had. Each change adds only one, so they can be tried after each.
+    Past,
+    /// Also those that another order of the latest changes would give. All of them are new after each change.
+    AlsoReordered,
+}
+
 /// What an instance gives its key.
 pub(super) struct KeyContent {
     pub(super) value: Vec<u8>,
@@ -188,7 +197,7 @@ impl Keyspace {
 
     /// Whether each key behind a stamp exists here, or is remembered as deleted. A stamp can only confirm a guess, so
     /// this tries the sets that a watcher is likely to have.
-    pub(super) fn knows_all(&self, stamp: KeySetStamp, range: &KeyRange) -> bool {
+    pub(super) fn knows_all(&self, stamp: KeySetStamp, range: &KeyRange, guesses: KeySetGuesses) -> bool {
         let present = self.hash(range);
         if [present, KeySetHash::default()].iter().any(|keys| keys.stamp() == stamp) {
             return true;
@@ -200,7 +209,8 @@ impl Keyspace {
         });
         // Another agent may have seen the latest changes in another order.
         let latest = self.by_revision.values().rev().filter(|key| range.contains(key));
-        let single: Vec<_> = latest.take(GUESSES_MAX).map(|key| KeySetHash::of(key)).collect();
+        let reordered = if guesses == KeySetGuesses::AlsoReordered { GUESSES_MAX } else { 0 };
+        let single: Vec<_> = latest.take(reordered).map(|key| KeySetHash::of(key)).collect();
         let combined =
             single.iter().take(GUESSES_MAX.ilog2() as usize).fold(vec![KeySetHash::default()], |sets, key| {
                 sets.into_iter().flat_map(|set| [set, set ^ *key]).collect()
