@@ -29,6 +29,8 @@ pub(super) struct IdentityKeeper {
     /// The fingerprints of records and members when all certificates were last copied.
     copied: Option<(u64, u64)>,
     has_unsaved_rules: bool,
+    /// The rules of the last note in the journal. The shared state may get newer ones before their notice is read.
+    noted_rules: RuleBook,
 }
 
 /// Draws the keys of this start, and makes a node with them. The renewer must run beside it.
@@ -58,8 +60,9 @@ pub(super) fn start_node(
 }
 
 impl IdentityKeeper {
-    pub(super) const fn new(identity: Arc<MemberIdentity>) -> Self {
-        Self { identity, copy_at: Time::ZERO, copied: None, has_unsaved_rules: false }
+    pub(super) fn new(identity: Arc<MemberIdentity>) -> Self {
+        let noted_rules = identity.state().rules.clone();
+        Self { identity, copy_at: Time::ZERO, copied: None, has_unsaved_rules: false, noted_rules }
     }
 
     /// Call this before each input of the node.
@@ -88,10 +91,10 @@ impl IdentityKeeper {
             match notice {
                 IdentityNotice::Refused(_, text) => tracing::warn!(target: NODE_LOG, "{text}"),
                 IdentityNotice::RulesChanged(operator) => {
-                    let old = self.identity.state();
                     self.has_unsaved_rules = true;
                     self.identity.copy_state(node);
-                    let what = describe_change(&old.rules, &self.identity.state().rules);
+                    let old = std::mem::replace(&mut self.noted_rules, self.identity.state().rules.clone());
+                    let what = describe_change(&old, &self.noted_rules);
                     journal.note_cluster_change(&format!("{operator} has signed {what}"));
                 }
             }
