@@ -111,8 +111,8 @@ fn kept_fields(file: &str, frozen: &Path, copy: &Path) -> Facts {
     lasting.filter(is_readable).map(|field| format!("saved fields: {file} {field}")).collect()
 }
 
-/// Who has signed the frozen rules, and which frozen certificates these revoke. An agent does not check the signature
-/// of rules from its own file, but each member that gets them from it does.
+/// The operator behind the frozen rules, and the frozen certificates that these revoke. An agent does not check the
+/// signature of rules from its own file, but each member that gets them from it does.
 fn signatures(dir: &Path) -> Facts {
     let certificate = |file: &str| [CertificateDer::from_pem_file(dir.join("identities").join(file)).expect("PEM")];
     let cluster = fs::read_to_string(dir.join("identities/ca/cluster")).expect("it is there");
