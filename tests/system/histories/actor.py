@@ -1,6 +1,7 @@
 """The program and the operator of one instance. They make one request at a time, and record it for the model."""
 
 import contextlib
+import dataclasses
 import random
 import threading
 from typing import NamedTuple
@@ -8,12 +9,13 @@ from typing import NamedTuple
 import model
 import views
 from clients import KINDS, V2, NodeExists
+from clocks import MINUTE_S
 from harness.endpoint import Failed
-from plan import TTL_S
 from timeline import SPREAD_S
 
 ACTIONS = ["register"] * 4 + ["deregister"] * 3 + ["weight", "maint_on", "maint_on", "maint_off"]
-RENEW_EVERY_S = 1.5
+# An operator's change outlasts its lease by ten minutes. The rest is a margin for the skips of the clocks.
+CHANGES_STAY_S = 8 * MINUTE_S
 
 
 class Step(NamedTuple):
@@ -26,27 +28,30 @@ class Actor:
     def __init__(self, kind, number, cluster, plan, timeline):
         self.kind, self.name, self.cluster, self.plan, self.timeline = kind, f"{kind}{number}", cluster, plan, timeline
         self.draw = random.Random(f"{plan.seed}/{self.name}")
-        self.client = KINDS[kind](self.name, 10000 + 1000 * list(KINDS).index(kind) + number, self.draw)
+        self.client = KINDS[kind](self.name, 10000 + 1000 * list(KINDS).index(kind) + number, self.draw, plan.ttl_s)
         if self.client.needs_server:
             cluster.listen(self.client.port)
         self.agent = self.draw.choice(cluster.agents)
-        self.member = "*" if self.client.moves else self.agent.name
         self.can_move = self.client.moves and not self.client.is_on_loopback and not plan.clients_stay
         # The other clients wait for the end of a long pause, so their leases run out.
-        self.avoids_silent_agents = plan.is_long and number % 2 == 0 and not plan.clients_stay
+        self.avoids_silent_agents = (plan.is_long or plan.skips_time) and number % 2 == 0 and not plan.clients_stay
         self.steps, self.finished = self._draw_steps(), threading.Event()
         self.writes, self.crashes = [], []
         self.is_wanted = self.must_register = self.has_open_request = self.has_lapsed = False
         self.renewed_at, self.renewed_by = 0, None
 
+    @property
+    def member(self):
+        return "*" if self.client.moves else self.agent.name
+
     def run(self, ending):
-        renew_at = RENEW_EVERY_S
+        renew_at = self.plan.renew_every_s
         while not ending.is_set():
             if self.steps and self.steps[0].at <= self.timeline.now():
                 self._take(self.steps.pop(0))
             elif renew_at <= self.timeline.now():
                 self._keep_registered()
-                renew_at = self.timeline.now() + RENEW_EVERY_S
+                renew_at = self.timeline.now() + self.plan.renew_every_s
             else:
                 self.timeline.sleep_until(min([renew_at] + [step.at for step in self.steps]))
             if not self.steps:
@@ -58,10 +63,14 @@ class Actor:
             # An agent that ends at that moment may miss the end of the connection.
             outages = self.timeline.outages_during(crash.start, crash.end + SPREAD_S)
             crash.is_certain &= not any(one.agent is crash.agent and one.kind != "cut" for one in outages)
-        writes = list(self.writes)
+        writes = self.writes + self._forgetting()
+        # An absence of minutes outlasts only the removals of leased instances.
+        may_forget = self.client.has_lease or (self.plan.absence == "days" and not isinstance(self.client, V2))
+        forgettable = model.forgettable_removals(writes, self.timeline) if may_forget else []
+        writes = [dataclasses.replace(one, is_certain=False) if one in forgettable else one for one in writes]
         states = model.states_in_order(writes)
         may_run_out = not self.is_wanted
-        if self._may_be_reordered():
+        if forgettable or (self.plan.has_wrong_clocks and self._may_be_reordered()):
             states = model.states_in_any_causal_order(writes, self.timeline)
             # An earlier value can win with an earlier lease, which the client no longer renews.
             may_run_out |= any(state.version != self.client.version for state in states)
@@ -71,7 +80,18 @@ class Actor:
 
     def _may_be_reordered(self):
         # An instance of /v2 or of Consul's agent has only one writer.
-        return self.plan.has_wrong_clocks and not isinstance(self.client, V2)
+        return (self.plan.has_wrong_clocks or self.plan.skips_time) and not isinstance(self.client, V2)
+
+    def _forgetting(self):
+        """A step for the model if the lease has not been renewed for so long that the operator's changes may end."""
+        if not self.client.has_lease or self.timeline.agents_now() - self.renewed_at < CHANGES_STAY_S:
+            return []
+        now = self.timeline.now()
+        return [model.Write(self.agent, model.forgetting, None, model.ABSENT, now, now)]
+
+    def _note_renewal(self, sent_at):
+        self.writes += self._forgetting()
+        self.renewed_at = sent_at
 
     def _draw_steps(self):
         of_lease = ["crash" if self.client.is_on_loopback else "move"] * 3 * self.client.has_lease
@@ -112,7 +132,7 @@ class Actor:
 
     def _register(self, may_delete=True):
         self.is_wanted = self.must_register = True
-        version = self.client.version
+        version, sent_at = self.client.version, self.timeline.agents_now()
         try:
             with self._write(f"register v{version}", self.agent, None, ("version", version)) as write:
                 try:
@@ -127,14 +147,19 @@ class Actor:
             return
         else:
             self.must_register = self.has_lapsed = False
-            self.renewed_at = write.start
+            self._note_renewal(sent_at)
 
     def _may_have_run_out(self):
         now = self.timeline.now()
         # An agent that was away for a whole TTL has missed the renewals at the others, and they have missed its own.
         outages = [one for one in self.timeline.outages_during(now, now) if one.kind in ("cut", "pause")]
-        is_divided = any(now - one.start > TTL_S - RENEW_EVERY_S for one in outages)
-        return self.has_lapsed or now - self.renewed_at > TTL_S or is_divided
+        is_divided = any(now - one.start > self.plan.ttl_s - self.plan.renew_every_s for one in outages)
+        # While the clocks skip, a renewal can take a whole TTL to reach the other agents.
+        has_skipped = bool(self.timeline.clocks.skipped_s) and now < self.timeline.skips_until + self.plan.ttl_s
+        return self.has_lapsed or self._is_overdue() or is_divided or has_skipped
+
+    def _is_overdue(self):
+        return self.timeline.agents_now() - self.renewed_at > self.plan.ttl_s
 
     def _deregister(self, agent):
         with contextlib.suppress(Failed), self._write("deregister", agent, model.removal) as write:
@@ -182,7 +207,7 @@ class Actor:
     def _renew(self):
         if self.must_register:
             return False
-        start, action = self.timeline.now(), f"renew at {self.agent}"
+        start, sent_at, action = self.timeline.now(), self.timeline.agents_now(), f"renew at {self.agent}"
         before, self.renewed_by = self.renewed_by, None
         try:
             is_renewed = self.client.renew(self._endpoint(self.agent))
@@ -192,8 +217,9 @@ class Actor:
         if not is_renewed or before is not self.agent:
             self.timeline.note(start, self.name, action, "ok" if is_renewed else "gone")
         if is_renewed:
-            self.has_lapsed |= self.timeline.now() - self.renewed_at > TTL_S
-            self.renewed_at, self.renewed_by = start, self.agent
+            self.has_lapsed |= self._is_overdue()
+            self._note_renewal(sent_at)
+            self.renewed_by = self.agent
         return is_renewed
 
     @contextlib.contextmanager

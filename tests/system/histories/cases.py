@@ -10,6 +10,7 @@ import time
 import traceback
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import quote
 
@@ -34,7 +35,7 @@ class Case(NamedTuple):
             self.function(cluster, *self.name.split(":")[1:])
         except (AssertionError, Failed, TimeoutError) as error:
             line = traceback.extract_tb(error.__traceback__)[1]
-            print(f"{self.name}: FAILED: {error}\n    cases.py:{line.lineno}: {line.line}")
+            print(f"{self.name}: FAILED: {error}\n    {Path(line.filename).name}:{line.lineno}: {line.line}")
             return False
         print(f"{self.name}: ok")
         return True
@@ -353,8 +354,8 @@ def nacos_reconnect(cluster):
 
 
 @case()
-def unseen_is_not_denied(cluster):
-    """An agent starts after the holder of an entry has left. It gets requests that it cannot carry out."""
+def changed_without_holder(cluster):
+    """An agent starts after the holder of an entry has left. It serves the entry, and takes all requests for it."""
     a, b, c = agents = cluster.start()
     c.catalog_register("web", "db1", OLD)
     wait_for(agents, OLD)
@@ -362,14 +363,18 @@ def unseen_is_not_denied(cluster):
     b.stop("term")
     c.stop("term")
     b.start()
-
-    def statuses():
-        maintenance = b.ask("PUT", f"/v2/registrations/{quote(instance, safe='')}/maintenance?member=*", {})
-        return maintenance.status, b.ask("PUT", "/v1/catalog/deregister", {"Node": "db1", "CheckID": "up"}).status
-
-    assert statuses() == (503, 503), statuses()
+    wait_for([a, b], OLD)
+    b.set_maintenance(instance)
+    wait_for([a, b])
+    b.set_maintenance(instance, False)
+    wait_for([a, b], OLD)
     b.call("PUT", "/v1/catalog/deregister", {"Node": "db1"})
-    assert statuses() == (404, 200), statuses()
+    wait_for([a, b])
+    maintenance = b.ask("PUT", f"/v2/registrations/{quote(instance, safe='')}/maintenance?member=*", {})
+    check = b.ask("PUT", "/v1/catalog/deregister", {"Node": "db1", "CheckID": "up"})
+    assert (maintenance.status, check.status) == (404, 200), (maintenance, check)
+    c.start()
+    expect(agents, after_s=3)
 
 
 # Leases
@@ -458,7 +463,7 @@ def clock_decides(cluster, ahead_s):
     """One agent's clock is ahead by some seconds. The agent stops, its key is put elsewhere, and it starts again."""
     a, b, c = agents = cluster.start()
     c.stop("usr2")
-    c.clock_s = int(ahead_s)
+    c.set_clock(int(ahead_s))
     c.start()
     etcd.put(c, KEY, OLD)
     wait_for(agents, OLD)

@@ -6,7 +6,7 @@ from harness import etcd, zookeeper
 from harness.endpoint import Failed
 from harness.hosts import ROUTER_V4
 from harness.nacos import NacosConnection
-from plan import CONFIGURED_SERVICES, SERVICES, TTL_S
+from plan import CONFIGURED_SERVICES, SERVICES
 
 
 class NodeExists(Failed):
@@ -19,8 +19,8 @@ class Client:
     moves, has_lease, is_on_loopback, needs_server = True, False, False, False
     more_actions = ()
 
-    def __init__(self, name, port, draw):
-        self.name, self.port, self.draw, self.version = name, port, draw, 0
+    def __init__(self, name, port, draw, ttl_s):
+        self.name, self.port, self.draw, self.ttl_s, self.version = name, port, draw, ttl_s, 0
         # In a service without other instances, self-preservation would keep those whose leases have ended.
         self.service = draw.choice(CONFIGURED_SERVICES if self.has_lease else SERVICES)
 
@@ -96,7 +96,7 @@ class EtcdLease(Etcd):
 
     def register(self, at):
         lease, self.lease = self.lease, None
-        lease = lease or etcd.grant(at, TTL_S)
+        lease = lease or etcd.grant(at, self.ttl_s)
         etcd.put(at, self.id, self.address, lease)
         self.lease = lease
 
@@ -158,7 +158,7 @@ class Eureka(Client):
         return f"{self.service}/{self.name}"
 
     def register(self, at):
-        at.eureka_register(self.service, self.name, self.address, TTL_S)
+        at.eureka_register(self.service, self.name, self.address, self.ttl_s)
 
     def renew(self, at):
         return at.eureka_renew(self.id)
@@ -177,7 +177,7 @@ class Nacos(Client):
         return f"{self.service}/{self.address}"
 
     def register(self, at):
-        metadata = {"v": str(self.version), "preserved.heart.beat.timeout": str(TTL_S * 1000)}
+        metadata = {"v": str(self.version), "preserved.heart.beat.timeout": str(self.ttl_s * 1000)}
         at.nacos("POST", self.service, self.address, ephemeral=self.has_lease, metadata=metadata)
 
     def renew(self, at):
@@ -227,10 +227,10 @@ class LocalGrpcNacos(GrpcNacos):
 class ZooKeeper(Client):
     has_lease = True
 
-    def __init__(self, name, port, draw):
-        super().__init__(name, port, draw)
+    def __init__(self, name, port, draw, ttl_s):
+        super().__init__(name, port, draw, ttl_s)
         self.id = f"/services/{self.service}/{name}"
-        self.session, self.has_node = zookeeper.Session(TTL_S), False
+        self.session, self.has_node = zookeeper.Session(ttl_s), False
 
     def register(self, at):
         if self.renew(at) and self._set_data():

@@ -3,13 +3,14 @@
 Clients run on the router or on an agent's loopback. So a partition cuts agents from each other, but not from clients.
 """
 
-import glob
+import contextlib
 import shutil
 import signal
 import socket
 import threading
 import time
 
+from clocks import Clocks
 from harness.agents import HTTP_PORT
 from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint, Failed
 from harness.hosts import ROUTER_V4, Host, with_port
@@ -23,16 +24,22 @@ OPTIONS = [
 
 
 class Cluster:
-    def __init__(self, network):
-        self.network, self.agents = network, []
-        self.isolated, self.rules_lock = set(), threading.Lock()
+    def __init__(self, network, is_real_time=False):
+        self.network, self.agents, self.clocks = network, [], Clocks(network.dir, is_real_time)
+        self.sides, self.rules_lock = set(), threading.Lock()
 
-    def start(self, size=3, options=lambda number: [], clocks_s=None, timeout_s=14):
-        """Returns the agents once they know each other. `clocks_s` has the error of each wall clock."""
-        self.agents = [Node(self.network, n, options(n), timeout_s) for n in range(1, size + 1)]
+    def start(self, size=3, options=lambda number: [], clocks_s=None, timeout_s=14, moves_clocks=False):
+        """Returns the list of the agents, once they know each other. `clocks_s` has the error of each wall clock.
+
+        Only with `moves_clocks` can a clock skip or be set while its agent runs.
+        """
+        self.options, self.timeout_s, self.moves_clocks = options, timeout_s, moves_clocks
+        for _ in range(size):
+            self.add()
         for agent, clock_s in zip(self.agents, clocks_s or [0] * size, strict=True):
             others = [other for other in self.agents if other is not agent]
-            agent.clock_s, agent.seeds = clock_s, others if agent.number > 1 else []
+            agent.seeds = others if agent.number > 1 else []
+            agent.set_clock(clock_s)
             agent.start()
             agent.seeds = others
         until("the agents know each other", self.is_whole, despite=(Failed,))
@@ -40,21 +47,44 @@ class Cluster:
         time.sleep(1.5)
         return self.agents
 
+    def add(self):
+        """A new agent on a new host, whose seeds are all others. It is not started."""
+        agent = Node(self, len(self.network.hosts) + 1)
+        agent.seeds = list(self.agents)
+        self.agents.append(agent)
+        return agent
+
     def is_whole(self):
-        return all(
-            agent.is_ready() and agent.member_states() == ["reachable"] * len(self.agents) for agent in self.agents
-        )
+        names = {agent.name for agent in self.agents}
+        return all(agent.is_ready() and agent.reached() == names for agent in self.agents)
+
+    def wait_until_whole(self):
+        # A member that was down for long is tried seldom.
+        until("all agents reach each other", self.is_whole, 60, 0.3, despite=(Failed,))
 
     def after(self, agent):
         return self.agents[agent.number % len(self.agents)]
 
-    def cut(self, agent):
-        self.isolated.add(agent.ip)
+    def cut(self, *side):
+        """These agents reach only each other."""
+        self.sides.add(side)
         self._write_rules()
 
-    def heal(self, agent):
-        self.isolated.remove(agent.ip)
+    def heal(self, *side):
+        self.sides.remove(side)
         self._write_rules()
+
+    @contextlib.contextmanager
+    def out_of_touch(self, agent, how):
+        """A `cut` or a `pause`."""
+        if how == "cut":
+            self.cut(agent)
+            yield
+            self.heal(agent)
+        else:
+            agent.process.pause()
+            yield
+            agent.process.resume()
 
     def listen(self, port):
         """An address that passes the TCP checks of Nacos' persistent instances. They all fit into the backlog."""
@@ -68,26 +98,38 @@ class Cluster:
 
     def _write_rules(self):
         with self.rules_lock:
-            self.network.drop_only([f"ip {end} {ip}" for ip in list(self.isolated) for end in ("saddr", "daddr")])
+            sides = [",".join(agent.ip for agent in side) for side in list(self.sides)]
+            ends = [("saddr", "daddr"), ("daddr", "saddr")]
+            matches = [f"ip {one} {{{ips}}} ip {other} != {{{ips}}}" for ips in sides for one, other in ends]
+            self.network.drop_only(matches)
 
 
 class Node(Endpoint):
     """An agent over all its restarts. Requests to it come from the router, and those to `loopback` from its host."""
 
-    def __init__(self, network, number, options, timeout_s):
-        super().__init__(f"n{number}", f"10.9.0.{number}", timeout_s=timeout_s)
-        self.number, self.options, self.seeds, self.clock_s = number, options, [], 0
-        self.host = Host(network, self.ip)
-        self.loopback = Endpoint(self.name, namespace=self.host.namespace, timeout_s=timeout_s)
+    def __init__(self, cluster, number):
+        super().__init__(f"n{number}", f"10.9.0.{number}", timeout_s=cluster.timeout_s)
+        self.cluster, self.number, self.seeds, self.has_own_clocks = cluster, number, [], cluster.moves_clocks
+        self.host = Host(cluster.network, self.ip)
+        self.loopback = Endpoint(self.name, namespace=self.host.namespace, timeout_s=cluster.timeout_s)
 
     @property
     def process(self):
         return self.host.agent
 
+    @property
+    def data_dir(self):
+        return self.cluster.network.dir / self.name
+
+    def set_clock(self, error_s):
+        self.has_own_clocks |= error_s != 0
+        self.cluster.clocks.set_error(self.ip, error_s)
+
     def launch(self):
-        own = ["--bind", with_port(self.ip), "--data-dir", self.name, *self.options]
+        own = ["--bind", with_port(self.ip), "--data-dir", self.name, *self.cluster.options(self.number)]
         seeds = [f"--join={with_port(seed.ip)}" for seed in self.seeds]
-        self.host.start(self.name, *OPTIONS, *own, *seeds, env=wrong_clock(self.clock_s) if self.clock_s else {})
+        variables = self.cluster.clocks.variables(self.ip) if self.has_own_clocks else {}
+        self.host.start(self.name, *OPTIONS, *own, *seeds, env=variables)
 
     def start(self):
         self.launch()
@@ -107,10 +149,5 @@ class Node(Endpoint):
     def is_ready(self):
         return self.ask("GET", "/readyz", seconds=2).status == 200 and not self.get("/v2/instances")["stale"]
 
-    def member_states(self):
-        return [member["state"] for member in self.get("/v2/members")["members"]]
-
-
-def wrong_clock(seconds):
-    [library, *_] = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-    return {"LD_PRELOAD": library, "FAKETIME": f"{seconds:+}", "DONT_FAKE_MONOTONIC": "1"}
+    def reached(self):
+        return {one["member"] for one in self.get("/v2/members")["members"] if one["state"] == "reachable"}

@@ -1,6 +1,7 @@
 """One random history: runs the clients and the faults of a plan, checks the result, and prints it."""
 
 import contextlib
+import math
 import signal
 import threading
 import time
@@ -8,9 +9,10 @@ import traceback
 
 import violations
 from actor import Actor
+from clients import KINDS, V2
 from harness.endpoint import Failed
 from harness.waiting import until
-from plan import CONFIGURED_SERVICES, Plan, configured_address
+from plan import ABSENCE_DAYS, ABSENCE_MINUTES, CONFIGURED_SERVICES, Plan, configured_address
 from timeline import FAULT, RECOVERY_S, Timeline
 from violations import Violation
 from watchers import start_watchers
@@ -18,6 +20,8 @@ from watchers import start_watchers
 EXIT_CODES = (0, 8, -signal.SIGKILL)
 # A violation that ends by itself within seconds does not count.
 CHECKS, CHECK_EVERY_S = 3, 1.5
+# An absence begins with real time. Clients write in it what the agents then have time to forget.
+BEFORE_SKIPS_S = 4
 
 
 class History:
@@ -25,16 +29,16 @@ class History:
         self.cluster, self.violations, self.ending = cluster, [], threading.Event()
         threading.excepthook = self._note_exception
         self.plan = plan = Plan(seed, options)
-        self.agents = cluster.start(plan.size, configured_services, plan.clocks_s, plan.timeout_s)
+        self.agents = cluster.start(plan.size, configured_services, plan.clocks_s, plan.timeout_s, plan.skips_time)
         self._add_ballast()
-        # An agent has one fault at a time. In a rolling restart, the whole cluster has.
+        # An agent has one fault at a time. In a rolling restart or replacement, the whole cluster has.
         shared = threading.Lock()
-        self.locks = [shared if plan.is_rolling else threading.Lock() for _ in self.agents]
+        self.locks = [shared if plan.is_rolling or plan.replaces_agents else threading.Lock() for _ in self.agents]
         self.watchers = start_watchers(self.agents)
-        self.timeline = Timeline()
-        actors = [
-            Actor(kind, n, cluster, plan, self.timeline) for kind in options.kinds for n in range(options.clients)
-        ]
+        self.timeline = Timeline(cluster.clocks)
+        # An instance of /v2 or of Consul's agent belongs to its agent, and ends with it.
+        kinds = [kind for kind in options.kinds if not (plan.replaces_agents and issubclass(KINDS[kind], V2))]
+        actors = [Actor(kind, n, cluster, plan, self.timeline) for kind in kinds for n in range(options.clients)]
         self.actors = [actor for actor in actors if not options.only or actor.name in options.only]
 
     def run(self):
@@ -47,7 +51,7 @@ class History:
         try:
             until("the faults have ended", lambda: not any(one.is_alive() for one in faults), self.plan.seconds + 120)
             until("the clients have finished", self._have_finished, self.plan.seconds + 120)
-            until("all agents reach each other", self.cluster.is_whole, 45, 0.3, despite=(Failed,))
+            self.cluster.wait_until_whole()
         except TimeoutError as error:
             codes = [agent.process.poll() for agent in self.agents]
             self.violations.append(Violation("not settled", "cluster", f"{error}; exit codes: {codes}"))
@@ -74,24 +78,59 @@ class History:
         self.timeline.sleep_until(fault.at)
         with self.locks[fault.agent_index], self.timeline.outage(agent, fault.kind):
             self._note(fault, f"{fault.kind} {agent}")
-            if fault.kind == "cut":
-                self.cluster.cut(agent)
-                time.sleep(fault.seconds)
-                self.cluster.heal(agent)
-            elif fault.kind == "pause":
-                agent.process.pause()
-                time.sleep(fault.seconds)
-                agent.process.resume()
+            if fault.kind in ("cut", "pause"):
+                with self.cluster.out_of_touch(agent, fault.kind):
+                    self._let_last(fault)
+            elif fault.kind == "replace":
+                self._replace(fault, agent)
             else:
                 self._restart(fault, agent)
             self._note(fault, f"{agent} is back")
 
-    def _restart(self, fault, agent):
-        code = agent.stop(fault.kind)
+    def _let_last(self, fault):
+        if fault.absence == "none":
+            time.sleep(fault.seconds)
+            return
+        time.sleep(BEFORE_SKIPS_S)
+        with contextlib.ExitStack() as others:
+            # A skip would turn a short fault of another agent into an absence, too.
+            for lock in self.locks:
+                if lock is not self.locks[fault.agent_index]:
+                    others.enter_context(lock)
+            self._skip_time(fault)
+        # The clients renew once more before the agent is back.
+        time.sleep(1)
+
+    def _skip_time(self, fault):
+        self._note(fault, "the clocks begin to skip")
+        self.timeline.skips_until = math.inf
+        if fault.absence == "days":
+            self.cluster.clocks.pass_minutes(2)
+            self._note(fault, f"the clocks skip {ABSENCE_DAYS} days")
+            self.cluster.clocks.pass_days(ABSENCE_DAYS)
+        else:
+            self.cluster.clocks.pass_minutes(ABSENCE_MINUTES)
+        self.timeline.skips_until = self.timeline.now()
+        self._note(fault, f"the clocks have skipped {self.cluster.clocks.skipped_s} s")
+
+    def _replace(self, fault, agent):
+        """The successor has a new name and an empty disk. It has the same host, so that the clients find it."""
+        self._stop(fault, agent, "term")
+        self.violations += violations.log_is_clean(agent)
+        agent.name += "b"
+        agent.start()
+        self.cluster.wait_until_whole()
+        time.sleep(RECOVERY_S)
+
+    def _stop(self, fault, agent, how):
+        code = agent.stop(how)
         self._note(fault, f"{agent} has ended with {code}")
         if code not in EXIT_CODES:
-            self.violations.append(Violation("exit code", agent.name, f"{code} after {fault.kind}"))
-        time.sleep(fault.seconds)
+            self.violations.append(Violation("exit code", agent.name, f"{code} after {how}"))
+
+    def _restart(self, fault, agent):
+        self._stop(fault, agent, fault.kind)
+        self._let_last(fault)
         self._note(fault, f"start {agent}")
         agent.launch()
         # An agent that never answers is reported as not settled.

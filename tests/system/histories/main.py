@@ -7,14 +7,16 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import long_cases  # noqa: F401 (it adds its cases to CASES)
 from cases import CASES
 from clients import KINDS
 from cluster import Cluster
 from harness.hosts import Network, inside, isolate
 from history import History
-from plan import FAULTS
+from plan import ABSENCES, FAULTS
 
-RUN_SECONDS_MAX = 600
+# The longest case takes a quarter of an hour in real time.
+RUN_SECONDS_MAX, REAL_TIME_SECONDS_MAX = 600, 1500
 
 
 def parse_options():
@@ -28,12 +30,15 @@ def parse_options():
     add = commands.add_parser("cases", parents=[common]).add_argument
     add("names", nargs="*", help="NAME or NAME:VARIANT; by default all")
     add("--list", action="store_true", help="only describe the cases")
+    add("--real-time", action="store_true", help="wait for minutes to pass, and skip only days")
 
     add = commands.add_parser("random", parents=[common]).add_argument
     add("--seed", type=int, default=1, help="the first seed")
     add("--count", type=int, default=1, help="the number of histories")
     add("--faults", nargs="*", choices=FAULTS, help="without a value, none; by default the seed chooses")
     add("--long", action=argparse.BooleanOptionalAction, help="a fault of 40 s; by default in every fifth seed")
+    add("--absence", choices=ABSENCES, help="a fault of 13 minutes or 8 days; by default in a third of the seeds")
+    add("--replace", action=argparse.BooleanOptionalAction, help="replace all agents; by default in a seventh")
     add("--wrong-clocks", action=argparse.BooleanOptionalAction, help="by default in every third seed")
     add("--rolling", action="store_true", help="only planned restarts, one by one, which no watcher may notice")
     add("--stay", action="store_true", help="each client and its operator use only one agent")
@@ -43,6 +48,7 @@ def parse_options():
     add("--skip-faults", nargs="+", type=int, default=[], help="leave out these faults of the plan, such as 0 2")
     add("--seconds", type=float, default=16, help="the length of a history without a long fault")
     add("--gap", type=float, default=1.5, help="the mean seconds between two requests of a client")
+    parser.set_defaults(real_time=False)
     return parser.parse_args()
 
 
@@ -58,12 +64,12 @@ def chosen_runs(options):
     return chosen or list(CASES)
 
 
-def passes(name):
+def passes(name, seconds):
     command = [sys.executable, "-B", *sys.argv, "--child", name]
     try:
-        child = subprocess.run(command, capture_output=True, text=True, timeout=RUN_SECONDS_MAX, check=False)
+        child = subprocess.run(command, capture_output=True, text=True, timeout=seconds, check=False)
     except subprocess.TimeoutExpired:
-        print(f"{name}: FAILED: no end within {RUN_SECONDS_MAX} s", flush=True)
+        print(f"{name}: FAILED: no end within {seconds} s", flush=True)
         return False
     print(child.stdout + (child.stderr if child.returncode else ""), end="", flush=True)
     return child.returncode == 0
@@ -72,7 +78,7 @@ def passes(name):
 def run_child(options):
     isolate()
     with Network(os.environ["TIDINGS"]) as network, inside(network.router):
-        cluster, has_passed = Cluster(network), False
+        cluster, has_passed = Cluster(network, options.real_time), False
         try:
             if options.command == "random":
                 has_passed = History(cluster, int(options.child), options).run()
@@ -93,8 +99,10 @@ def main():
     if options.command == "cases" and options.list:
         print(*(f"{name}: {CASES[name].function.__doc__}" for name in names), sep="\n")
         return
+    seconds = REAL_TIME_SECONDS_MAX if options.real_time else RUN_SECONDS_MAX
     with ThreadPoolExecutor(options.jobs) as pool:
-        failed = [name for name, has_passed in zip(names, pool.map(passes, names), strict=True) if not has_passed]
+        results = pool.map(lambda name: passes(name, seconds), names)
+        failed = [name for name, has_passed in zip(names, results, strict=True) if not has_passed]
     if failed:
         sys.exit(f"FAILED: {len(failed)} of {len(names)}: {' '.join(failed)}")
     print(f"{len(names)} of {len(names)} passed")

@@ -41,8 +41,18 @@ def removal(_state):
 
 
 def end_of_lease(version):
-    """The operator's changes stay for ten minutes, which is longer than a history."""
+    """The operator's changes stay for ten minutes. After a longer time, `forgetting` follows."""
     return lambda state: {state._replace(version=None) if state.version == version else state}
+
+
+def forgetting(state):
+    """Each change of an operator may end if nobody has renewed the instance for minutes."""
+    return {
+        State(state.version, weight, maintenance, override)
+        for weight in (state.weight, ABSENT.weight)
+        for maintenance in (state.maintenance, False)
+        for override in (state.override, False)
+    }
 
 
 def change(may_precede_registration, **values):
@@ -60,7 +70,7 @@ class Write:
     effect: Callable
     # The version or the weight by which a list shows this write, such as ("version", 2).
     mark: tuple | None
-    # What the agent listed just before. Read only with wrong clocks.
+    # What the agent listed just before. Read only if the clocks are wrong or skip.
     listed: State
     start: float
     end: float = 0
@@ -89,6 +99,21 @@ def states_in_any_causal_order(writes, timeline):
                     following[applied | {write}] |= states_after(write, states)
         reached = following
     return reached[frozenset(writes)]
+
+
+def forgettable_removals(writes, timeline):
+    """The removals that may have been dropped, while the clocks skipped, before they met a write they had not seen."""
+    return [
+        write
+        for n, write in enumerate(writes)
+        if write.effect is removal
+        and write.start < timeline.skips_until
+        and any(
+            not timeline.had_time_to_spread((unseen.agent, write.agent), write.end, timeline.skips_until)
+            for unseen in set(writes[:n]) - seen_by(write, writes[:n], timeline)
+            if unseen.effect is not forgetting
+        )
+    ]
 
 
 def seen_by(write, earlier, timeline):

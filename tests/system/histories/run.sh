@@ -13,7 +13,7 @@ trap 'rm -rf "$work"' EXIT INT TERM
 # shellcheck source=../harness/need.sh
 . "$here/../harness/need.sh"
 [ "$(id -u)" = 0 ] || lack "network namespaces need root"
-need ip iproute2 nft nftables faketime faketime
+need ip iproute2 nft nftables cc gcc
 if [ -z "${PYTHON:-}" ]; then
     PYTHON="$work/python/bin/python"
     { python3 -m venv "$work/python" && "$PYTHON" -m pip -q install kazoo==2.11.0; } || lack "cannot install kazoo"

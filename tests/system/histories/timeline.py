@@ -1,4 +1,4 @@
-"""What has happened in a history, and when. Times are seconds since its beginning."""
+"""What has happened in a history, and when. Times are real seconds since its beginning."""
 
 import contextlib
 import math
@@ -31,11 +31,16 @@ class Outage:
 
 
 class Timeline:
-    def __init__(self):
+    def __init__(self, clocks):
         self.began, self.entries, self.outages = time.monotonic(), [], []
+        self.clocks, self.skips_until = clocks, -math.inf
 
     def now(self):
         return time.monotonic() - self.began
+
+    def agents_now(self):
+        """The time as the agents count it, with what their clocks have skipped."""
+        return self.now() + self.clocks.skipped_s
 
     def sleep_until(self, at):
         time.sleep(max(0, at - self.now()))
