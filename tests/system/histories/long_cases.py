@@ -295,6 +295,7 @@ def watch_after_crash(cluster, how):
     time.sleep(1)
     a.start()
     with contextlib.closing(etcd.Watch(a, "/all/", revision + 1)) as watch:
+        watch.connection.settimeout(10)
         # The first response only says that the watch is created.
         events = watch.next_events()
         if events == []:
