@@ -111,6 +111,14 @@ impl KeyWatch {
         Some(header)
     }
 
+    /// The last attempt before a cancellation: the unknown keys of the client may be among the `removed` ones. It is
+    /// not made earlier, because such a key may have been put again, and be on its way to this agent.
+    pub(super) fn recall(&mut self, keyspace: &mut Keyspace, removed: &[Vec<u8>]) {
+        if self.client_keys.is_some_and(|keys| keyspace.recall(keys, &self.range, removed)) {
+            self.coverage = WatchCoverage::Known(keyspace.forgotten_until());
+        }
+    }
+
     /// The next events, or the cancellation.
     pub(super) fn next_response(&mut self, id: i64, keyspace: &mut Keyspace, now: Instant) -> Option<WatchResponse> {
         let has_news =
@@ -264,6 +272,26 @@ mod tests {
                 let _ = if kind == 0 { held.insert(kv.unwrap().key) } else { held.remove(&kv.unwrap().key) };
             }
             assert_eq!(held, keys(&to));
+        }
+    }
+
+    #[test]
+    fn a_watcher_gets_the_deletions_of_its_keys_that_only_the_ledger_knows() {
+        let removed = ["web/4", "web/3", "web/3", "web/1", "web/2"].map(|key| key.as_bytes().to_vec());
+        for (had, is_known) in [(&["web/3", "web/4"][..], true), (&["web/2"], true), (&["web/5"], false)] {
+            let mut keyspace = Keyspace::default();
+            keyspace.set(b"web/1", VALUE);
+            let keys = had.iter().fold(KeySetHash::of(b"web/1"), |keys, key| keys ^ KeySetHash::of(key.as_bytes()));
+            let start = keys.stamp().on(keyspace.revision() + HOUR) + 1;
+            for mut watch in [watch(&keyspace, start), watch(&keyspace, start)] {
+                watch.recall(&mut keyspace, &removed);
+                let response = after_waiting(&mut watch, &mut keyspace);
+                let deletions = response.events.into_iter().filter(|event| event.kind != 0);
+                let deleted: Vec<_> =
+                    deletions.map(|event| String::from_utf8(event.kv.unwrap().key).unwrap()).collect();
+                assert_eq!(response.canceled, !is_known, "{had:?}");
+                assert_eq!(deleted, if is_known { had } else { &[] });
+            }
         }
     }
 

@@ -36,6 +36,9 @@ const STAMPED_KEPT: usize = 16_384;
 /// How many sets of keys of each kind are compared with the stamp of a watcher. Each matches by accident once in 2^18.
 const GUESSES_MAX: usize = 64;
 
+/// How many removed keys are tried for a watcher. Each adds up to four guesses.
+const RECALLED_KEYS_MAX: usize = 32;
+
 /// The longest key is a generated one.
 const KEY_BYTES_MAX: usize = PREFIX_BYTES_MAX + NAME_BYTES_MAX + HOST_BYTES_MAX + "/:65535".len();
 
@@ -107,6 +110,8 @@ pub(super) struct StoredKey {
     pub(super) is_deleted: bool,
     /// Whether the key shows an instance that no client of etcd has registered.
     pub(super) is_generated: bool,
+    /// Whether this is a deletion that the agent knows only from the ledger.
+    is_recalled: bool,
 }
 
 /// Which sets of keys are compared with the stamp of a watcher.
@@ -218,6 +223,35 @@ impl Keyspace {
         earlier.chain(restored).chain(single).chain(combined).any(|difference| (present ^ difference).stamp() == stamp)
     }
 
+    /// Whether the keys behind a stamp are the present or the saved ones, and some of the `removed` ones, which are
+    /// given with the latest removal first. If so, those are remembered as deleted from now on.
+    pub(super) fn recall(&mut self, stamp: KeySetStamp, range: &KeyRange, removed: &[Vec<u8>]) -> bool {
+        let mut seen = BTreeSet::new();
+        let unknown = removed.iter().filter(|key| self.keys.get(*key).is_none_or(|stored| stored.is_recalled));
+        let unknown: Vec<_> = unknown.filter(|key| seen.insert(*key)).take(RECALLED_KEYS_MAX).collect();
+        let present = self.hash(range);
+        let known = [present, present ^ self.difference_since(self.restored_at, range).unwrap_or_default()];
+        // A watcher has the keys that were removed since it left, or one of them if the others were put later.
+        let mut guesses = (1..=unknown.len()).map(|count| &unknown[..count]).chain(unknown.chunks(1));
+        let is_match = |keys: &&[&Vec<u8>]| {
+            let added = keys.iter().map(|key| KeySetHash::of(key)).fold(KeySetHash::default(), BitXor::bitxor);
+            known.iter().any(|known| (*known ^ added).stamp() == stamp)
+        };
+        let Some(keys) = guesses.find(is_match) else { return false };
+        keys.iter().rev().for_each(|key| self.note_recalled(key));
+        true
+    }
+
+    /// The value of the key is not known. But some clients expect a previous one in each deletion, so it is empty.
+    fn note_recalled(&mut self, key: &[u8]) {
+        if self.keys.contains_key(key) {
+            return;
+        }
+        self.set(key, Some(&KeyContent { value: Vec::new(), lease: 0, is_generated: false }));
+        self.set(key, None);
+        self.keys.get_mut(key).expect("the latest deletion is remembered").is_recalled = true;
+    }
+
     /// The keys of a range that exist, in order.
     pub(super) fn range<'k>(&'k self, range: &KeyRange) -> impl Iterator<Item = &'k StoredKey> + use<'k> {
         self.keys.range::<[u8], _>(range.bounds()).map(|(_, stored)| stored).filter(|stored| !stored.is_deleted)
@@ -255,7 +289,7 @@ impl Keyspace {
         } else {
             self.note_deletion(revision);
         }
-        self.insert(StoredKey { kv, previous, is_deleted: content.is_none(), is_generated });
+        self.insert(StoredKey { kv, previous, is_deleted: content.is_none(), is_generated, is_recalled: false });
     }
 
     fn insert(&mut self, stored: StoredKey) {
@@ -331,7 +365,7 @@ impl EntryStore for Keyspace {
     fn load(&mut self, key: &str, KeyContent { value, lease, is_generated }: KeyContent, created: i64) {
         let kv =
             KeyValue { key: key.into(), create_revision: created, mod_revision: created, version: 1, value, lease };
-        self.insert(StoredKey { kv, previous: None, is_deleted: false, is_generated });
+        self.insert(StoredKey { kv, previous: None, is_deleted: false, is_generated, is_recalled: false });
     }
 }
 
@@ -380,6 +414,16 @@ impl KeyRange {
 
     pub(super) fn contains(&self, key: &[u8]) -> bool {
         RangeBounds::<[u8]>::contains(&self.bounds(), key)
+    }
+
+    /// Whether the key sorts after all keys of the range.
+    pub(super) fn ends_before(&self, key: &[u8]) -> bool {
+        !RangeBounds::<[u8]>::contains(&(Bound::Unbounded, self.bounds().1), key)
+    }
+
+    /// The first key, up to its first byte that is not UTF-8.
+    pub(super) fn start_as_text(&self) -> &str {
+        self.start.utf8_chunks().next().map_or("", |chunk| chunk.valid())
     }
 
     fn bounds(&self) -> (Bound<&[u8]>, Bound<&[u8]>) {

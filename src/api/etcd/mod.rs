@@ -16,6 +16,7 @@ mod keyspace;
 mod kv;
 mod lease;
 pub mod messages;
+mod removed_keys;
 mod revision;
 mod watch;
 

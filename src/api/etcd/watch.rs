@@ -12,6 +12,7 @@ use super::EtcdApi;
 use super::key_watch::{KeyWatch, RESPONSE_BYTES, response};
 use super::keyspace::KeyRange;
 use super::messages::{WatchCreateRequest, WatchRequest, WatchResponse};
+use super::removed_keys::removed_keys;
 use crate::http::grpc::{GrpcStream, limited};
 
 /// Maximum number of watches on one stream.
@@ -94,7 +95,12 @@ impl WatchStream {
         let mut canceled = BTreeSet::new();
         for (id, watch) in &mut self.watches {
             loop {
-                let next = watch.next_response(*id, &mut self.api.keyspace.read_range(watch.range()), Instant::now());
+                let now = Instant::now();
+                if watch.deadline().is_some_and(|deadline| now >= deadline) {
+                    let removed = removed_keys(&self.api.http.services, watch.range());
+                    watch.recall(&mut self.api.keyspace.read_range(watch.range()), &removed);
+                }
+                let next = watch.next_response(*id, &mut self.api.keyspace.read_range(watch.range()), now);
                 let Some(response) = next else { break };
                 self.stream.send(&response).await?;
                 canceled.extend(response.canceled.then_some(*id));

@@ -54,6 +54,18 @@ async fn a_watcher_of_etcd_resumes_after_a_restart_during_which_many_keys_were_r
     assert_eq!(events.iter().filter(|event| event.ends_with('=')).count(), 40);
 }
 
+/// An agent that has crashed just after a put is in the same position: its saved view lacks the key.
+#[tokio::test]
+async fn a_watcher_of_etcd_gets_a_deletion_that_its_agent_knows_only_from_the_ledger() {
+    let a = agent("a", &[]).await;
+    a.put("web/1", "h:1", 0).await.unwrap();
+    let start = read_web(&a).await;
+    a.delete("web/1").await.unwrap();
+    let b = agent("b", &[&a.registry]).await;
+    eventually("b knows the removal", async || b.services.stats().statements > 0).await;
+    assert_eq!(events(&mut b.watch(start).await).await, ["web/1="]);
+}
+
 /// The index of a response, and its whole text.
 async fn get_with_index(agent: &Agent, path: &str) -> (u64, String) {
     let (mut stream, mut text) = (tokio::net::TcpStream::connect(agent.http.addr()).await.unwrap(), String::new());
