@@ -13,7 +13,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
         "Commands to look things up",
         &["get", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
     ),
-    ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain"]),
+    ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain", "withheld"]),
     ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys", "policy", "revoke"]),
     (
         "Commands to find a problem",

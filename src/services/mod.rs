@@ -50,6 +50,7 @@ pub(crate) mod session;
 )]
 mod shared;
 mod stats;
+pub(crate) mod withheld;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -367,7 +368,12 @@ impl LocalServices {
 
     /// Counters since the start, and current numbers.
     pub fn stats(&self) -> LocalServiceStats {
-        LocalServiceStats::of(&self.shared.with(|writes| writes.counts()))
+        self.shared.with(|writes| LocalServiceStats::of(&writes.counts(), writes.ledger().decisions()))
+    }
+
+    /// A hash of what the ledger has decided about shared instances. It is equal at agents that agree.
+    pub(crate) fn decisions(&self) -> u64 {
+        self.shared.with(|writes| writes.ledger().decisions())
     }
 
     /// Check results since the start, by service and level. Checks of the member are counted under the service "". The

@@ -41,13 +41,28 @@ crate::counters::counters! {
         lost_at_restart: "agent_lost_at_restart" => Gauge,
         /// Removals and operators' changes of shared instances that the agent keeps.
         statements: "agent_statements" => Gauge,
-        /// Saved instances that are not published, because the agent was away for longer than removals are kept.
+        /// Entries without a lease that are not published: they were probably removed, or their holder was revoked.
         withheld: "agent_withheld" => Gauge,
+        /// Entries that this agent holds although another agent took their registration.
+        taken_on: "agent_taken_on" => Gauge,
+        /// Entries without a lease that no agent serves: their holder is gone, and this agent could not take them.
+        not_taken: "agent_not_taken" => Gauge,
+        /// Operators' changes of shared instances that the cluster keeps. At 50,000, further ones are refused.
+        operator_changes: "agent_operator_changes" => Gauge,
+        /// Shared instances without a lease in the cluster. One agent can take at most 18,000 of them.
+        lasting_entries: "agent_lasting_entries" => Gauge,
+        /// How far the clock that ranks writes is ahead of this agent's wall clock.
+        rank_lead_seconds: "agent_rank_lead_seconds" => Gauge,
+        /// A hash of the registrations and operators' changes of shared instances that count. Equal if agents agree.
+        decisions: "agent_decisions" => Gauge,
     }
 }
 
+/// JavaScript and Prometheus read numbers as doubles, which hold no more bits than these.
+const EXACT_BITS: u64 = (1 << 53) - 1;
+
 impl LocalServiceStats {
-    pub(super) const fn of(counts: &WriteCounts) -> Self {
+    pub(super) const fn of(counts: &WriteCounts, decisions: u64) -> Self {
         Self {
             instances: counts.instances,
             checks: counts.checks,
@@ -68,6 +83,12 @@ impl LocalServiceStats {
             lost_at_restart: counts.lost_at_restart,
             statements: counts.statements,
             withheld: counts.withheld,
+            taken_on: counts.taken_on,
+            not_taken: counts.not_taken,
+            operator_changes: counts.operator_changes,
+            lasting_entries: counts.lasting_entries,
+            rank_lead_seconds: counts.rank_lead_seconds,
+            decisions: decisions & EXACT_BITS,
         }
     }
 }

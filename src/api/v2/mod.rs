@@ -20,6 +20,7 @@ mod read;
 mod routes;
 mod sources;
 mod tags;
+mod withheld;
 #[doc(hidden)]
 mod write;
 

@@ -285,24 +285,32 @@ const VIEW_SHARED_FOR: Duration = Duration::from_millis(100);
 pub(super) struct SharedView {
     made_at: Instant,
     published: u64,
+    decisions: u64,
     stale: bool,
     body: Bytes,
 }
 
 impl SharedView {
     fn of(http: &HttpState) -> Self {
-        let published = http.reader.published();
+        let (published, decisions) = (http.reader.published(), http.services.decisions());
         let members = shown_members(http);
         let mut instances = Vec::new();
         let fingerprint = fingerprint(http, &members, |instance| instances.push(instance));
-        let view = ViewJson { stale: http.why_outdated().is_some(), fingerprint, members, instances };
-        Self { made_at: Instant::now(), published, stale: view.stale, body: versioned_text(&view).into() }
+        let view = ViewJson {
+            stale: http.why_outdated().is_some(),
+            fingerprint,
+            decisions: Some(format!("{decisions:016x}")),
+            members,
+            instances,
+        };
+        Self { made_at: Instant::now(), published, decisions, stale: view.stale, body: versioned_text(&view).into() }
     }
 
     fn is_current(&self, http: &HttpState) -> bool {
         self.made_at.elapsed() < VIEW_SHARED_FOR
             && self.stale == http.why_outdated().is_some()
             && self.published == http.reader.published()
+            && self.decisions == http.services.decisions()
     }
 }
 

@@ -8,7 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    events, explain, forget, history, identity, livez, measure, openapi, patch, read, readyz, sources, tags, write,
+    events, explain, forget, history, identity, livez, measure, openapi, patch, read, readyz, sources, tags, withheld,
+    write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -169,11 +170,21 @@ fn reads() -> Vec<Operation> {
             .with(&[INSTANCE])
             .answers::<OneRegistrationJson>()
             .fails(&[404]),
+        Operation::new(Method::GET, "/v2/withheld", withheld::list)
+            .about("withheld", "The entries without a lease that this agent keeps, but does not publish.")
+            .details(
+                "They were probably removed while the agent was out of touch, or their holder was revoked. An entry \
+                 leaves the list when its id is registered again.",
+            )
+            .answers::<WithheldJson>(),
         Operation::new(Method::GET, "/v2/checks", read::checks)
             .about("checks", "The health checks of this agent.")
             .answers::<ChecksJson>(),
     ]
 }
+
+const WITHHELD_CHANGE: &str = "If an id is not withheld, the status is 404 and nothing is changed. Otherwise it is \
+    200, also if some entries fail: see `failed`. A token for single services is refused.";
 
 fn instance_writes() -> Vec<Operation> {
     vec![
@@ -238,6 +249,18 @@ fn instance_writes() -> Vec<Operation> {
             .answers::<DoneJson>()
             .answers::<ChangedInstanceJson>()
             .fails(&[404, 409, 500]),
+        Operation::new(Method::POST, "/v2/withheld/register", withheld::register)
+            .about("register_withheld", "Register withheld entries again, with their checks.")
+            .details(WITHHELD_CHANGE)
+            .takes::<WithheldChoiceJson>()
+            .answers::<WithheldOutcomeJson>()
+            .fails(&[404]),
+        Operation::new(Method::POST, "/v2/withheld/discard", withheld::discard)
+            .about("discard_withheld", "Delete withheld entries for good.")
+            .details(WITHHELD_CHANGE)
+            .takes::<WithheldChoiceJson>()
+            .answers::<WithheldOutcomeJson>()
+            .fails(&[404]),
         Operation::new(Method::PUT, "/v2/checks/{check}", write::report_check)
             .about("report_check", "Report the result of a `ttl` check.")
             .with(&[CHECK])

@@ -47,6 +47,7 @@ pub(super) async fn debug(args: DebugArgs, output: &Output) -> Result<(), CliFai
         "instances?namespace=*",
         "sources",
         "registrations",
+        "withheld",
         "checks",
         "rtt",
         "agreement",

@@ -15,7 +15,8 @@ use crate::output::Output;
 /// Compare the views of two agents.
 ///
 /// The command ends with code 1 if they differ. Two views can differ for a moment while an update spreads. If you see a
-/// difference, look again after a second.
+/// difference, look again after a second. The row "decisions" says that the agents differ in which registrations and
+/// operators' changes of shared instances count.
 #[derive(Debug, clap::Args)]
 pub struct DiffArgs {
     #[command(flatten)]
@@ -44,14 +45,8 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
     let (a, b) = (api.at(args.a), api.at(args.b));
     let (of_a, of_b) = tokio::join!(a.get("/v2/view"), b.get("/v2/view"));
     let (of_a, of_b) = (of_a?, of_b?);
-    // Releases show the same view in different ways, but give it the same fingerprint.
-    let is_same = of_a["fingerprint"].is_string() && of_a["fingerprint"] == of_b["fingerprint"];
-    let found = if is_same { Vec::new() } else { differences(&of_a, &of_b) };
-    let whole = json!({
-        "a": { "agent": a.address().to_string(), "fingerprint": of_a["fingerprint"], "stale": of_a["stale"] },
-        "b": { "agent": b.address().to_string(), "fingerprint": of_b["fingerprint"], "stale": of_b["stale"] },
-        "differences": found,
-    });
+    let found = compare(&of_a, &of_b);
+    let whole = json!({ "a": summary(a.address(), &of_a), "b": summary(b.address(), &of_b), "differences": found });
     let stale = [("A", &of_a), ("B", &of_b)].into_iter().filter(|(_, view)| view["stale"] == true);
     let stale: Vec<&str> = stale.map(|(name, _)| name).collect();
     let notice = (!stale.is_empty()).then(|| format!("{} shows only its last known state", stale.join(" and ")));
@@ -62,6 +57,28 @@ pub(super) async fn run(args: DiffArgs, output: &Output) -> Result<(), CliFailur
     }
     let next = "look again in a second; if they still differ, run tidings doctor at both";
     Err(CliFailure::new(Exit::Failed, format!("the two differ in {} places; {next}", found.len())))
+}
+
+fn summary(agent: &AgentAddress, view: &Value) -> Value {
+    let mut summary = json!({ "agent": agent.to_string(), "fingerprint": view["fingerprint"], "stale": view["stale"] });
+    if let Some(decisions) = view.get("decisions") {
+        summary["decisions"] = decisions.clone();
+    }
+    summary
+}
+
+/// Returns nothing if the hashes of two views are equal, and otherwise how the views differ.
+fn compare(a: &Value, b: &Value) -> Vec<Value> {
+    // Releases show the same view in different ways, but give it the same fingerprint.
+    let is_same = a["fingerprint"].is_string() && a["fingerprint"] == b["fingerprint"];
+    // Agents up to 0.1.3 do not tell their decisions.
+    let decisions = a["decisions"].as_str().zip(b["decisions"].as_str()).filter(|(of_a, of_b)| of_a != of_b);
+    let mut found = if is_same && decisions.is_none() { Vec::new() } else { differences(a, b) };
+    // A decision can be about an instance that neither agent lists.
+    found.extend(
+        decisions.map(|(of_a, of_b)| json!({ "what": "decisions", "name": "shared instances", "a": of_a, "b": of_b })),
+    );
+    found
 }
 
 /// Returns each difference between two views, members first.
@@ -130,6 +147,19 @@ fn flat(value: &Value) -> Vec<(String, Value)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn equal_fingerprints_do_not_hide_other_decisions() {
+        let view = |decisions: Option<&str>, weight: u64| {
+            let instance = json!({ "member": "a", "member_id": "a", "record": { "id": "web", "weight": weight } });
+            json!({ "fingerprint": "f", "decisions": decisions, "members": [], "instances": [instance] })
+        };
+        let kinds = |b| compare(&view(Some("1"), 1), &b).iter().map(|row| text(row, "/what")).collect::<Vec<_>>();
+        assert_eq!(kinds(view(Some("2"), 2)), ["instance", "decisions"]);
+        assert_eq!(kinds(view(Some("2"), 1)), ["decisions"]);
+        assert!(kinds(view(Some("1"), 1)).is_empty());
+        assert!(kinds(view(None, 2)).is_empty(), "an earlier release is compared by its fingerprint");
+    }
 
     #[test]
     fn every_difference_is_named_except_fields_that_always_differ() {

@@ -4,6 +4,7 @@ mod answer;
 mod debug;
 mod diff;
 mod doctor;
+mod every_member;
 mod explain;
 mod filter;
 #[cfg(test)]
@@ -26,6 +27,7 @@ mod template;
 mod top;
 mod versions;
 mod watch;
+mod withheld;
 mod write;
 
 use std::io::IsTerminal as _;
@@ -61,6 +63,7 @@ pub enum ClientCommand {
     Maint(write::MaintArgs),
     Tags(tags::TagsArgs),
     Drain(write::DrainArgs),
+    Withheld(withheld::WithheldArgs),
     Join(write::JoinArgs),
     Leave(write::LeaveArgs),
     Forget(write::ForgetArgs),
@@ -102,6 +105,7 @@ pub async fn run(command: ClientCommand, output: &Output) -> Result<(), CliFailu
         ClientCommand::Tags(args) => tags::run(args, output).await,
         ClientCommand::Weight(args) => write::weight(args, output).await,
         ClientCommand::Drain(args) => write::drain(args, output).await,
+        ClientCommand::Withheld(args) => withheld::run(args, output).await,
         ClientCommand::Join(args) => write::join(args, output).await,
         ClientCommand::Leave(args) => write::leave(args, output).await,
         ClientCommand::Forget(args) => write::forget(args, output).await,

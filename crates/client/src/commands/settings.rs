@@ -1,26 +1,19 @@
 //! `tidings settings` shows the settings of a running member. `tidings doctor` compares those of all members.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use serde_json::{Value, json};
+use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
-use tokio::task::JoinSet;
-use tokio::time::{Instant, timeout_at};
 
 use super::Common;
 use super::answer::Answer;
+use super::every_member::ask_each;
 use super::http::{AgentClient, member_query};
 use super::show::{Column, Sheet, bold, column, optional, plain};
 use crate::exit::CliFailure;
 use crate::output::Output;
 use crate::v2::{ConfigJson, MembersJson, SettingJson};
-
-/// How many members are asked at a time.
-const ASKED_AT_ONCE: usize = 8;
-
-/// How long all members together are asked.
-const ASK_ALL_WITHIN: Duration = Duration::from_secs(10);
 
 const SETTINGS: &[Column<SettingJson>] = &[
     column("SETTING", |row| plain(&row.key)),
@@ -60,26 +53,7 @@ pub(super) async fn protocol_of_all(
     api: &AgentClient,
     members: &MembersJson,
 ) -> BTreeMap<String, Option<ProtocolValues>> {
-    let deadline = Instant::now() + ASK_ALL_WITHIN;
     let reachable = members.members.iter().filter(|member| member.state == MemberState::Reachable);
-    let mut asks = JoinSet::new();
-    let mut told = BTreeMap::new();
-    for member in reachable {
-        if asks.len() == ASKED_AT_ONCE {
-            told.extend(asks.join_next().await.and_then(Result::ok));
-        }
-        let name = member.member.to_string();
-        if Instant::now() >= deadline {
-            told.insert(name, None);
-            continue;
-        }
-        let api = api.clone();
-        let path = format!("/v2/config{}", member_query(Some(&member.member_id)));
-        asks.spawn(async move {
-            let config = timeout_at(deadline, api.read::<ConfigJson>(&path)).await.ok().and_then(Result::ok);
-            (name, config.and_then(|config| config.protocol))
-        });
-    }
-    told.extend(asks.join_all().await);
-    told
+    let told = ask_each(api, reachable.collect(), "/v2/config", |config: ConfigJson| config.protocol).await;
+    told.into_iter().map(|(member, values)| (member.member.to_string(), values)).collect_tree()
 }

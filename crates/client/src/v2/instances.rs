@@ -140,6 +140,11 @@ pub struct ViewJson {
     /// and `kept`: two agents with equal fingerprints have the same view. 16 hexadecimal digits.
     #[schemars(pattern(HEX_16))]
     pub fingerprint: String,
+    /// A hash of what the agent has decided about shared instances: which registration of each id counts, and which
+    /// operators' changes hold. It is equal at agents that agree. 16 hexadecimal digits; absent up to 0.1.3.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(pattern(HEX_16))]
+    pub decisions: Option<String>,
     pub members: Vec<MemberJson>,
     /// Sorted by service, member and id.
     pub instances: Vec<InstanceJson>,

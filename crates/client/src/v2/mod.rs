@@ -17,6 +17,7 @@ mod members;
 mod mirrors;
 mod registrations;
 mod sources;
+mod withheld;
 
 pub use self::agent::*;
 pub use self::errors::*;
@@ -29,6 +30,7 @@ pub use self::measurement::*;
 pub use self::members::*;
 pub use self::registrations::*;
 pub use self::sources::*;
+pub use self::withheld::*;
 
 /// The pattern of an id or a hash.
 const HEX_16: &str = "^[0-9a-f]{16}$";

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tidings_core::membership::MemberState;
 
+use super::decisions::DecisionComparison;
 use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::keys::missing_keys_notice;
 use crate::commands::settings::ProtocolValues;
@@ -113,6 +114,20 @@ pub(super) fn about_settings(report: &mut DoctorReport, told: &BTreeMap<String, 
 
 pub(super) fn about_agreement(report: &mut DoctorReport, agreement: &AgreementJson) {
     let AgreementJson { agreeing, members, .. } = *agreement;
+    let (grade, how, names) = match &report.decisions {
+        DecisionComparison::Equal => return about_records(report, agreeing, members),
+        DecisionComparison::Different(names) => (Grade::Warn, "differ from this agent's", named(names)),
+        DecisionComparison::Changing(names) => {
+            let names = named(names);
+            about_records(report, agreeing, members);
+            (Grade::Skipped, "change too often to be compared with this agent's", names)
+        }
+    };
+    let found = format!("the shared instances or operators' changes at {names} {how}");
+    report.say(grade, "agreement", found, "tidings diff A B between this agent and one of those shows how they differ");
+}
+
+fn about_records(report: &mut DoctorReport, agreeing: usize, members: usize) {
     let found = format!("{agreeing} of {members} members have the same view");
     match members.saturating_sub(agreeing) {
         0 => report.ok("agreement", found),

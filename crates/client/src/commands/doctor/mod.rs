@@ -1,10 +1,12 @@
 //! `tidings doctor` reports problems that one agent can see.
 
 mod counters;
+mod decisions;
 mod identities;
 mod members;
 mod restart;
 mod services;
+mod shared;
 #[cfg(test)]
 mod tests;
 
@@ -18,6 +20,7 @@ use tidings_core::identity::IdentityMode;
 use tokio::time::Instant;
 
 use self::counters::{about_certificates, about_stats};
+use self::decisions::{DecisionComparison, compare_decisions};
 use self::identities::{RULES_COMPARED_WITHIN, about_identities, about_spread_of_rules};
 use self::members::{
     about_agreement, about_keys, about_members, about_names, about_rtt, about_settings, about_versions,
@@ -26,6 +29,7 @@ use self::restart::{about_restart, has_data_dir};
 use self::services::{
     about_addresses, about_failover, about_gone_services, about_marks, about_services, about_weights,
 };
+use self::shared::about_shared;
 use super::Common;
 use super::http::{ASK_DOCTOR, AgentClient};
 use super::read::EVERY_SERVICE;
@@ -87,6 +91,7 @@ pub(super) struct DoctorReport {
     has_data_dir: bool,
     /// Whether the agent is in the mode `refuse`, in which cluster keys do not matter.
     needs_identities: bool,
+    decisions: DecisionComparison,
 }
 
 impl DoctorReport {
@@ -179,6 +184,9 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     }
     examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
     examine(&mut report, api, "members", "/v2/members", &[about_members, about_names, about_versions]).await?;
+    if let Ok(members) = api.read("/v2/members").await {
+        report.decisions = compare_decisions(api, &members).await;
+    }
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
     examine(&mut report, api, "services", EVERY_SERVICE, &[about_services, about_gone_services, about_failover])
         .await?;
@@ -189,7 +197,8 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
-    examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart]).await?;
+    examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart, about_shared])
+        .await?;
     if !report.needs_identities {
         examine(&mut report, api, "keys", "/v2/keys", &[about_keys]).await?;
     }

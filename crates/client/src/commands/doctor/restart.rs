@@ -38,11 +38,6 @@ pub(super) fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
             "register them again; its log names the damaged original",
         ),
         (
-            "agent_withheld",
-            "saved instances are not published: they may have been removed while the agent was away",
-            "register those in withheld.jsonl again that are still wanted, delete that file, and restart the agent",
-        ),
-        (
             "state_entries_lost",
             "a state file was damaged at the start",
             "its log names the damaged original; look at the disk",

@@ -163,3 +163,47 @@ fn a_failed_save_warns_until_one_succeeds() {
     };
     assert_eq!([1, 0].map(look), ["warn", "ok"]);
 }
+
+#[test]
+fn agents_with_equal_records_and_other_decisions_do_not_have_the_same_view() {
+    let agreement = typed(json!({ "agreeing": 3, "members": 3, "share": 1.0, "fingerprint": "" }));
+    let look = |decisions| {
+        found(|report| {
+            report.decisions = decisions;
+            about_agreement(report, &agreement);
+        })
+    };
+    let all = look(DecisionComparison::Different(vec!["c".to_owned()]));
+    assert!(matches!(&all[..], [(result, told)] if result == "warn" && told.contains("at c differ")), "{all:?}");
+    let all = look(DecisionComparison::Changing(vec!["c".to_owned()]));
+    assert_eq!([&all[0].0, &all[1].0], ["ok", "skipped"]);
+}
+
+#[test]
+fn each_gauge_of_shared_instances_warns_from_its_threshold_with_the_way_out() {
+    for (gauge, threshold, way_out) in [
+        ("agent_withheld", 1, "tidings withheld register"),
+        ("agent_not_taken", 1, "its log"),
+        ("agent_operator_changes", 40_000, "end the maintenances"),
+        ("agent_lasting_entries", 14_400, "leases"),
+        ("agent_rank_lead_seconds", 3_601, "a clock that is or was wrong"),
+    ] {
+        let look = |value: u64| {
+            let (mut report, mut stats) = (DoctorReport::default(), json!({ "agent_not_taken": 0 }));
+            stats[gauge] = value.into();
+            about_shared(&mut report, &counters(stats));
+            assert_eq!(report.findings.len(), 1, "{gauge}");
+            (text(&report.findings[0], "/result"), text(&report.findings[0], "/next"))
+        };
+        assert_eq!(look(threshold - 1).0, "ok", "{gauge}");
+        let (result, next) = look(threshold);
+        assert!(result == "warn" && next.contains(way_out), "{gauge}: {result} {next}");
+    }
+}
+
+#[test]
+fn the_advice_for_an_agent_of_0_1_3_names_its_file_of_withheld_entries() {
+    let mut report = DoctorReport::default();
+    about_shared(&mut report, &counters(json!({ "agent_withheld": 1 })));
+    assert!(text(&report.findings[0], "/next").contains("withheld.jsonl"));
+}
