@@ -99,6 +99,36 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot save its services"
           description: "Services that were registered over HTTP would be lost at a restart. Check its data directory."
+      - alert: TidingsEntriesWithheld
+        expr: tidings_agent_withheld > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} withholds {{ $value }} entries"
+          description: "No client finds them. tidings withheld lists them, and registers or discards them."
+      - alert: TidingsEntriesNotTaken
+        expr: max by (job) (tidings_agent_not_taken) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "no agent serves {{ $value }} entries whose holder is gone"
+          description: "The logs of the agents say why. Start the holder or another agent, or register them again."
+      - alert: TidingsManyOperatorChanges
+        # 80 % of the limit.
+        expr: max by (job) (tidings_agent_operator_changes) >= 40000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster keeps {{ $value }} operators' changes, and refuses further ones at 50000"
+          description: "End maintenances, weights and overrides that are not needed, or deregister their instances."
+      - alert: TidingsManyLastingEntries
+        # 80 % of what one agent can take. Multiply it by the number of agents that you expect to outlast any failure.
+        expr: max by (job) (tidings_agent_lasting_entries) >= 14400
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "the cluster has {{ $value }} entries without a lease, and one agent can take at most 18000"
+          description: "Run enough agents that those left after a failure can take all, or register with leases."
       - alert: TidingsCertificateRefused
         # While the files are being replaced, the key may not match the certificate. The agent tries again for a minute.
         expr: >

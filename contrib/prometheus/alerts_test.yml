@@ -181,3 +181,44 @@ tests:
             exp_annotations:
               summary: "the certificate of --tls-cert at a has less than 14 days left"
               description: "Replace its files. Then send SIGHUP for --http-cert, or restart the member for --tls-cert."
+  - interval: 15s
+    input_series:
+      - {series: 'tidings_agent_withheld{job="tidings", instance="a"}', values: "0x9 2x50"}
+      - {series: 'tidings_agent_withheld{job="tidings", instance="b"}', values: "0x60"}
+      - {series: 'tidings_agent_not_taken{job="tidings", instance="a"}', values: "3x1 0x7 3x50"}
+      - {series: 'tidings_agent_not_taken{job="tidings", instance="b"}', values: "0x9 3x50"}
+      - {series: 'tidings_agent_operator_changes{job="tidings", instance="a"}', values: "39999x29 40000x30"}
+      - {series: 'tidings_agent_lasting_entries{job="tidings", instance="a"}', values: "14399x29 14400x30"}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: TidingsEntriesWithheld, exp_alerts: []}
+      - {eval_time: 15s, alertname: TidingsEntriesNotTaken, exp_alerts: []}
+      - {eval_time: 7m, alertname: TidingsManyOperatorChanges, exp_alerts: []}
+      - {eval_time: 7m, alertname: TidingsManyLastingEntries, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TidingsEntriesWithheld
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings, instance: a}
+            exp_annotations:
+              summary: "a withholds 2 entries"
+              description: "No client finds them. tidings withheld lists them, and registers or discards them."
+      - eval_time: 5m
+        alertname: TidingsEntriesNotTaken
+        exp_alerts:
+          - exp_labels: {severity: critical, job: tidings}
+            exp_annotations:
+              summary: "no agent serves 3 entries whose holder is gone"
+              description: "The logs of the agents say why. Start the holder or another agent, or register them again."
+      - eval_time: 14m
+        alertname: TidingsManyOperatorChanges
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings}
+            exp_annotations:
+              summary: "the cluster keeps 40000 operators' changes, and refuses further ones at 50000"
+              description: "End maintenances, weights and overrides that are not needed, or deregister their instances."
+      - eval_time: 14m
+        alertname: TidingsManyLastingEntries
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings}
+            exp_annotations:
+              summary: "the cluster has 14400 entries without a lease, and one agent can take at most 18000"
+              description: "Run enough agents that those left after a failure can take all, or register with leases."
