@@ -469,9 +469,11 @@ fn agents_command(args: &AgentsArgs) -> Result<bool, CommandFailure> {
     let writes: usize = histories.iter().map(|history| history.acknowledged).sum();
     let faults: usize = histories.iter().map(|history| history.faults).sum();
     let skewed = histories.iter().filter(|history| history.has_wrong_clocks).count();
+    let small = histories.iter().filter(|history| history.has_small_bounds).count();
     writeln!(
         io::stdout(),
-        "{held} of {} seeds held; {writes} acknowledged writes, {faults} faults, {skewed} runs with wrong clocks",
+        "{held} of {} seeds held; {writes} acknowledged writes, {faults} faults, {skewed} runs with wrong clocks, \
+         {small} with small bounds",
         args.seeds
     )?;
     Ok(held == histories.len())

@@ -111,6 +111,7 @@ impl LocalServicesInner {
 /// Checks that the client may change or replace the instance with this id, or with `None` all instances.
 pub(super) fn check_access(writes: &AgentWrites, id: Option<&Key>) -> Result<(), LocalServiceError> {
     let Some(id) = id else { return require_operator("change all instances of the agent") };
+    writes.check_protection(id)?;
     writes.registered(id).map_or(Ok(()), |(own, _)| require_service(&own.stated().service))
 }
 

@@ -17,7 +17,7 @@ pub(super) const SERVICES: StateFile = StateFile { name: "services.jsonl", bytes
 /// The statements about shared instances. Earlier releases do not read this file, and do without it.
 pub(super) const STATEMENTS: StateFile = StateFile { name: "statements.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
-/// The entries that are not published, because they may have been removed while the agent was away.
+/// The entries that are kept for the operator, but not published.
 pub(super) const WITHHELD: StateFile = StateFile { name: "withheld.jsonl", bytes_max: SERVICES_BYTES_MAX };
 
 /// The levels of the checks that the configuration defines. The configuration states the checks again at every start.

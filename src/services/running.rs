@@ -163,7 +163,9 @@ impl LocalServicesInner {
     }
 
     fn with_running<T>(&self, work: impl FnOnce(&mut RunningWrites) -> T) -> T {
+        let requires_token = self.own_asker().has_token;
         let result = self.registry.seam().with_writes(|running: &mut RunningWrites| {
+            running.writes.set_requires_token(requires_token);
             if let Some(reason) = self.registry.reader().stop_reason() {
                 running.writes.note_stop(reason);
             }

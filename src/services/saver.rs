@@ -76,7 +76,7 @@ impl ServicesSaver {
             instances: found.entries,
             statements: stated.entries,
             levels: found_levels.entries,
-            withheld: kept.entries.len() as u64,
+            withheld: kept.entries,
         };
         Ok((Self { dir, saved: Arc::new(Mutex::new(Journals { services, levels, statements, withheld })) }, saved))
     }
@@ -131,7 +131,7 @@ impl Journals {
         changes.instances.iter().for_each(|(id, entry)| self.services.set(id.as_str(), entry.as_ref()));
         changes.levels.iter().flatten().for_each(|(id, entry)| self.levels.set(id, entry.as_ref()));
         changes.statements.iter().for_each(|(key, entry)| self.statements.set(key, entry.as_ref()));
-        changes.withheld.iter().for_each(|entry| self.withheld.set(entry.key(), Some(entry)));
+        changes.withheld.iter().for_each(|(id, entry)| self.withheld.set(id.as_str(), entry.as_ref()));
         self.withheld.commit()?;
         self.statements.commit()?;
         self.services.commit()?;

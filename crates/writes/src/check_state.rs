@@ -121,6 +121,11 @@ impl CheckState {
         }
     }
 
+    /// Lets the instance stay although this check has been critical for too long.
+    pub(crate) const fn waive_deregistration(&mut self) {
+        self.critical_since = None;
+    }
+
     pub(crate) fn to_saved_level(&self) -> SavedLevel {
         let (id, kind) = (Arc::clone(&self.check.id), self.check.kind.as_str().to_owned());
         SavedLevel { id, kind, level: self.level(), since_ms: self.since_ms }

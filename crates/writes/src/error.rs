@@ -144,7 +144,7 @@ pub enum LocalServiceError {
     /// The agent is draining, so the write might not reach the other agents.
     #[error("the agent is leaving its cluster; try again at another agent")]
     Leaving,
-    /// The cluster could not keep the removal of a further instance without a lease.
+    /// No agent gives this error, because the oldest removals make room for new ones.
     #[error("the cluster keeps {limit} removals of the last 7 days, which is the limit; register with a lease")]
     TooManyRemovals {
         /// The number of removals.

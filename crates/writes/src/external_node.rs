@@ -58,6 +58,12 @@ impl ExternalNode {
 /// Reserved metadata keys, which only [`ExternalNode::write_metadata`] may write.
 const RESERVED_KEYS: [&str; 3] = [EXTERNAL_NODE, EXTERNAL_ADDRESS, EXTERNAL_ID];
 
+/// The instance as its registration has stated it.
+pub(crate) fn without_reserved_keys(mut instance: Instance) -> Instance {
+    instance.meta.retain(|key, _| !RESERVED_KEYS.contains(&&**key));
+    instance
+}
+
 /// Refuses an instance that sets a reserved metadata key itself: it would look like one of an external node.
 pub(crate) fn check_no_reserved_keys(instance: &Instance) -> Result<(), LocalServiceError> {
     match RESERVED_KEYS.into_iter().find(|mark| instance.meta.contains_key(*mark)) {

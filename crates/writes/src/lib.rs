@@ -14,6 +14,7 @@ pub mod checks;
 mod compat;
 mod completion;
 mod definition;
+mod entry_definition;
 mod error;
 mod external_node;
 mod instance_table;
@@ -25,7 +26,7 @@ pub mod saved;
 
 pub use agent::{
     Admission, AgentSetup, AgentWrites, CHECKS_MAX, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX,
-    NumberedCheck, RemovalReach, RenewedSession, SaveBatch, SavedFiles, WriteCounts, WriteTicket, check_definitions,
+    NumberedCheck, RemovalReach, TAKEN_ON_BELOW, RenewedSession, SaveBatch, SavedFiles, WriteCounts, WriteTicket, check_definitions,
     removal_of,
 };
 pub use check_state::LocalCheck;

@@ -40,6 +40,7 @@ pub(crate) fn health_of(checks: &CheckStates) -> InstanceHealth {
             Some(_) => LeaseState::Running,
         },
         warning_weight: None,
+        definition: None,
         marks: checks.values().filter_map(CheckState::mark).map(|key| (key, "true".into())).collect(),
     }
 }

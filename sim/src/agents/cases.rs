@@ -50,14 +50,7 @@ enum CaseStep {
 impl HistoryCase {
     /// Returns the first violation. `seed` decides only the delays of links and disks, and the choices of members.
     fn violation(&self, seed: u64) -> Option<String> {
-        let plan = HistoryPlan {
-            agents: self.agents,
-            has_disks: true,
-            clock_errors: Vec::new(),
-            loss: 0.0,
-            steps: Vec::new(),
-            faults: 0,
-        };
+        let plan = HistoryPlan::without_faults(self.agents);
         let clients = self.clients.iter().enumerate().map(|(number, kind)| passive_client(number, *kind)).collect();
         let mut run = HistoryRun::new(AgentFleet::new(seed, &plan), clients, Xoshiro256PlusPlus::seed_from_u64(seed));
         let followed = self.steps.iter().try_for_each(|(at_ms, step)| {

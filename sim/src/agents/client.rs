@@ -22,6 +22,12 @@ pub(super) const SERVICE: &str = "web";
 /// The TTL of a session. Long faults outlast it.
 pub(super) const SESSION_TTL_S: u64 = 12;
 
+/// How long clients write after a long fault.
+pub(super) const BUSY_AGAIN_FOR: Duration = Duration::from_secs(8);
+
+/// With small bounds, an operator's change may end once no agent that knows it has had a renewal for this long.
+const CHANGES_SAFE_FOR: Duration = Duration::from_secs(8);
+
 /// The longest time between two requests.
 const GAP_MAX: Duration = Duration::from_millis(1_500);
 
@@ -46,6 +52,15 @@ pub(super) struct SimulatedClient {
     pub(super) next_at: Time,
     /// After this time it only keeps its instance registered.
     writes_until: Time,
+    /// When it writes once more.
+    writes_again_at: Option<Time>,
+    has_small_bounds: bool,
+    /// When an agent that had seen its last write has last registered or renewed it.
+    confirmed_at: Time,
+    /// Whether the model decides the operator's changes too.
+    has_sure_changes: bool,
+    /// The agent that has acknowledged its last write.
+    written_at: Option<HostIndex>,
     /// The request that has no answer yet.
     open: Option<ModelEffect>,
     version: u16,
@@ -54,9 +69,10 @@ pub(super) struct SimulatedClient {
     predecessor: Option<i64>,
     is_wanted: bool,
     must_register: bool,
-    /// With wrong clocks, the agents that must have seen its last write. Only there is a further write in order.
+    /// The agents that must have seen its last write. With wrong clocks, a further write is in order only there. With
+    /// small bounds, only a removal there is sure to outlast its statement.
     pub(super) informed: Option<BTreeSet<HostIndex>>,
-    /// Whether the model decides. With wrong clocks, a client that writes anywhere only needs all views to agree.
+    /// Whether the model decides. A client that must heed `informed`, but does not, only needs all views to agree.
     pub(super) is_modelled: bool,
 }
 
@@ -69,6 +85,11 @@ impl SimulatedClient {
             agent: 0,
             next_at: Time::ZERO,
             writes_until,
+            writes_again_at: None,
+            has_small_bounds: false,
+            confirmed_at: Time::ZERO,
+            has_sure_changes: true,
+            written_at: None,
             open: None,
             version: 0,
             session: (number as i64 + 1) << 32,
@@ -77,6 +98,18 @@ impl SimulatedClient {
             must_register: false,
             informed: None,
             is_modelled: true,
+        }
+    }
+
+    /// Prepares for faults that outlast statements.
+    pub(super) const fn meet_small_bounds(&mut self, writes_again_at: Option<Time>) {
+        (self.has_small_bounds, self.writes_again_at) = (true, writes_again_at);
+    }
+
+    /// Notes that a process has ended. Its disk is sure to have only what it has acknowledged itself.
+    pub(super) fn note_end_of(&mut self, host: HostIndex, keeps_its_disk: bool) {
+        if let Some(informed) = self.informed.as_mut().filter(|_| !keeps_its_disk || self.written_at != Some(host)) {
+            informed.remove(&host);
         }
     }
 
@@ -92,9 +125,10 @@ impl SimulatedClient {
         rng: &mut Xoshiro256PlusPlus,
     ) -> Option<(HostIndex, AgentRequest)> {
         self.next_at = now + rng.random_range(Duration::from_millis(1)..GAP_MAX);
-        let may_write = self.informed.as_ref().is_none_or(|informed| informed.contains(&any));
+        let may_write = self.is_informed(any);
         let write = may_write.then(|| self.choose_write(now, rng)).flatten();
-        if matches!(write, Some((ModelEffect::Register(_), _))) || (now < self.writes_until && rng.random_bool(0.25)) {
+        let may_move = self.is_busy(now) && (may_write || !self.has_small_bounds);
+        if matches!(write, Some((ModelEffect::Register(_), _))) || (may_move && rng.random_bool(0.25)) {
             self.agent = any;
         }
         let renews = self.is_wanted && !self.must_register && self.kind != ClientKind::Lasting;
@@ -123,8 +157,14 @@ impl SimulatedClient {
     }
 
     /// Takes the answer of `agent`, and returns what was asked. `next` is the agent to try after a failure.
-    pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex) -> ModelEffect {
+    pub(super) fn hear(&mut self, answer: AgentAnswer, agent: HostIndex, next: HostIndex, now: Time) -> ModelEffect {
         let effect = self.open.take().expect("an agent answers each request once");
+        let is_unconfirmed = self.has_small_bounds && now.since(self.confirmed_at) > CHANGES_SAFE_FOR;
+        self.has_sure_changes &= !(is_unconfirmed && self.kind != ClientKind::Lasting && self.model.has_changes());
+        let confirms = matches!(effect, ModelEffect::Renew | ModelEffect::Register(_)) && self.is_informed(agent);
+        if confirms && answer == AgentAnswer::Done {
+            self.confirmed_at = now;
+        }
         match (effect, answer) {
             (ModelEffect::Renew, AgentAnswer::Done) => {}
             (ModelEffect::Renew | ModelEffect::Register(_), AgentAnswer::NotFound) => {
@@ -135,7 +175,7 @@ impl SimulatedClient {
             (_, AgentAnswer::NotFound | AgentAnswer::TryAgain) => {}
             (_, AgentAnswer::Done) => {
                 self.model.acknowledge(effect);
-                self.must_register = false;
+                (self.must_register, self.written_at) = (false, Some(agent));
                 self.informed.iter_mut().for_each(|informed| *informed = [agent].into());
             }
             (_, AgentAnswer::Lost) => {
@@ -152,9 +192,18 @@ impl SimulatedClient {
         let has_run_out = self.kind != ClientKind::Lasting && (!self.is_wanted || self.must_register);
         let is_allowed = match has_run_out {
             true => seen == ModelState::default() || (self.kind == ClientKind::Heartbeat && self.model.allows(seen)),
-            false => self.model.allows(seen),
+            false if self.has_sure_changes => self.model.allows(seen),
+            false => self.model.allows_version(seen),
         };
         if is_allowed || !self.is_modelled { Ok(()) } else { Err(format!("is {seen:?}; allowed is {:?}", self.model)) }
+    }
+
+    fn is_informed(&self, agent: HostIndex) -> bool {
+        self.informed.as_ref().is_none_or(|informed| informed.contains(&agent))
+    }
+
+    fn is_busy(&self, now: Time) -> bool {
+        now < self.writes_until || self.writes_again_at.is_some_and(|at| at <= now && now < at + BUSY_AGAIN_FOR)
     }
 
     fn choose_write(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) -> Option<(ModelEffect, AgentRequest)> {
@@ -167,7 +216,7 @@ impl SimulatedClient {
                 AgentRequest::Close(SessionKey { space: IdSpace::Etcd, id }),
             ));
         }
-        if now >= self.writes_until {
+        if !self.is_busy(now) {
             return None;
         }
         let (weight, is_on) = (rng.random_range(2..100), rng.random_bool(0.7));
@@ -199,7 +248,11 @@ impl SimulatedClient {
         let (key, value) = match self.kind {
             ClientKind::Lasting => (ETCD_LEASE, "0/0".to_owned()),
             ClientKind::Session => (ETCD_LEASE, format!("{:x}/{SESSION_TTL_S}", self.session)),
-            ClientKind::Heartbeat => (EUREKA, r#"{"duration_s":90,"status":"UP"}"#.to_owned()),
+            ClientKind::Heartbeat => {
+                // A copy whose removal is forgotten lasts until its lease runs out.
+                let ttl_s = if self.has_small_bounds { SESSION_TTL_S } else { 90 };
+                (EUREKA, format!(r#"{{"duration_s":{ttl_s},"status":"UP"}}"#))
+            }
         };
         let instance =
             Instance::new(SERVICE, SocketAddr::from(([10, 1, 0, 1], self.version))).expect("the name is valid");

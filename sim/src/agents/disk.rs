@@ -44,6 +44,12 @@ impl AgentDisk {
         SavedFiles { statements: self.statements.recover(), instances, ..SavedFiles::default() }
     }
 
+    /// A disk with what this one has synced.
+    pub(super) fn backup(&self) -> Self {
+        let copy = |file: &SimulatedFile| SimulatedFile { bytes: file.bytes.clone(), ..SimulatedFile::default() };
+        Self { statements: copy(&self.statements), instances: copy(&self.instances), ..Self::default() }
+    }
+
     /// Other agents drop what a copy replaces, so it must be saved first. A disk that fails delays nothing.
     pub(super) fn allows_publication(&self, copy: &Instance) -> bool {
         self.has_failed || self.saved.contains(&(copy.id.clone(), copy.address.port))

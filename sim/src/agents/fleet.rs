@@ -1,10 +1,11 @@
 //! The agents of a history on their hosts, and one member that only embeds the library.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rand::RngExt as _;
 use tidings_core::effect::Input;
+use tidings_core::ledger::LedgerBounds;
 use tidings_core::node::Node;
 use tidings_core::records::RestartPhase;
 use tidings_core::time::Time;
@@ -34,6 +35,8 @@ pub(super) struct AgentFleet {
     hosts: Vec<AgentHost>,
     answers: Vec<GivenAnswer>,
     ended: BTreeSet<HostIndex>,
+    bounds: LedgerBounds,
+    backups: BTreeMap<HostIndex, AgentDisk>,
 }
 
 #[derive(Default)]
@@ -45,6 +48,7 @@ struct AgentHost {
     loads_at: Option<Time>,
     is_paused: bool,
     is_retiring: bool,
+    is_lost: bool,
 }
 
 impl AgentFleet {
@@ -52,7 +56,8 @@ impl AgentFleet {
         let mut world = World::new(WorldConfig::new(seed));
         world.attach_programs();
         world.set_loss(plan.loss);
-        let mut fleet = Self { world, hosts: Vec::new(), answers: Vec::new(), ended: BTreeSet::new() };
+        let (hosts, answers, ended, backups) = Default::default();
+        let mut fleet = Self { world, hosts, answers, ended, bounds: plan.bounds, backups };
         for host in 0..=plan.agents {
             let seeds: Vec<_> = (0..plan.agents).filter(|seed| *seed != host).collect();
             fleet.world.add_node(&seeds);
@@ -95,6 +100,11 @@ impl AgentFleet {
         let is_informed =
             |host: &HostIndex| agents.contains(host) || records(host).is_some_and(|own| known.contains(&own));
         (0..self.agents_len()).filter(is_informed).collect()
+    }
+
+    /// Whether the next start on a host has all that its agent has acknowledged.
+    pub(super) fn keeps_its_disk(&self, host: HostIndex) -> bool {
+        self.hosts[host].disk.is_some() && !self.hosts[host].is_lost
     }
 
     pub(super) fn has_settled(&self) -> bool {
@@ -165,6 +175,12 @@ impl AgentFleet {
                 self.process(host).disk.iter_mut().for_each(|disk| disk.is_full = is_on);
             }
             AgentFault::Heal => self.world.end_partition(),
+            AgentFault::TakeBackup(host) => {
+                let backup = self.process(host).disk.as_ref().map(AgentDisk::backup);
+                self.backups.extend(backup.map(|backup| (host, backup)));
+            }
+            AgentFault::LoseHost(host) => self.hosts[host].is_lost = true,
+            AgentFault::StepClock(host, by_s) => self.world.step_clock(host, by_s),
         }
         self.follow_inputs();
     }
@@ -174,7 +190,10 @@ impl AgentFleet {
     }
 
     fn restart(&mut self, host: HostIndex) {
-        if self.hosts[host].disk.is_some() {
+        if self.hosts[host].is_lost {
+            self.hosts[host].disk = Some(self.backups.remove(&host).unwrap_or_default());
+            self.world.replace(host);
+        } else if self.hosts[host].disk.is_some() {
             self.world.restart(host);
         } else {
             self.world.replace(host);
@@ -183,7 +202,7 @@ impl AgentFleet {
     }
 
     fn begin_process(&mut self, host: HostIndex) {
-        let process = Some(AgentProcess::new(&self.world, host, self.hosts[host].disk.take()));
+        let process = Some(AgentProcess::new(&self.world, host, self.hosts[host].disk.take(), self.bounds));
         self.hosts[host] = AgentHost { process, alone_at: Some(self.now() + JOIN_WAIT), ..AgentHost::default() };
     }
 

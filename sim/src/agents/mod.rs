@@ -9,6 +9,7 @@ mod cases;
 mod client;
 mod disk;
 mod fleet;
+mod long_faults;
 mod model;
 mod plan;
 mod process;
@@ -23,13 +24,13 @@ use rand::{RngExt as _, SeedableRng as _};
 use rayon::prelude::*;
 use tidings_core::time::Time;
 
-use self::client::{ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
+use self::client::{BUSY_AGAIN_FOR, ClientKind, SERVICE, SESSION_TTL_S, SimulatedClient};
 use self::fleet::{AgentFleet, GivenAnswer};
 use self::model::ModelEffect;
 use self::plan::{AgentFault, BUSY_FOR, HistoryPlan};
 use crate::report::panic_message;
 use crate::trace::DisplayTime;
-use process::AgentAnswer;
+use process::{AgentAnswer, AgentProcess};
 
 /// The number of clients in a history.
 const CLIENTS: usize = 12;
@@ -51,6 +52,8 @@ pub struct HistoryOutcome {
     pub faults: usize,
     /// Whether a wall clock was an hour ahead or behind.
     pub has_wrong_clocks: bool,
+    /// Whether statements were kept for seconds, and by the dozen.
+    pub has_small_bounds: bool,
     /// See [`World::hash`](crate::World::hash).
     pub hash: u64,
 }
@@ -73,19 +76,22 @@ fn run_history(seed: u64) -> HistoryOutcome {
         acknowledged: run.acknowledged,
         faults: plan.faults,
         has_wrong_clocks: plan.has_wrong_clocks(),
+        has_small_bounds: plan.has_small_bounds(),
         hash: run.fleet.world().hash(),
     }
 }
 
 fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) -> SimulatedClient {
     let kind = match number % 4 {
-        // An instance without a lease needs the data directory of its agent.
-        0 if plan.has_disks => ClientKind::Lasting,
+        0 => ClientKind::Lasting,
         1 => ClientKind::Heartbeat,
         _ => ClientKind::Session,
     };
     let mut client = SimulatedClient::new(number, kind, Time::from(BUSY_FOR.mul_f64(rng.random_range(0.3..1.0))));
-    if plan.has_wrong_clocks() {
+    if plan.has_small_bounds() {
+        client.meet_small_bounds(plan.busy_again_at.filter(|_| rng.random_bool(0.5)));
+    }
+    if plan.has_wrong_clocks() || plan.has_small_bounds() {
         client.is_modelled = rng.random_bool(0.75);
         client.informed = client.is_modelled.then(|| (0..plan.agents).collect());
     }
@@ -111,6 +117,7 @@ impl HistoryRun {
             self.run_until(*at)?;
             self.inject(fault)?;
         }
+        self.run_until(plan.busy_again_at.map_or(Time::ZERO, |at| at + BUSY_AGAIN_FOR))?;
         self.settle_and_check()
     }
 
@@ -135,7 +142,9 @@ impl HistoryRun {
         self.clients.iter_mut().for_each(|client| client.next_at = limit + SETTLED_WITHIN);
         self.run_until(self.fleet.now() + Duration::from_secs(1))?;
         (0..self.clients.len())
-            .try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))
+            .try_for_each(|number| self.check(number).map_err(|what| self.with_history(Some(number), &what)))?;
+        let decisions: BTreeSet<_> = self.fleet.members().map(AgentProcess::decisions).collect();
+        if decisions.len() == 1 { Ok(()) } else { Err(self.with_history(None, "the ledgers have decided differently")) }
     }
 
     fn run_until(&mut self, end: Time) -> Result<(), String> {
@@ -164,7 +173,7 @@ impl HistoryRun {
     fn hear_answers(&mut self) -> Result<(), String> {
         for GivenAnswer { agent, client: number, answer } in self.fleet.take_answers() {
             let client = &mut self.clients[number];
-            let effect = client.hear(answer, agent, (agent + 1) % self.fleet.agents_len());
+            let effect = client.hear(answer, agent, (agent + 1) % self.fleet.agents_len(), self.fleet.now());
             let is_routine = effect == ModelEffect::Renew && answer == AgentAnswer::Done;
             if !is_routine || self.fleet.now() < BUSY_FOR.into() {
                 self.log.push((self.fleet.now(), Some(number), format!("{effect:?} at {agent}: {answer:?}")));
@@ -178,11 +187,9 @@ impl HistoryRun {
                 return Err(self.with_history(Some(number), "is not read back as it was acknowledged"));
             }
         }
-        let ended: BTreeSet<_> = self.fleet.take_ended();
-        for informed in
-            self.clients.iter_mut().filter_map(|client| client.informed.as_mut()).filter(|_| !ended.is_empty())
-        {
-            *informed = &*informed - &ended;
+        let ended = self.fleet.take_ended();
+        for host in ended {
+            self.clients.iter_mut().for_each(|client| client.note_end_of(host, self.fleet.keeps_its_disk(host)));
         }
         Ok(())
     }

@@ -90,6 +90,15 @@ impl InstanceModel {
         self.0 = self.0.iter().flat_map(|state| [*state, state.after(effect)]).collect();
     }
 
+    pub(super) fn has_changes(&self) -> bool {
+        self.0.iter().any(|state| *state != ModelState { version: state.version, ..ModelState::default() })
+    }
+
+    /// Whether the registration is allowed, whatever operators have changed.
+    pub(super) fn allows_version(&self, seen: ModelState) -> bool {
+        self.0.iter().any(|state| state.version == seen.version)
+    }
+
     pub(super) fn allows(&self, seen: ModelState) -> bool {
         self.0.iter().any(|state| *state == seen || (state.version, seen.version) == (None, None))
     }

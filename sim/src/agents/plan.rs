@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::RngExt as _;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
-use tidings_core::ledger::BRIEF_KEPT;
+use tidings_core::ledger::{BRIEF_KEPT, LedgerBounds};
 use tidings_core::time::Time;
 
 use crate::world::HostIndex;
@@ -14,10 +14,10 @@ use crate::world::HostIndex;
 pub(super) const BUSY_FOR: Duration = Duration::from_secs(24);
 
 /// How long an agent takes no writes before an end that would lose those that have not spread.
-const RETIRING: Duration = Duration::from_secs(2);
+pub(super) const RETIRING: Duration = Duration::from_secs(2);
 
 /// How long a member that leaves needs until its process has ended.
-const ENDING: Duration = Duration::from_millis(1_100);
+pub(super) const ENDING: Duration = Duration::from_millis(1_100);
 
 /// An agent has saved what its full disk refused this long after there is room again.
 const SAVED_AGAIN_WITHIN: Duration = Duration::from_secs(11);
@@ -40,6 +40,11 @@ pub(super) enum AgentFault {
     FullDisk(HostIndex, bool),
     CutOff(Vec<HostIndex>),
     Heal,
+    TakeBackup(HostIndex),
+    /// The next start is on a new host, which has the backup or an empty disk.
+    LoseHost(HostIndex),
+    /// The wall clock jumps by this many seconds.
+    StepClock(HostIndex, i64),
 }
 
 #[derive(Debug)]
@@ -52,6 +57,9 @@ pub(super) struct HistoryPlan {
     /// In the order of their times.
     pub(super) steps: Vec<(Time, AgentFault)>,
     pub(super) faults: usize,
+    pub(super) bounds: LedgerBounds,
+    /// When clients write once more, after a long fault.
+    pub(super) busy_again_at: Option<Time>,
 }
 
 impl HistoryPlan {
@@ -60,14 +68,26 @@ impl HistoryPlan {
         let has_wrong_clocks = rng.random_bool(0.3);
         let clock_errors =
             (0..agents).map(|_| rng.random_range(-1..=1) * 3_600 * i64::from(has_wrong_clocks)).collect();
-        let mut plan = Self { agents, has_disks: true, clock_errors, loss: 0.0, steps: Vec::new(), faults: 0 };
-        match rng.random_range(0..50) {
+        let mut plan = Self { clock_errors, ..Self::without_faults(agents) };
+        match rng.random_range(0..100) {
             0 => plan.draw_long_absence(rng),
             1..6 => plan.draw_replacement_of_all(rng),
+            6..11 => plan.draw_faults_after_a_jump(rng),
+            11..66 => plan.draw_long_faults(rng),
             _ => plan.draw_overlapping_faults(rng),
         }
         plan.steps.sort_by_key(|(at, _)| *at);
         plan
+    }
+
+    /// Agents with disks and right clocks, on links without loss.
+    pub(super) fn without_faults(agents: usize) -> Self {
+        let (clock_errors, steps, bounds) = (Vec::new(), Vec::new(), LedgerBounds::default());
+        Self { agents, has_disks: true, clock_errors, loss: 0.0, steps, faults: 0, bounds, busy_again_at: None }
+    }
+
+    pub(super) fn has_small_bounds(&self) -> bool {
+        self.bounds != LedgerBounds::default()
     }
 
     pub(super) fn has_wrong_clocks(&self) -> bool {
@@ -79,6 +99,15 @@ impl HistoryPlan {
         let (host, at) = (rng.random_range(0..self.agents), Time::from(BUSY_FOR / 3));
         self.steps.push((at, AgentFault::Retire(host)));
         self.draw_restart(host, at + RETIRING, BRIEF_KEPT.mul_f64(1.3), rng);
+    }
+
+    /// One clock is a year ahead when the agents meet, and then is right like all others.
+    fn draw_faults_after_a_jump(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        let (host, year_s) = (rng.random_range(0..self.agents), 365 * 24 * 3_600);
+        self.draw_overlapping_faults(rng);
+        self.steps.push((Time::ZERO, AgentFault::StepClock(host, year_s)));
+        self.steps.push((RETIRING.into(), AgentFault::StepClock(host, -year_s)));
+        (self.clock_errors, self.loss) = (Vec::new(), 0.0);
     }
 
     /// Agents without a data directory are replaced one by one.
@@ -134,7 +163,7 @@ impl HistoryPlan {
     }
 
     /// Returns when the agent starts again.
-    fn draw_restart(&mut self, host: HostIndex, at: Time, away: Duration, rng: &mut Xoshiro256PlusPlus) -> Time {
+    pub(super) fn draw_restart(&mut self, host: HostIndex, at: Time, away: Duration, rng: &mut Xoshiro256PlusPlus) -> Time {
         let (end, takes) = match rng.random_range(0..3 + usize::from(self.has_disks)) {
             0 => (AgentFault::Kill(host), Duration::ZERO),
             1 => (AgentFault::Crash(host), Duration::ZERO),

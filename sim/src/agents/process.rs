@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidings_core::effect::{Input, InputError, Report};
-use tidings_core::ledger::{NamedLease, SessionKey, SharedId};
+use tidings_core::ledger::{LedgerBounds, NamedLease, SessionKey, SharedId};
 use tidings_core::member_writes::{MemberWrites, ProgramWrites};
 use tidings_core::node::OWN_CHANGES_PER_SECOND;
 use tidings_core::own::FieldChange;
@@ -66,9 +66,10 @@ enum ProcessWrites {
 
 impl AgentProcess {
     /// The node on `host` must have just started.
-    pub(super) fn new(world: &World, host: HostIndex, disk: Option<AgentDisk>) -> Self {
+    pub(super) fn new(world: &World, host: HostIndex, disk: Option<AgentDisk>, bounds: LedgerBounds) -> Self {
         let view = View::new();
-        let writes = ProgramWrites::new(&world.node(host).expect("it has just started").peer(), view.reader());
+        let mut writes = ProgramWrites::new(&world.node(host).expect("it has just started").peer(), view.reader());
+        writes.ledger.bounds = bounds;
         let writes = ProcessWrites::Program(Box::new(writes));
         Self { host, writes, view, disk, is_rate_limited: false, clients: BTreeMap::new(), answers: Vec::new() }
     }
@@ -87,6 +88,14 @@ impl AgentProcess {
         let service = self.view.reader().peek(service);
         let all = service.iter().flat_map(|service| service.packed()).filter(|one| one.instance.id() == key);
         all.map(|one| Instance::clone(&one.instance.unpack())).collect()
+    }
+
+    /// See [`Ledger::decisions`](tidings_core::ledger::Ledger::decisions).
+    pub(super) fn decisions(&self) -> u64 {
+        match &self.writes {
+            ProcessWrites::Program(writes) => writes.ledger.decisions(),
+            ProcessWrites::Agent(writes) => writes.ledger().decisions(),
+        }
     }
 
     /// Its own copy, which is all that a member of an earlier release sees.

@@ -4,6 +4,7 @@ use tidings::driver::operator::{OperatorChange, OwnerError, OwnerRefusalKind};
 use tidings_agent::services::{ExistingInstance, LocalServiceError, Origin, ServiceDefinition};
 use tidings_core::effect::Report;
 use tidings_core::journal::{JournalText, JournalWrite};
+use tidings_writes::Admission;
 use tidings_writes::ledger::{CopyDuty, SavedStatement};
 
 use crate::other_registries::*;
@@ -151,6 +152,14 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
     a.put("web/leased", "h:1", a.grant(60).await).await.unwrap();
     a.shut_down().await;
 
+    // An agent of 0.1.3 leaves no trace of what it has seen.
+    let path = of_a.path().join("statements.jsonl");
+    let mut journal = JournalText::new(u64::MAX);
+    journal.recover::<SavedStatement>(&std::fs::read(&path).unwrap()).unwrap();
+    journal.set::<SavedStatement>("contact", None);
+    let (JournalWrite::Replace(text) | JournalWrite::Append(text)) = journal.whole();
+    std::fs::write(path, text).unwrap();
+
     // This is what an agent has saved that has forgotten a removal of this moment.
     let now_us = (tidings::driver::unix_ms() + 1) * 1_000;
     let clock = json!({ "time_us": now_us, "horizons_us": [now_us, now_us], "informed_until_us": 0 });
@@ -168,8 +177,46 @@ async fn an_agent_that_may_have_missed_a_removal_keeps_its_lasting_instances_on_
         std::fs::read_to_string(of_a.path().join("withheld.jsonl")).is_ok_and(|text| text.contains("web/lasting"))
     };
     eventually("the operator finds it", is_kept).await;
-    a.put("web/lasting", "h:2", 0).await.unwrap();
+    let (status, text) = a.call("POST", "/v2/withheld/register", json!({ "all": true })).await;
+    assert_eq!(status, 200, "{text}");
     b.until_web_at(&["a"]).await;
+    eventually("it is no longer withheld", async || a.services.stats().withheld == 0).await;
+}
+
+#[tokio::test]
+async fn an_entry_outlasts_its_holder_with_its_checks_and_returns_to_it() {
+    let (dir, b) = (tempfile::tempdir().unwrap(), agent("b", &[]).await);
+    let a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    let mut entry = on_external_node(1);
+    entry["Check"] = json!({ "CheckID": "disk", "Status": "warning", "Notes": "private note" });
+    assert_eq!(a.call("PUT", "/v1/catalog/register", entry).await.0, 200);
+    b.until_web_at(&["a"]).await;
+    assert!(!b.call("GET", "/v2/instances", Value::Null).await.1.contains("private note"));
+    let checks = |agent: &Agent| agent.services.checks().iter().map(|one| (one.check.clone(), one.level)).collect();
+    let before: Vec<_> = checks(&a);
+    a.shut_down().await;
+    b.until_web_at(&["b"]).await;
+    assert_eq!((checks(&b), b.services.stats().taken_on), (before, 1));
+
+    let _a = agent_in(dir.path(), "a", &[&b.registry]).await;
+    b.until_it_holds_nothing().await;
+    b.until_web_at(&["a"]).await;
+}
+
+#[tokio::test]
+async fn an_entry_that_needs_a_token_needs_it_at_an_agent_without_tokens_too() {
+    let a = agent("a", &[]).await;
+    let b = agent("b", &[&a.registry]).await;
+    let entry = web(1).with_id("web/1").with_meta(tidings_core::ledger::metadata::ETCD_LEASE, "0/0");
+    let guarded = Admission { is_guarded: true, ..Admission::OPEN };
+    let _answer = a.services.with_writes(|writes| writes.register_lasting(entry, Vec::new(), guarded)).unwrap();
+    b.until_web_at(&["a"]).await;
+    a.shut_down().await;
+    b.until_web_at(&["b"]).await;
+    assert_refused(b.delete("web/1").await, "token");
+    assert_refused(b.put("web/1", "h:2", 0).await, "token");
+    let edited = b.services.update(&"web/1".into(), |one| one.address.port = 2).await;
+    assert!(matches!(edited, Err(LocalServiceError::GuardedElsewhere { .. })), "{edited:?}");
 }
 
 #[tokio::test]

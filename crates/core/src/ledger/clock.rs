@@ -39,6 +39,11 @@ impl HybridClock {
         self.time_us.max(self.given_us)
     }
 
+    /// How far it is ahead of the wall clock, in microseconds.
+    pub fn lead_us(&self) -> u64 {
+        self.time_us().saturating_sub(self.reading.unix_us)
+    }
+
     /// The monotonic clock.
     pub const fn now(&self) -> Time {
         self.reading.now

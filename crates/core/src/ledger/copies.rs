@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
+use super::LedgerBounds;
 use crate::membership::NodeId;
+use crate::own::OperatorChanges;
 use crate::records::shared::Rank;
 use crate::records::shared::Retention;
 use crate::records::shared::metadata::{GUARDED, HOLDER_ONLY, NamedLease, is_written_by_holder};
 use crate::records::shared::{SessionKey, SharedId};
-use crate::records::{Instance, Key, PackedInstance};
+use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
 use crate::time::Time;
 
 /// One agent's record of a registration.
@@ -31,6 +33,8 @@ pub struct KnownCopy {
     pub(super) is_holder_reachable: bool,
     /// Whether its lease has run out.
     pub has_lost_its_lease: bool,
+    /// Whether it has no lease, and drains only because its holder does.
+    is_given_up: bool,
     /// Whether its holder requires a token for changes.
     pub is_guarded: bool,
     /// Whether its holder takes no changes from other members.
@@ -56,16 +60,19 @@ pub enum CopyPresence {
 impl KnownCopy {
     /// A copy at a holder that answers. `instance` is `packed`, unpacked.
     pub fn new(holder: NodeId, packed: PackedInstance, instance: &Instance) -> Self {
+        let lease = NamedLease::of(instance);
+        let drains_with_holder = || instance.status == InstanceStatus::Draining && !OperatorChanges::of(instance).is_draining;
         Self {
             holder,
             instance: packed,
             rank: Rank::of(instance),
-            lease: NamedLease::of(instance),
+            lease,
             presence: CopyPresence::Present,
             is_holder_bound: is_written_by_holder(instance),
             held_since_ms: instance.registered_at,
             is_holder_reachable: true,
             has_lost_its_lease: instance.meta.contains_key(Instance::LEASE_EXPIRED),
+            is_given_up: lease.is_none() && drains_with_holder(),
             is_guarded: instance.meta.contains_key(GUARDED),
             is_holder_only: instance.meta.contains_key(HOLDER_ONLY),
         }
@@ -76,14 +83,19 @@ impl KnownCopy {
         self.presence == CopyPresence::Present && self.is_holder_reachable
     }
 
-    /// Whether its holder answers, and its lease has not run out.
+    /// Whether its holder answers and goes on serving it, and its lease has not run out.
     pub fn is_renewed(&self) -> bool {
-        self.is_answered_for() && !self.has_lost_its_lease
+        self.is_answered_for() && !self.has_lost_its_lease && !self.is_given_up
     }
 
     /// Whether it has vanished with its holder.
     pub const fn has_departed(&self) -> bool {
         matches!(self.presence, CopyPresence::Departed { .. })
+    }
+
+    /// Whether it has no lease, and its holder stands in for the agent that took its registration.
+    pub fn is_taken_on(&self) -> bool {
+        self.lease.is_none() && self.rank.is_of_other_than(self.holder)
     }
 
     /// The session of its registration.
@@ -110,8 +122,8 @@ impl KnownCopy {
     }
 
     /// Whether it has vanished so long ago that neither its client nor its holder can bring it back.
-    pub(super) fn is_outdated(&self, now: Time) -> bool {
-        let kept = self.retention().kept().max(self.lease.map(|lease| lease.ttl).unwrap_or_default());
+    pub(super) fn is_outdated(&self, now: Time, bounds: &LedgerBounds) -> bool {
+        let kept = bounds.kept(self.retention()).max(self.lease.map(|lease| lease.ttl).unwrap_or_default());
         matches!(self.presence, CopyPresence::Departed { at, .. } if now > at + kept)
     }
 

@@ -5,20 +5,10 @@ use std::time::Duration;
 use super::copies::KnownCopy;
 use super::merge::ends;
 use super::store::{KeptStatement, LearnedFrom, StatementClass};
-use super::{Ledger, LedgerRole, MemberPhase};
-use crate::records::shared::{BRIEF_KEPT, Claim, RankedStatement, Retention, StatementSlot};
+use super::{CHANGES_MAX, Ledger, LedgerRole, MemberPhase};
+use crate::records::shared::{Claim, RankedStatement, StatementSlot};
 use crate::time::Time;
 use crate::wire::statement_digest;
-
-/// With this many lasting removals, new lasting instances are refused. Beyond this many brief removals, or twice as
-/// many lasting ones, the horizon takes the place of the oldest.
-pub const REMOVALS_MAX: usize = 50_000;
-
-/// With this many changes by operators, those of further instances are refused.
-pub const CHANGES_MAX: usize = 50_000;
-
-/// How long a statement is kept that no agent needs or publishes. Its next keeper publishes it within this time.
-pub const UNLISTED_KEPT: Duration = Duration::from_secs(60);
 
 /// A review looks at this many statements in a second, so that it never holds up the member.
 const REVIEWED_AT_ONCE: usize = 2_048;
@@ -32,10 +22,10 @@ const REVIEW_PAUSE: Duration = Duration::from_secs(5);
 pub(super) struct Keeping {
     reviewed_up_to: Option<StatementSlot>,
     next_step_at: Time,
-    /// For each retention, the time of the latest ending that was dropped for lack of room.
-    evicted_up_to_us: [u64; 2],
-    /// For each retention, the size that starts the next search for such endings. All may still end a copy.
-    evict_above: [usize; 2],
+    /// For each class, the time of the latest statement that was dropped for lack of room.
+    evicted_up_to_us: [u64; StatementClass::COUNT],
+    /// For each class, the size that starts the next search for such statements. All may still apply to a copy.
+    evict_above: [usize; StatementClass::COUNT],
 }
 
 impl dyn LedgerRole + '_ {
@@ -46,8 +36,8 @@ impl dyn LedgerRole + '_ {
             return;
         }
         self.after_learning(&slot);
-        if let StatementClass::Endings(retention) = class {
-            self.evict_beyond_limit(retention);
+        if class != StatementClass::Changes {
+            self.evict_beyond_limit(class);
         }
     }
 
@@ -55,19 +45,20 @@ impl dyn LedgerRole + '_ {
     pub fn forget(&mut self, slot: &StatementSlot) {
         let ledger = self.ledger();
         let Some(kept) = ledger.store.at(slot) else { return };
-        let (ids, is_ending) = (ledger.ids_touched_by(&kept.statement), kept.statement.claim.is_ending());
+        let (statement, was_ended) = (kept.statement.clone(), ledger.is_ended_change(&kept.statement));
+        let (ids, is_ending) = (ledger.ids_touched_by(&statement), statement.claim.is_ending());
         ledger.showing.move_maintenance_end(&slot.subject, kept.ends_at, None);
         for id in ids.iter().filter(|_| is_ending) {
             let ledger = &*self.ledger();
             let is_ended = |one: &&RankedStatement| match one.claim {
                 Claim::HolderAway => ledger.history(id).ends_rank(one.rank),
-                _ => ledger.is_ended_change(one),
+                _ => !one.claim.is_end_of_change() && ledger.is_ended_change(one),
             };
             let ended: Vec<_> = ledger.store.about(id.clone()).filter(is_ended).map(RankedStatement::slot).collect();
             ended.iter().for_each(|change| self.forget(change));
         }
         self.ledger().store.remove(slot);
-        self.after_forgetting(slot, &ids);
+        self.after_forgetting(&statement, was_ended, &ids);
         self.ledger().showing.note_changed(ids);
     }
 
@@ -94,21 +85,21 @@ impl dyn LedgerRole + '_ {
 
     /// A member that cannot publish a statement must not go on acting on it alone.
     pub(super) fn keep_while_listed(&mut self, slot: &StatementSlot) {
-        let Ledger { store, others, clock, .. } = self.ledger();
+        let Ledger { store, others, clock, bounds, .. } = self.ledger();
         let Some(kept) = store.at(slot) else { return };
         if others.listings(kept.digest) > 0 {
             store.note_listed(slot, clock.now());
-        } else if clock.now() >= kept.listed_at + UNLISTED_KEPT {
+        } else if clock.now() >= kept.listed_at + bounds.unlisted_kept {
             self.forget(slot);
         }
     }
 
-    /// Drops the oldest sixteenth of the endings that end no known copy. No copy returns by that: an agent that has
-    /// missed one of them learns so from the horizon.
-    fn evict_beyond_limit(&mut self, retention: Retention) {
-        let (ledger, class) = (&*self.ledger(), StatementClass::Endings(retention));
-        let limit = if retention == Retention::Brief { REMOVALS_MAX } else { 2 * REMOVALS_MAX };
-        if ledger.store.units(class) <= limit.max(ledger.keeping.evict_above[retention as usize]) {
+    /// Drops the oldest sixteenth of the statements that apply to no known copy, as if their time were over.
+    fn evict_beyond_limit(&mut self, class: StatementClass) {
+        let ledger = &*self.ledger();
+        // With this, all statements at their limits fit into the pages of an agent.
+        let limit = ledger.bounds.removals_max / if class == StatementClass::EndsOfChanges { 2 } else { 1 };
+        if ledger.store.units(class) <= limit.max(ledger.keeping.evict_above[class.index()]) {
             return;
         }
         let all = ledger.store.after(None).map(|kept| &kept.statement);
@@ -117,13 +108,15 @@ impl dyn LedgerRole + '_ {
         let unused = by_age.into_iter().filter(|one| !ledger.applies_to_a_copy(one));
         let count = ledger.store.units(class) - limit + limit / 16;
         for (slot, time_us) in unused.take(count).map(|one| (one.slot(), one.rank.time_us)).collect::<Vec<_>>() {
-            let evicted_up_to_us = &mut self.ledger().keeping.evicted_up_to_us[retention as usize];
+            let evicted_up_to_us = &mut self.ledger().keeping.evicted_up_to_us[class.index()];
             *evicted_up_to_us = time_us.max(*evicted_up_to_us);
-            self.raise_horizon(retention, time_us);
+            if let StatementClass::Endings(retention) = class {
+                self.pass_horizon(retention, time_us);
+            }
             self.forget(&slot);
         }
         let ledger = self.ledger();
-        ledger.keeping.evict_above[retention as usize] = ledger.store.units(class) + limit / 16;
+        ledger.keeping.evict_above[class.index()] = ledger.store.units(class) + limit / 16;
     }
 }
 
@@ -169,12 +162,11 @@ impl Ledger {
 
     fn has_room_for(&self, statement: &RankedStatement) -> bool {
         match StatementClass::of(statement) {
-            StatementClass::Endings(retention) => {
-                let evicted_up_to_us = self.keeping.evicted_up_to_us[retention as usize];
-                statement.rank.time_us > evicted_up_to_us || self.applies_to_a_copy(statement)
-            }
             // Agents that do not hear each other may each fill the limit.
             StatementClass::Changes => self.store.units(StatementClass::Changes) < 2 * CHANGES_MAX,
+            class if statement.rank.time_us > self.keeping.evicted_up_to_us[class.index()] => true,
+            StatementClass::EndsOfChanges => self.current(&statement.subject).is_some(),
+            _ => self.applies_to_a_copy(statement),
         }
     }
 
@@ -183,9 +175,8 @@ impl Ledger {
         let (now, slot, digest) = (self.clock.now(), statement.slot(), statement_digest(&statement));
         // A statement that has just arrived is news, even if the clocks make it seem old.
         let is_news = learned_from == LearnedFrom::OtherAgent && self.phase != MemberPhase::Joining;
-        let left =
-            statement.retention.kept().saturating_sub(age).max(if is_news { BRIEF_KEPT } else { Duration::ZERO });
-        let needed_until = now + left;
+        let least = if is_news { self.bounds.brief_kept } else { Duration::ZERO };
+        let needed_until = now + self.bounds.kept(statement.retention).saturating_sub(age).max(least);
         let before = self.store.at(&slot);
         if before.is_some_and(|kept| (kept.statement.rank, kept.digest) >= (statement.rank, digest)) {
             if learned_from == LearnedFrom::Disk {
@@ -212,12 +203,15 @@ impl Ledger {
         true
     }
 
+    /// The last copy of an instance without a lease stays, because only a removal ends that.
     fn forget_outdated_copies(&mut self) {
-        let now = self.clock.now();
-        let departed = self.copies.with_departed().iter();
-        let outdated = departed.filter(|id| self.copies.of(id).iter().any(|copy| copy.is_outdated(now)));
-        for id in outdated.cloned().collect::<Vec<_>>() {
-            self.copies.edit(&id, |copies| copies.retain(|copy| !copy.is_outdated(now)));
+        let (now, bounds) = (self.clock.now(), self.bounds);
+        for id in self.copies.with_departed().clone() {
+            let has_holder = self.copies.of(&id).iter().any(|copy| !copy.has_departed());
+            let goes = |copy: &KnownCopy| copy.is_outdated(now, &bounds) && (has_holder || copy.lease.is_some());
+            if self.copies.of(&id).iter().any(goes) {
+                self.copies.edit(&id, |copies| copies.retain(|copy| !goes(copy)));
+            }
         }
     }
 }

@@ -6,11 +6,12 @@
 //!
 //! Every member has a [`Ledger`] between its node and its view. This is the half that reads:
 //!
-//! - `reading`: the pages of agents; `keeping`: how long a statement is kept
+//! - `reading`: the pages of agents; `keeping`, `bounds`: how long a statement is kept
 //! - `showing`: the view gets only the copy that counts
 //!
 //! An agent adds the half that writes, in the crate `tidings-writes`, as its [`LedgerRole`].
 
+mod bounds;
 mod clock;
 mod copies;
 mod keeping;
@@ -23,9 +24,9 @@ mod store;
 
 use std::time::Duration;
 
+pub use bounds::{CHANGES_MAX, LedgerBounds, REMOVALS_MAX};
 pub use clock::HybridClock;
 pub use copies::{CopyPresence, CopyTable, KnownCopy};
-pub use keeping::{CHANGES_MAX, REMOVALS_MAX, UNLISTED_KEPT};
 pub use merge::IdHistory;
 pub use other_agents::{KEEPERS, OtherAgents};
 pub use reading::{HEADERS_WAIT, Horizons};
@@ -47,6 +48,8 @@ pub struct Ledger {
     pub me: NodeId,
     /// How far this member has come.
     pub phase: MemberPhase,
+    /// How long statements are kept, and how many.
+    pub bounds: LedgerBounds,
     /// The clock that ranks writes.
     pub clock: HybridClock,
     /// The copies of all agents.
@@ -81,6 +84,7 @@ impl Ledger {
         Self {
             me,
             phase: MemberPhase::Joining,
+            bounds: LedgerBounds::default(),
             clock: HybridClock::default(),
             copies: CopyTable::default(),
             store: StatementStore::default(),

@@ -35,7 +35,8 @@ impl OtherAgents {
         self.by_preference.extend(has_disk.map(|has_disk| (!has_disk, id)));
     }
 
-    pub(super) fn is_reachable(&self, id: NodeId) -> bool {
+    /// Whether the member is not known to be silent.
+    pub fn is_reachable(&self, id: NodeId) -> bool {
         !self.silent.contains(&id)
     }
 
@@ -46,8 +47,12 @@ impl OtherAgents {
 
     /// Whether fewer than [`KEEPERS`] reachable agents come before this one.
     pub fn is_keeper(&self, me: NodeId, has_disk: bool) -> bool {
-        let mut before = self.by_preference.range(..(!has_disk, me)).filter(|(_, id)| self.is_reachable(*id));
-        before.nth(KEEPERS - 1).is_none()
+        self.preferred_to(me, has_disk).nth(KEEPERS - 1).is_none()
+    }
+
+    /// The reachable agents that come before this one: those with a data directory, and then those with a lower id.
+    pub fn preferred_to(&self, me: NodeId, has_disk: bool) -> impl Iterator<Item = NodeId> {
+        self.by_preference.range(..(!has_disk, me)).map(|(_, id)| *id).filter(|id| self.is_reachable(*id))
     }
 
     /// On how many pages of other agents the statement with this digest is.

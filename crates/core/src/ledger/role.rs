@@ -2,7 +2,8 @@
 
 use super::Ledger;
 use crate::effect::Report;
-use crate::records::shared::{SharedId, StatementSlot};
+use crate::membership::NodeId;
+use crate::records::shared::{AgentContact, RankedStatement, SharedId, StatementSlot};
 
 /// The owner of a ledger. The ledger itself is a member that only reads; an agent reacts at these points.
 ///
@@ -25,8 +26,11 @@ pub trait LedgerRole {
     /// A statement was stored.
     fn after_learning(&mut self, _slot: &StatementSlot) {}
 
-    /// A statement was dropped that bore on these ids.
-    fn after_forgetting(&mut self, _slot: &StatementSlot, _ids: &[SharedId]) {}
+    /// A statement was dropped that bore on these ids. `was_ended` says that it is a change which a removal had ended.
+    fn after_forgetting(&mut self, _statement: &RankedStatement, _was_ended: bool, _ids: &[SharedId]) {}
+
+    /// Another agent has published what it has seen; `None` if it no longer does.
+    fn after_contact(&mut self, _agent: NodeId, _contact: Option<AgentContact>) {}
 
     /// An agent that joins later must learn of this time, although no record may have it any more.
     fn pass_on_clock(&mut self, _time_us: u64) {}

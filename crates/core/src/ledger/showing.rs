@@ -11,13 +11,15 @@ use crate::records::shared::SharedId;
 use crate::records::{Instance, Key, PackedInstance};
 use crate::time::Time;
 
-/// The most ids for which an agent remembers a copy that has vanished with its holder.
+/// The most ids for which an agent remembers a copy with a lease that has vanished with its holder.
 const DEPARTED_IDS_MAX: usize = 100_000;
 
 /// What the view was told, and where that may be outdated.
 #[derive(Default, Debug)]
 pub(super) struct Showing {
     shown: BTreeMap<SharedId, ShownCopy>,
+    /// See [`Ledger::decisions`].
+    decisions: u64,
     changed: BTreeSet<SharedId>,
     /// When the maintenance of an id ends by itself.
     maintenance_ends: BTreeSet<(Time, SharedId)>,
@@ -28,6 +30,8 @@ struct ShownCopy {
     holder: NodeId,
     instance: PackedInstance,
     is_present: bool,
+    /// A hash of the id, and of the ranks of its registration and of its operator's changes.
+    decision: u64,
 }
 
 impl Showing {
@@ -165,14 +169,17 @@ impl dyn LedgerRole + '_ {
         }
         let is_remembered = may_return
             && self.remembers_departed_copies()
-            && self.ledger().copies.with_departed().len() < DEPARTED_IDS_MAX;
+            && (gone.lease.is_none() || self.ledger().copies.with_departed().len() < DEPARTED_IDS_MAX);
         gone.presence =
             CopyPresence::Departed { at: self.ledger().clock.now(), may_run: reason == GoneReason::Forgotten };
         self.ledger().copies.edit(id, |copies| {
             // The client had moved on from such a copy, so it must not be taken over after this one has ended.
             let is_left_behind = |other: &KnownCopy| {
                 let has_stopped = matches!(other.presence, CopyPresence::Departed { may_run: false, .. });
-                has_stopped && other.rank == gone.rank && other.seniority() < gone.seniority()
+                let has_moved_on = has_stopped && other.seniority() < gone.seniority();
+                // One copy is enough to hand on an instance without a lease.
+                let is_spare = is_remembered && other.has_departed() && other.lease.is_none();
+                other.rank == gone.rank && (has_moved_on || is_spare)
             };
             copies.retain(|other| !other.is_at(holder, key) && !is_left_behind(other));
             copies.extend(is_remembered.then_some(gone));
@@ -187,6 +194,7 @@ impl dyn LedgerRole + '_ {
             Some(after) => self.ledger().showing.shown.insert(id.clone(), after.clone()),
             None => self.ledger().showing.shown.remove(id),
         };
+        before.iter().chain(&after).for_each(|copy| self.ledger().showing.decisions ^= copy.decision);
         report_difference(before, after, reason, out);
     }
 }
@@ -196,6 +204,24 @@ impl Ledger {
     pub fn as_shown(&self, copy: &KnownCopy) -> Instance {
         let instance = copy.instance.unpack();
         self.changes_for(&instance).anticipate(Arc::unwrap_or_clone(instance))
+    }
+
+    /// A hash of which registration of each id is shown, and of the operators' changes that hold. It is equal at
+    /// members that agree, and 0 without shared instances.
+    pub const fn decisions(&self) -> u64 {
+        self.showing.decisions
+    }
+
+    /// Takes in another agent's copy from the data directory, unless that registration or a later one is in view.
+    pub fn remember(&mut self, holder: NodeId, instance: &Instance) {
+        let Some(id) = SharedId::of(instance) else { return };
+        let mut copy = KnownCopy::new(holder, Arc::new(instance.clone()).into(), instance);
+        copy.presence = CopyPresence::Departed { at: self.clock.now(), may_run: true };
+        self.observe(copy.rank.time_us);
+        if self.copies.of(&id).iter().all(|other| other.rank < copy.rank) {
+            self.copies.edit(&id, |copies| copies.push(copy));
+        }
+        self.showing.changed.insert(id);
     }
 
     /// Looks at all ids again, because the role has changed.
@@ -212,7 +238,8 @@ impl Ledger {
                 let of_holder = copies.iter_mut().filter(|copy| copy.holder == holder);
                 of_holder.for_each(|copy| copy.is_holder_reachable = is_reachable);
             });
-            if self.copies.of(&id).len() > 1 || !self.showing.shown.contains_key(&id) {
+            let is_only_lease = matches!(self.copies.of(&id), [only] if only.lease.is_some());
+            if !is_only_lease || !self.showing.shown.contains_key(&id) {
                 self.showing.changed.insert(id);
             }
         }
@@ -230,14 +257,21 @@ impl Ledger {
                 shown = Arc::new(changes.anticipate(Arc::unwrap_or_clone(instance))).into();
             }
         }
-        Some(ShownCopy { holder: winner.holder, instance: shown, is_present: winner.presence == CopyPresence::Present })
+        let mut hasher = xxhash_rust::xxh3::Xxh3::new();
+        hasher.update(id.as_str().as_bytes());
+        let changes = history.changes().filter(|change| !change.claim.is_end_of_change());
+        for rank in changes.map(|change| change.rank).chain([winner.rank]) {
+            hasher.update(&rank.time_us.to_le_bytes());
+        }
+        let is_present = winner.presence == CopyPresence::Present;
+        Some(ShownCopy { holder: winner.holder, instance: shown, is_present, decision: hasher.digest() })
     }
 }
 
 /// A new copy is reported before the end of the old one, so that a listener never finds the instance missing.
 fn report_difference(before: Option<ShownCopy>, after: Option<ShownCopy>, reason: GoneReason, out: &mut Vec<Report>) {
     let mut gone = before;
-    if let Some(ShownCopy { holder: owner, instance, is_present }) = after {
+    if let Some(ShownCopy { holder: owner, instance, is_present, .. }) = after {
         let same = gone.take_if(|before| before.holder == owner && before.instance.id() == instance.id());
         let was_present = same.as_ref().is_none_or(|before| before.is_present);
         match same.filter(|_| was_present || !is_present) {

@@ -47,19 +47,32 @@ pub enum LearnedFrom {
 pub enum StatementClass {
     /// The statements that end registrations.
     Endings(Retention),
+    /// The lasting endings that have found no lasting instance at their agent.
+    Precautions,
+    /// The statements that end operators' changes.
+    EndsOfChanges,
     /// All others.
     Changes,
 }
 
 impl StatementClass {
     pub(super) const fn of(statement: &RankedStatement) -> Self {
-        if statement.claim.is_ending() { Self::Endings(statement.retention) } else { Self::Changes }
+        match statement.claim.is_ending() {
+            true if statement.is_precaution => Self::Precautions,
+            true => Self::Endings(statement.retention),
+            false if statement.claim.is_end_of_change() => Self::EndsOfChanges,
+            false => Self::Changes,
+        }
     }
 
-    const fn index(self) -> usize {
+    pub(super) const COUNT: usize = 5;
+
+    pub(super) const fn index(self) -> usize {
         match self {
             Self::Endings(retention) => retention as usize,
-            Self::Changes => 2,
+            Self::Precautions => 2,
+            Self::EndsOfChanges => 3,
+            Self::Changes => 4,
         }
     }
 }
@@ -72,9 +85,7 @@ pub struct StatementStore {
     prefix_lengths: BTreeSet<usize>,
     /// The ids that a statement places in a session.
     by_session: IdIndex<SessionKey>,
-    units: [usize; 3],
-    /// The part of the lasting endings that are precautions.
-    precaution_units: usize,
+    units: [usize; StatementClass::COUNT],
 }
 
 impl StatementStore {
@@ -85,11 +96,6 @@ impl StatementStore {
     /// How much the statements of a class count towards its limit.
     pub const fn units(&self, class: StatementClass) -> usize {
         self.units[class.index()]
-    }
-
-    /// The size of the endings of instances that are known to have been lasting ones.
-    pub const fn units_of_lasting_instances(&self) -> usize {
-        self.units(StatementClass::Endings(Retention::Lasting)).saturating_sub(self.precaution_units)
     }
 
     /// The statement in this place.
@@ -136,9 +142,6 @@ impl StatementStore {
         let statement = &kept.statement;
         self.remove(&statement.slot());
         self.units[StatementClass::of(statement).index()] += statement.units();
-        if statement.is_precaution {
-            self.precaution_units += statement.units();
-        }
         if statement.claim == Claim::PrefixRemoved {
             self.prefix_lengths.insert(statement.subject.as_str().len());
         }
@@ -151,9 +154,6 @@ impl StatementStore {
     pub(super) fn remove(&mut self, slot: &StatementSlot) {
         let Some(kept) = self.by_slot.remove(slot) else { return };
         self.units[StatementClass::of(&kept.statement).index()] -= kept.statement.units();
-        if kept.statement.is_precaution {
-            self.precaution_units -= kept.statement.units();
-        }
         if let Some(session) = stated_session(&kept.statement) {
             let is_stated_again = self.about(slot.subject.clone()).any(|one| stated_session(one) == Some(session));
             self.by_session.set(session, &slot.subject, is_stated_again);

@@ -3,7 +3,7 @@
 use super::Node;
 use crate::identity::IdentityRight;
 use crate::membership::NodeId;
-use crate::records::shared::LedgerPage;
+use crate::records::shared::{HEADER_PAGE, LedgerPage};
 use crate::records::{Key, Owner, Statement};
 use crate::wire::{BodyRef, decode_statement};
 
@@ -23,6 +23,12 @@ impl Node {
     pub(crate) fn take_changed_pages(&mut self) -> Vec<(NodeId, LedgerPage)> {
         let changed = std::mem::take(&mut self.changed_pages).into_iter();
         changed.map(|(number, id)| (id, LedgerPage { number, ..self.page(id, number).unwrap_or_default() })).collect()
+    }
+
+    /// Hands over all headers once more, for a member that has just become an agent.
+    pub fn repeat_headers(&mut self) {
+        let others = self.roster.iter().map(|(id, _)| id).filter(|id| *id != self.config.id);
+        self.changed_pages.extend(others.map(|id| (HEADER_PAGE, id)));
     }
 
     pub(crate) const fn has_left(&self) -> bool {

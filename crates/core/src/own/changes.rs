@@ -207,6 +207,13 @@ impl OperatorChanges {
         self.weight.map_or(stated, |set| set.weight)
     }
 
+    /// The copy with these changes, and with one further field whose value is this JSON.
+    pub(super) fn with_definition(&self, copy: Instance, definition: &str) -> Instance {
+        let json = serde_json::to_string(self).expect("it has only text and numbers");
+        let fields = json.strip_suffix('}').expect("it is an object");
+        copy.with_meta(OPERATOR_CHANGES, format!(r#"{fields},"definition":{definition}}}"#))
+    }
+
     /// Notes in a copy that these changes are applied.
     pub(super) fn write(&self, instance: &mut Instance) {
         if self.weight.is_some() || self.maintenance.is_some() || self.is_draining {

@@ -62,6 +62,9 @@ pub struct InstanceHealth {
     pub lease: LeaseState,
     /// The weight while the status is warning.
     pub warning_weight: Option<u32>,
+    /// What another agent needs to hand on an instance without a lease, as JSON. It is published with the operator's
+    /// changes, which earlier releases hide from clients, if the record has room for it.
+    pub definition: Option<Arc<str>>,
     /// Metadata that is published too, if the record has room for it.
     pub marks: Vec<(&'static str, Arc<str>)>,
 }

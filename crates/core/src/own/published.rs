@@ -103,7 +103,11 @@ fn note_changes(record: &mut Instance, own: &OwnInstance) {
         // The weight of a warning would hide the registered one from other agents.
         let stated = WeightOverride { weight: own.stated.weight, instead_of: own.stated.weight };
         let weight = own.changes.weight.or(own.health.warning_weight.map(|_| stated));
-        OperatorChanges { weight, ..own.changes.clone() }.write(record);
+        let changes = OperatorChanges { weight, ..own.changes.clone() };
+        changes.write(record);
+        if let Some(definition) = &own.health.definition {
+            replace_if_it_fits(record, changes.with_definition(record.clone(), definition));
+        }
     } else if own.changes.weight.is_some() {
         replace_if_it_fits(record, record.clone().with_meta(WEIGHT_SET, "true"));
     }

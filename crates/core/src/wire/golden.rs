@@ -383,7 +383,7 @@ fn pages_of_statements_are_as_released() {
             claim,
             is_precaution: false,
         };
-        (what, LedgerPage { number: 1, header: None, statements: vec![one] })
+        (what, LedgerPage { number: 1, statements: vec![one], ..LedgerPage::default() })
     });
     let mut vectors = Vectors::default();
     for (what, page) in
@@ -394,6 +394,15 @@ fn pages_of_statements_are_as_released() {
         assert_eq!(decode_statement(&bytes), Ok(Statement::Page(page)));
     }
     vectors.check("pages.txt", include_str!("golden/pages.txt"));
+
+    let mut contact = AgentContact { was_out_of_touch: true, ..AgentContact::default() };
+    contact.seen.note_seen(rank);
+    contact.seen.note_forgotten(Rank { time_us: 1, ..rank });
+    let page = Statement::Page(LedgerPage { header: Some(header), contact: Some(contact), ..LedgerPage::default() });
+    let (bytes, mut vectors) = (encode_statement(&page).unwrap(), Vectors::default());
+    vectors.note("header with contact", &bytes);
+    assert_eq!(decode_statement(&bytes), Ok(page));
+    vectors.check("contact.txt", include_str!("golden/contact.txt"));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::answers::Promise;
+use super::taking_on::is_entry;
 use super::{AgentWrites, CHECKS_MAX, LOCAL_CHECKS_MAX, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::check_state::{CheckState, LocalCheck};
@@ -161,6 +162,9 @@ impl AgentWrites {
             is_current.then(|| check.apply(outcome, now, unix_ms, &mut self.checking.output_revision))
         };
         let Some(update) = self.table.update_check(id, apply).flatten() else { return };
+        if let Some(Some(key)) = self.table.owners().get(id).filter(|_| self.is_lease(id)) {
+            self.ledger.note_renewal(key);
+        }
         self.counts.held_down += u64::from(level != Level::Critical && update.remaining_hold.is_some());
         self.count_result(id, level);
         if update.has_changed {
@@ -268,13 +272,25 @@ impl AgentWrites {
         self.answer_after_save(Promise::default())
     }
 
+    fn is_lease(&self, id: &str) -> bool {
+        self.table.check(id).is_some_and(|state| state.check.is_lease)
+    }
+
     fn withdraw_overdue(&mut self, check: &str) {
-        if let Some(id) = self.table.owners().get(check).cloned().flatten() {
-            tracing::warn!(target: SERVICES_LOG, %id, "withdrawn: a check was critical for too long");
-            self.counts.deregistered_critical += 1;
-            self.remove_instance(&id);
-            self.saving.save_soon(self.now());
+        let Some(own) = self.owner_of_check(check).flatten().and_then(|id| self.own.get(id)) else { return };
+        // This agent may be the one that is cut off, and must not end an entry that its holder serves.
+        if self.is_taken_on(own) {
+            self.table.update_check(check, CheckState::waive_deregistration);
+            return;
         }
+        let (instance, is_entry) = (Arc::clone(own.stated()), is_entry(own));
+        tracing::warn!(target: SERVICES_LOG, id = %instance.id, "withdrawn: a check was critical for too long");
+        self.counts.deregistered_critical += 1;
+        if is_entry {
+            self.ledger.supersede(&instance);
+        }
+        self.remove_instance(&instance.id);
+        self.saving.save_soon(self.now());
     }
 
     fn count_result(&mut self, id: &str, level: Level) {

@@ -3,6 +3,7 @@
 use super::AgentWrites;
 use crate::checks::Level;
 use crate::definition::Origin;
+use tidings_core::ledger::StatementClass;
 
 /// Counters since the start, and current numbers. Each field is the metric of the same name.
 #[derive(Clone, Copy, Default, Debug)]
@@ -27,6 +28,11 @@ pub struct WriteCounts {
     pub lost_at_restart: u64,
     pub statements: u64,
     pub withheld: u64,
+    pub taken_on: u64,
+    pub not_taken: u64,
+    pub operator_changes: u64,
+    pub lasting_entries: u64,
+    pub rank_lead_seconds: u64,
 }
 
 impl AgentWrites {
@@ -40,6 +46,12 @@ impl AgentWrites {
             publish_retries: self.own.delays(),
             lost_at_restart: if self.has_disk() { 0 } else { of_clients.count() as u64 },
             statements: self.ledger.statements_len() as u64,
+            withheld: self.withholding.entries.len() as u64,
+            taken_on: self.ledger.taken_on_len() as u64,
+            not_taken: self.ledger.refused_orphans_len() as u64,
+            operator_changes: self.ledger.store.units(StatementClass::Changes) as u64,
+            lasting_entries: self.ledger.entries_len() as u64,
+            rank_lead_seconds: self.ledger.clock.lead_us() / 1_000_000,
             ..self.counts
         }
     }

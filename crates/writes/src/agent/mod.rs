@@ -4,6 +4,7 @@
 //!
 //! - the writes: `registering`, `changing`, `checking`, `sharing` (statements and duties) and `sessions`
 //! - `saving`: what goes to the data directory, and what must wait for it; `restoring`: what comes back from there
+//! - `taking_on`: the entries of agents that are gone; `withholding`: those that are kept, but not published
 //! - `answers`: the steps between a write and its answer
 //! - `substitutes`: holds and stalls never empty a service
 
@@ -17,8 +18,10 @@ mod saving;
 mod sessions;
 mod sharing;
 mod substitutes;
+mod taking_on;
 #[cfg(test)]
 mod tests;
+mod withholding;
 
 use std::sync::Arc;
 
@@ -31,9 +34,11 @@ pub use restoring::SavedFiles;
 pub use saving::SaveBatch;
 pub use sessions::RenewedSession;
 pub use sharing::{RemovalReach, removal_of};
+pub use taking_on::TAKEN_ON_BELOW;
 
 use crate::completion::check_size;
 use crate::definition::Origin;
+use crate::entry_definition::EntryDefinition;
 use crate::error::LocalServiceError;
 use crate::instance_table::InstanceTable;
 use crate::ledger::AgentLedger;
@@ -87,6 +92,10 @@ pub struct AgentWrites {
     restoring: restoring::Restoring,
     saving: saving::Saving,
     answers: answers::Answers,
+    taking_on: taking_on::TakingOn,
+    withholding: withholding::Withholding,
+    /// Whether the ledger has read the headers of other agents as that of an agent.
+    has_read_headers: bool,
     /// The numbers of the pages that the node is being given.
     pages_in_flight: Vec<u16>,
     /// How many further records the node takes.
@@ -112,6 +121,9 @@ impl AgentWrites {
             restoring: restoring::Restoring::default(),
             saving: saving::Saving::new(saved.is_some()),
             answers: answers::Answers::default(),
+            taking_on: taking_on::TakingOn::default(),
+            withholding: withholding::Withholding::default(),
+            has_read_headers: false,
             pages_in_flight: Vec::new(),
             free_records: usize::MAX,
             stopped: None,
@@ -202,6 +214,11 @@ impl AgentWrites {
         let mut health = InstanceHealth { warning_weight: entry.warning_weight, ..health_of(&entry.checks) };
         let describe = |warning| (self.setup.describe_weights)(own.stated(), own.weight(), warning);
         health.marks.extend(entry.warning_weight.and_then(describe));
+        if taking_on::is_entry(own) {
+            let (status, checks) = (own.stated().status.clone(), saving::checks_of_clients(&entry.checks));
+            health.definition =
+                EntryDefinition { status, warning_weight: entry.warning_weight, checks }.to_json(own.stated());
+        }
         health
     }
 
@@ -292,8 +309,14 @@ impl MemberWrites for AgentWrites {
     }
 
     fn follow(&mut self, node: &mut Node, reports: &mut Vec<Report>) {
+        if !std::mem::replace(&mut self.has_read_headers, true) {
+            node.repeat_headers();
+        }
+        self.withhold_entries_of_revoked(node, reports);
         follow_node(node, reports, &mut self.own, &mut self.ledger);
         self.free_records = node.free_records();
+        self.take_on_orphans(node);
+        self.follow_withheld();
         self.checking.expect_next_turn(self.now(), self.next_check_due());
         self.answers.note_followed(self.now());
         if self.ledger.has_unsaved() {
@@ -329,7 +352,7 @@ impl MemberWrites for AgentWrites {
     }
 
     fn next_wake(&self) -> Option<Time> {
-        let of_ledger = [self.ledger.next_wake(), self.ledger.next_duty(), self.next_pages_at()];
+        let of_ledger = [self.ledger.next_wake(), self.ledger.next_duty(), self.next_pages_at(), self.next_orphan()];
         let of_checks = [self.next_check_due(), self.substitutes.next_due()];
         let others = [self.own.next_wake(), self.saving.next_wake(self.now()), self.answers.next_wake()];
         of_ledger.into_iter().chain(of_checks).chain(others).flatten().min()

@@ -9,10 +9,12 @@ use crate::checks::{Check, CheckOutcome, Level};
 use crate::completion::{check_size, complete, complete_with_private_keys};
 use crate::definition::{ExistingInstance, Origin, ServiceDefinition};
 use crate::error::{BatchError, LocalServiceError};
+use crate::external_node::without_reserved_keys;
 use crate::lease::{ADDED_KEYS, Lease, check_room, lease_check_id};
 use crate::ledger::{WriteRefusal, with_override};
 use crate::registered_instance::{CheckStates, RegisteredInstance};
 use crate::rule_keys::check_no_rule_keys;
+use crate::saved::SavedInstance;
 use tidings_core::effect::InputError;
 use tidings_core::ledger::metadata::{GUARDED, HOLDER_ONLY, OPERATOR_CHANGES};
 use tidings_core::ledger::{IdSpace, Rank};
@@ -57,6 +59,8 @@ pub(super) enum CopyCause {
     Registration,
     /// The client of another agent's copy renews it here.
     TakeOver,
+    /// The holder of a copy without a lease is gone.
+    StandIn,
 }
 
 /// A registration that has passed its checks.
@@ -164,6 +168,28 @@ impl AgentWrites {
         Ok(Promise { starts_leases: true, ..promise })
     }
 
+    /// Makes a copy of an entry that was registered before, with the levels that its checks had.
+    pub(super) fn add_saved(
+        &mut self,
+        saved: SavedInstance,
+        cause: CopyCause,
+        admission: Admission<'_>,
+    ) -> Result<Promise, LocalServiceError> {
+        let SavedInstance { id, instance, external, warning_weight, checks, set_weight, .. } = saved;
+        let mut instance = without_reserved_keys(instance.ok_or_else(|| LocalServiceError::unknown(&id))?);
+        instance.weight = set_weight.map_or(instance.weight, |set| set.instead_of);
+        let mut definition = ServiceDefinition::new(instance, Origin::Client);
+        (definition.external, definition.warning_weight) = (external, warning_weight);
+        definition.checks = checks.iter().map(|saved| saved.check.clone()).collect();
+        let promise = self.add_copy(definition, ExistingInstance::Refuse, cause, admission)?;
+        for saved in checks {
+            let restored = self.restored_check(saved);
+            self.table.insert_check(Some(&id), restored);
+        }
+        self.update_health(Some(&id));
+        Ok(promise)
+    }
+
     pub(super) fn renew_lease(&mut self, id: &Key) {
         self.apply_result(&lease_check_id(id), None, CheckOutcome::passing("renewed"));
     }
@@ -229,6 +255,7 @@ impl AgentWrites {
             CopyCause::Registration => self.ledger.register(copy),
             CopyCause::TakeOver if is_outdated => Err(WriteRefusal::NotRegistered),
             CopyCause::TakeOver => self.ledger.take_over(copy),
+            CopyCause::StandIn => self.ledger.stand_in(copy),
         };
         ranked.map_err(|refusal| self.error_of(&copy.id, refusal))
     }

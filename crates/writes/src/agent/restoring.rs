@@ -25,8 +25,8 @@ pub struct SavedFiles {
     pub statements: Vec<SavedStatement>,
     /// The levels of the program's checks.
     pub levels: Vec<SavedLevel>,
-    /// The number of withheld entries.
-    pub withheld: u64,
+    /// The withheld entries.
+    pub withheld: Vec<SavedInstance>,
     /// The number of entries that were damaged.
     pub lost: u64,
 }
@@ -55,7 +55,7 @@ impl AgentWrites {
         for _ in 0..CHANGES_PER_TURN {
             let Some(saved) = self.restoring.instances.pop() else {
                 self.restoring.instances.shrink_to_fit();
-                self.warn_of_withheld();
+                self.ledger.end_restore();
                 return Some(self.answer_after_publication(Promise::default()));
             };
             self.restore_instance(saved);
@@ -73,7 +73,9 @@ impl AgentWrites {
 
     /// The member comes first, because its checks and its maintenance count for each instance.
     pub(super) fn begin_restore(&mut self, saved: SavedFiles) {
-        (self.counts.withheld, self.counts.entries_lost) = (saved.withheld, saved.lost);
+        self.counts.entries_lost = saved.lost;
+        self.withholding.untold = saved.withheld.first().map(|entry| entry.id.clone());
+        self.withholding.entries = saved.withheld.into_iter().map(|entry| (entry.id.clone(), entry)).collect_tree();
         self.restoring.levels = saved.levels.into_iter().map(|saved| (Arc::clone(&saved.id), saved)).collect_tree();
         let (of_member, of_instances): (Vec<_>, _) =
             saved.instances.into_iter().rev().partition(|one| one.id.is_member());

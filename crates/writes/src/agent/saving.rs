@@ -32,8 +32,8 @@ const SAVE_RETRY_AFTER: Duration = Duration::from_secs(10);
 /// the instances from the journals before.
 #[derive(Debug)]
 pub struct SaveBatch {
-    /// The entries that are no longer published, because they may have been removed while the agent was away.
-    pub withheld: Vec<SavedInstance>,
+    /// The entries that are [withheld](AgentWrites::withheld).
+    pub withheld: Vec<(Key, Option<SavedInstance>)>,
     /// The statements about shared instances.
     pub statements: Vec<(String, Option<SavedStatement>)>,
     /// The instances.
@@ -52,7 +52,6 @@ pub(super) struct Saving {
     /// The outdated entries. [`Key::MEMBER`] stands for the member.
     instances: BTreeSet<Key>,
     levels: BTreeSet<Arc<str>>,
-    withheld: Vec<SavedInstance>,
     due_at: Option<Time>,
     /// The copies whose publication waits for the next save.
     held_copies: BTreeSet<Key>,
@@ -99,8 +98,9 @@ impl Saving {
         }
     }
 
-    pub(super) fn note_withheld(&mut self, entry: Option<SavedInstance>) {
-        self.withheld.extend(entry);
+    pub(super) fn note_withheld(&mut self, now: Time) {
+        self.revision += 1;
+        self.save_soon(now);
     }
 
     /// Notes that a client may have added a statement.
@@ -173,7 +173,7 @@ impl AgentWrites {
         });
         let (now, ids) = (self.now(), std::mem::take(&mut self.saving.instances));
         SaveBatch {
-            withheld: std::mem::take(&mut self.saving.withheld),
+            withheld: self.withholding.take_unsaved(),
             statements: self.ledger.take_unsaved(),
             instances: ids.into_iter().map(|id| (id.clone(), self.saved_entry(&id))).collect(),
             levels: self.saving.due_at.take_if(|at| *at <= now).map(|_| self.take_levels()),
@@ -273,6 +273,6 @@ impl AgentWrites {
     }
 }
 
-fn checks_of_clients(checks: &CheckStates) -> Vec<SavedCheck> {
+pub(super) fn checks_of_clients(checks: &CheckStates) -> Vec<SavedCheck> {
     checks.values().filter(|check| check.origin == Origin::Client).map(CheckState::to_saved).collect()
 }

@@ -9,7 +9,7 @@ use super::{AgentWrites, WriteTicket};
 use crate::SERVICES_LOG;
 use crate::error::LocalServiceError;
 use crate::ledger::{AgentLedger, CopyDuty, Removal, WriteRefusal, with_override};
-use tidings_core::ledger::{CHANGES_MAX, REMOVALS_MAX, Rank, Retention, SharedId};
+use tidings_core::ledger::{CHANGES_MAX, Rank, Retention, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges};
 use tidings_core::records::{Instance, Key};
@@ -98,7 +98,6 @@ impl AgentWrites {
             WriteRefusal::HolderOnly(id, holder) => {
                 LocalServiceError::HolderOnly { id, owner: self.member_name(holder) }
             }
-            WriteRefusal::TooManyRemovals => LocalServiceError::TooManyRemovals { limit: REMOVALS_MAX },
             WriteRefusal::TooManyChanges => LocalServiceError::TooMany {
                 what: "changes by operators in the cluster",
                 count: CHANGES_MAX + 1,
@@ -121,15 +120,11 @@ impl AgentWrites {
 
     /// Withdraws and changes the next copies as the statements of all agents require.
     pub(super) fn do_duties(&mut self) {
-        let withheld_before = self.counts.withheld;
         for key in self.ledger.take_due_copies() {
             if let Some(copy) = self.shared_copy(&key) {
                 let duty = self.ledger.duty(&copy);
                 self.carry_out(&key, duty);
             }
-        }
-        if self.counts.withheld > withheld_before {
-            self.warn_of_withheld();
         }
     }
 
@@ -142,22 +137,14 @@ impl AgentWrites {
                 self.remove_instance(key);
             }
             CopyDuty::Withhold => {
-                self.saving.note_withheld(self.saved_entry(key));
-                self.counts.withheld += 1;
+                self.set_withheld(key, self.saved_entry(key));
+                let id = self.shared_copy(key).and_then(|copy| SharedId::of(&copy));
+                id.iter().for_each(|id| self.ledger.end_changes_of(id));
                 self.remove_instance(key);
             }
         }
         if self.revision != revision {
             self.saving.save_soon(self.now());
-        }
-    }
-
-    pub(super) fn warn_of_withheld(&self) {
-        let count = self.counts.withheld;
-        if count > 0 {
-            tracing::warn!(target: SERVICES_LOG, "{count} saved instances are not published: this agent was away for \
-                longer than removals are kept, so they may have been removed; they are in withheld.jsonl in the data \
-                directory; register those again that are still wanted, and delete the file");
         }
     }
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::AgentLedger;
-use tidings_core::ledger::{Claim, KEEPERS, LearnedFrom, RankedStatement, StatementSlot, UNLISTED_KEPT};
+use tidings_core::ledger::{Claim, KEEPERS, LearnedFrom, RankedStatement, StatementSlot};
 
 /// How long an agent leaves it to the keepers to publish a statement that it has derived or restored.
 const KEEPERS_FIRST: Duration = Duration::from_secs(2);
@@ -17,11 +17,12 @@ impl AgentLedger {
         let (now, statement) = (self.ledger.clock.now(), &kept.statement);
         let (retention, time_us) = (statement.retention, statement.rank.time_us);
         if self.ledger.applies_to_a_copy(statement) {
-            self.ledger.store.prolong(slot, now + retention.kept());
+            self.ledger.store.prolong(slot, now + self.ledger.bounds.kept(retention));
         } else if now >= kept.needed_until {
-            let is_forgotten = self.ledger.others.listings(kept.digest) == 0 && now >= kept.learned_at + UNLISTED_KEPT;
+            let is_unlisted = self.ledger.others.listings(kept.digest) == 0;
+            let is_forgotten = is_unlisted && now >= kept.learned_at + self.ledger.bounds.unlisted_kept;
             if statement.claim.is_ending() && (kept.needed_until > kept.learned_at || is_forgotten) {
-                self.role().raise_horizon(retention, time_us);
+                self.role().pass_horizon(retention, time_us);
             }
             if is_forgotten {
                 return self.role().forget(slot);

@@ -3,9 +3,13 @@
 //! - `writes`, `sessions`: the requests of its clients
 //! - `holding`: what it must do with its own copies; `details`: an override in the JSON of a protocol
 //! - `keeping`: which agents publish a statement; `publishing`, `pages`: the records that carry it
-//! - `saving`: the data directory, and an agent that was away for too long
+//! - `entries`: the instances without a lease, which outlast their holder
+//! - `contact`, `doubts`: an agent that was out of touch; `saving`: the data directory
 
+mod contact;
 mod details;
+mod doubts;
+mod entries;
 mod holding;
 mod keeping;
 mod pages;
@@ -26,7 +30,7 @@ pub use writes::{Removal, WriteRefusal};
 
 use crate::compat::OldHolders;
 use tidings_core::effect::Report;
-use tidings_core::ledger::{Claim, IdSpace, KnownCopy, Ledger, LedgerRole, SharedId, StatementSlot};
+use tidings_core::ledger::{AgentContact, Claim, IdSpace, KnownCopy, Ledger, LedgerRole, RankedStatement, SharedId, StatementSlot};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 
@@ -36,6 +40,9 @@ pub struct AgentLedger {
     pub(crate) ledger: Ledger,
     has_disk: bool,
     was_keeper: bool,
+    contact: contact::Contact,
+    doubts: doubts::StartDoubts,
+    entries: entries::LastingEntries,
     holding: holding::Holding,
     publishing: publishing::Publishing,
     saving: saving::Saving,
@@ -51,6 +58,9 @@ impl AgentLedger {
             ledger,
             has_disk: saved.is_some(),
             was_keeper: false,
+            contact: contact::Contact::default(),
+            doubts: doubts::StartDoubts::default(),
+            entries: entries::LastingEntries::default(),
             holding: holding::Holding::default(),
             publishing: publishing::Publishing::default(),
             saving: saving::Saving::default(),
@@ -73,8 +83,8 @@ impl AgentLedger {
         ids.filter_map(|(id, _)| self.current(id)).cloned().collect()
     }
 
-    /// Whether an id with this prefix is registered at an agent that had left before this one started. This agent
-    /// cannot show or change that instance, and must not deny it.
+    /// Whether an id with this prefix is registered at an agent that had left before this one started, and cannot be
+    /// handed on. This agent cannot show or change that instance, and must not deny it.
     pub fn has_unseen(&self, prefix: &SharedId) -> bool {
         let stated = self.store.starting_at(prefix).take_while(|one| one.subject.starts_with(prefix));
         stated.filter(|one| one.claim == Claim::HolderAway).any(|away| {
@@ -117,11 +127,13 @@ impl LedgerRole for AgentLedger {
     }
 
     fn before_reports(&mut self, reports: &[Report]) {
+        self.follow_contact();
         self.follow_unranked_entries(reports);
     }
 
     fn before_showing(&mut self, id: &SharedId) {
         self.derive_statements(id);
+        self.follow_entry(id);
         self.look_for_strays(id);
         self.plan_duties(id);
     }
@@ -130,11 +142,17 @@ impl LedgerRole for AgentLedger {
         self.note_unsaved(slot);
         self.unpublish(slot);
         self.choose_publication(slot);
+        self.follow_statement(slot);
     }
 
-    fn after_forgetting(&mut self, slot: &StatementSlot, ids: &[SharedId]) {
-        self.note_unsaved(slot);
-        self.unpublish(slot);
+    fn after_contact(&mut self, agent: NodeId, contact: Option<AgentContact>) {
+        self.read_contact(agent, contact);
+    }
+
+    fn after_forgetting(&mut self, statement: &RankedStatement, was_ended: bool, ids: &[SharedId]) {
+        self.note_unsaved(&statement.slot());
+        self.unpublish(&statement.slot());
+        self.follow_forgetting(statement, was_ended);
         for id in ids {
             self.look_at_own_copies(id);
         }
@@ -149,7 +167,7 @@ impl LedgerRole for AgentLedger {
     }
 
     fn after_higher_horizon(&mut self) {
-        self.distrust_what_is_too_old();
+        self.review_doubts();
     }
 
     fn take_wish_for_review(&mut self) -> bool {
@@ -165,6 +183,7 @@ impl LedgerRole for AgentLedger {
 
     fn after_review(&mut self) {
         self.end_doubts_if_due();
+        self.follow_lead();
         self.publishing.release_shrunk_pages();
     }
 }

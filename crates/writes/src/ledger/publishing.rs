@@ -42,6 +42,10 @@ impl Publishing {
         self.pages.add(statement);
     }
 
+    pub(super) const fn renew_header(&mut self) {
+        self.published_clock_us = None;
+    }
+
     pub(crate) fn release_shrunk_pages(&mut self) {
         self.pages.release_shrunk();
     }
@@ -62,15 +66,13 @@ impl AgentLedger {
             let (clock_us, horizons_us) = (self.ledger.clock.time_us(), self.horizons.latest_us);
             let header = LedgerHeader { clock_us, horizons_us, has_disk: self.has_disk };
             self.publishing.published_clock_us = Some(clock_us);
-            pages.push(LedgerPage { number: HEADER_PAGE, header: Some(header), statements: Vec::new() });
+            let contact = Some(self.contact.own.clone());
+            pages.push(LedgerPage { number: HEADER_PAGE, header: Some(header), contact, statements: Vec::new() });
         }
         for number in self.publishing.pages.take_due() {
             let kept = self.publishing.pages.slots_on(number).filter_map(|slot| self.ledger.store.at(slot));
-            pages.push(LedgerPage {
-                number,
-                header: None,
-                statements: kept.map(|one| one.statement.clone()).collect(),
-            });
+            let statements = kept.map(|one| one.statement.clone()).collect();
+            pages.push(LedgerPage { number, statements, ..LedgerPage::default() });
         }
         pages
     }

@@ -1,9 +1,7 @@
-//! What an agent saves of statements, and how far it trusts its data directory after a restart.
-//!
-//! Agents publish a *horizon*: the time of the latest ending that they no longer keep. If that is later than the last
-//! statement that an agent had heard of, the agent may have missed the removal of any copy that it has restored.
+//! What an agent saves of the ledger: statements, the entries of other agents, what it has seen, and its clock.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -12,15 +10,23 @@ use super::AgentLedger;
 use super::holding::CopyDuty;
 use tidings_core::journal::JournalEntry;
 use tidings_core::ledger::{
-    HEADERS_WAIT, KnownCopy, LearnedFrom, Rank, RankedStatement, Retention, SharedId, StatementSlot,
+    AgentContact, LearnedFrom, Rank, RankedStatement, Retention, SeenWrites, SharedId, StatementSlot,
 };
-use tidings_core::records::{Instance, Key};
+use tidings_core::membership::NodeId;
+use tidings_core::records::Instance;
 
-/// The key of the entry with the [`SavedClock`].
+/// The keys of the entries with the [`SavedClock`] and the [`SavedContact`].
 const CLOCK_KEY: &str = "clock";
+const CONTACT_KEY: &str = "contact";
 
-/// An entry of the journal of statements.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+/// A smaller lead of the hybrid clock over the wall clock is not saved.
+const LEAD_MIN_US: u64 = 1_000_000;
+
+/// The most that a saved lead moves the hybrid clock on. A wall clock that was far behind may be right at the start.
+const STOP_COUNTED_MAX_US: u64 = 30 * 24 * 3_600 * 1_000_000;
+
+/// An entry of the journal of statements. Agents of 0.1.3 pass over those with a copy or a contact.
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SavedStatement {
     key: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -30,6 +36,10 @@ pub struct SavedStatement {
     kept_since_us: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     clock: Option<SavedClock>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    copy: Option<Box<SavedCopy>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    contact: Option<SavedContact>,
 }
 
 impl JournalEntry for SavedStatement {
@@ -44,35 +54,59 @@ struct SavedClock {
     horizons_us: [u64; 2],
     /// The time of the latest statement that the agent has found on a page of another one.
     informed_until_us: u64,
+    /// How far the hybrid clock was ahead of the wall clock. With that, it goes on while the agent is stopped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    lead_us: Option<u64>,
 }
 
-/// What is not saved yet, and what is in doubt since the start.
+/// Another agent's copy of an instance without a lease.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+struct SavedCopy {
+    holder: NodeId,
+    instance: Instance,
+}
+
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+struct SavedContact {
+    own: AgentContact,
+    /// The writes that do not count as seen yet.
+    recent: SeenWrites,
+}
+
+/// What is not saved yet.
 #[derive(Default, Debug)]
 pub(crate) struct Saving {
     unsaved: BTreeSet<StatementSlot>,
+    unsaved_entries: BTreeSet<SharedId>,
     is_clock_unsaved: bool,
+    is_contact_saved: bool,
+    saved_lead_us: u64,
     has_registered: bool,
-    /// For each retention, the time up to which the earlier start knew all endings.
-    knew_until_us: Option<[u64; 2]>,
-    /// The ranks of the operators' changes that were in the journal at the start.
-    saved_changes: BTreeSet<Rank>,
-    /// The restored copies that no client has written since, each with its time.
-    restored: BTreeMap<Key, u64>,
+    /// The ranks of the operators' changes that were in the journal at the start, until the copies are restored.
+    pub(super) saved_changes: BTreeSet<Rank>,
 }
 
 impl AgentLedger {
     /// Takes in the content of the journal, once.
-    pub(super) fn restore_statements(&mut self, saved: Vec<SavedStatement>) {
+    pub(super) fn restore_statements(&mut self, mut saved: Vec<SavedStatement>) {
         let clock = saved.iter().find_map(|entry| entry.clock);
-        if let Some(clock) = clock {
-            self.ledger.observe(clock.time_us);
-            self.role().note_informed(clock.informed_until_us);
-            self.saving.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
-            Retention::BOTH.into_iter().for_each(|one| self.role().raise_horizon(one, clock.horizons_us[one as usize]));
+        clock.into_iter().for_each(|clock| self.restore_clock(clock));
+        if let Some(SavedContact { own, recent }) = saved.iter_mut().find_map(|entry| entry.contact.take()) {
+            (self.contact.own, self.contact.recent[0]) = (own, recent);
+            self.doubts.has_saved_contact = true;
         }
         let joined_with: Vec<_> = self.ledger.store.after(None).map(|kept| kept.statement.slot()).collect();
-        joined_with.iter().for_each(|slot| self.note_unsaved(slot));
+        for slot in &joined_with {
+            self.note_unsaved(slot);
+            self.follow_statement(slot);
+        }
         for entry in saved {
+            if let Some(SavedCopy { holder, instance }) = entry.copy.map(|copy| *copy) {
+                self.ledger.remember(holder, &instance);
+                SharedId::of(&instance).into_iter().for_each(|id| {
+                    self.entries.note_known(id, Some(Arc::new(instance.clone()).into()));
+                });
+            }
             let Some(statement) = entry.statement else { continue };
             let kept_since_us = entry.kept_since_us.unwrap_or(statement.rank.time_us);
             // The time without this agent does not count. All agents may have been stopped.
@@ -81,15 +115,25 @@ impl AgentLedger {
             self.saving.saved_changes.extend(statement.claim.is_change().then_some(statement.rank));
             self.role().learn(statement, LearnedFrom::Disk, Duration::from_micros(age_us));
         }
-        self.distrust_what_is_too_old();
+        self.review_doubts();
         self.ledger.show_all_again();
         self.ledger.review_now();
+    }
+
+    fn restore_clock(&mut self, clock: SavedClock) {
+        let wall_us = self.ledger.clock.time_us() - self.ledger.clock.lead_us();
+        let with_lead_us = clock.lead_us.map(|lead_us| wall_us.saturating_add(lead_us));
+        let latest_us = clock.time_us.saturating_add(STOP_COUNTED_MAX_US);
+        self.ledger.observe(with_lead_us.unwrap_or(0).clamp(clock.time_us, latest_us));
+        self.role().note_informed(clock.informed_until_us);
+        self.doubts.knew_until_us = Some(clock.horizons_us.map(|horizon| horizon.max(clock.informed_until_us)));
+        Retention::BOTH.into_iter().for_each(|one| self.role().raise_horizon(one, clock.horizons_us[one as usize]));
     }
 
     /// Takes in a copy from the data directory, as it would be published. It keeps its rank, so it wins over nothing
     /// that was written since. Returns what the agent must do with it.
     pub(crate) fn restore(&mut self, instance: &Instance) -> CopyDuty {
-        self.saving.restored.insert(instance.id.clone(), instance.registered_at);
+        self.doubts.restored.insert(instance.id.clone(), instance.registered_at);
         self.restore_with_changes(instance, false)
     }
 
@@ -104,6 +148,10 @@ impl AgentLedger {
         let rank = Rank::of(instance);
         self.ledger.observe(rank.time_us);
         self.note_registration();
+        if let Some(id) = SharedId::of(instance).filter(|_| Retention::of(instance) == Retention::Lasting) {
+            self.contact.returned.iter_mut().for_each(|returned| drop(returned.take(&id)));
+            self.entries.note_known(id, None);
+        }
         if let (CopyDuty::Serve(_), Some(id)) = (self.duty(instance), SharedId::of(instance)) {
             let is_outdated = |statement: &RankedStatement| {
                 is_journal_outdated && self.saving.saved_changes.contains(&statement.rank)
@@ -131,21 +179,56 @@ impl AgentLedger {
         }
         let unsaved = std::mem::take(&mut self.saving.unsaved);
         let mut entries: Vec<_> = unsaved.iter().map(|slot| (slot.text(), self.entry_to_save(slot))).collect();
-        let clock = SavedStatement {
-            key: CLOCK_KEY.into(),
-            statement: None,
-            kept_since_us: None,
-            clock: Some(self.clock_to_save()),
-        };
-        entries.push((CLOCK_KEY.into(), Some(clock)));
+        let ids = std::mem::take(&mut self.saving.unsaved_entries);
+        entries.extend(ids.iter().map(|id| self.copy_to_save(id)));
+        let clock = self.clock_to_save();
+        self.saving.saved_lead_us = clock.lead_us.unwrap_or(0);
+        let mut last = vec![SavedStatement { key: CLOCK_KEY.into(), clock: Some(clock), ..SavedStatement::default() }];
+        if !std::mem::replace(&mut self.saving.is_contact_saved, true) {
+            let mut recent = self.contact.recent[0].clone();
+            recent.merge(&self.contact.recent[1]);
+            let contact = Some(SavedContact { own: self.contact.own.clone(), recent });
+            last.push(SavedStatement { key: CONTACT_KEY.into(), contact, ..SavedStatement::default() });
+        }
+        entries.extend(last.into_iter().map(|entry| (entry.key.clone(), Some(entry))));
         entries
     }
 
     fn entry_to_save(&self, slot: &StatementSlot) -> Option<SavedStatement> {
         let kept = self.ledger.store.at(slot)?;
-        let spent = kept.statement.retention.kept().saturating_sub(kept.needed_until.since(self.ledger.clock.now()));
+        let left = kept.needed_until.since(self.ledger.clock.now());
+        let spent = self.ledger.bounds.kept(kept.statement.retention).saturating_sub(left);
         let kept_since_us = Some(self.ledger.clock.time_us().saturating_sub(spent.as_micros() as u64));
-        Some(SavedStatement { key: slot.text(), statement: Some(kept.statement.clone()), kept_since_us, clock: None })
+        let statement = Some(kept.statement.clone());
+        Some(SavedStatement { key: slot.text(), statement, kept_since_us, ..SavedStatement::default() })
+    }
+
+    fn copy_to_save(&self, id: &SharedId) -> (String, Option<SavedStatement>) {
+        let key = format!("{}.copy", id.hashed());
+        let entry = self.entry_of_other(id).map(|copy| {
+            let saved = SavedCopy { holder: copy.holder, instance: Arc::unwrap_or_clone(copy.instance.unpack()) };
+            SavedStatement { key: key.clone(), copy: Some(Box::new(saved)), ..SavedStatement::default() }
+        });
+        (key, entry)
+    }
+
+    pub(super) fn note_unsaved_entry(&mut self, id: &SharedId) {
+        if self.has_disk {
+            self.saving.unsaved_entries.insert(id.clone());
+            self.note_unsaved_clock();
+        }
+    }
+
+    pub(super) fn note_unsaved_contact(&mut self) {
+        self.saving.is_contact_saved = false;
+        self.note_unsaved_clock();
+    }
+
+    /// Saves the clock again after a jump.
+    pub(super) fn follow_lead(&mut self) {
+        if self.ledger.clock.lead_us().abs_diff(self.saving.saved_lead_us) > LEAD_MIN_US {
+            self.note_unsaved_clock();
+        }
     }
 
     pub(crate) fn note_unsaved(&mut self, slot: &StatementSlot) {
@@ -166,58 +249,12 @@ impl AgentLedger {
         }
     }
 
-    /// Once the doubts of the start are settled and saved, the journal may say that the agent is up to date.
-    pub(crate) fn end_doubts_if_due(&mut self) {
-        let is_settled =
-            self.horizons.at_start.is_some_and(|(_, since)| self.ledger.clock.now() > since + 2 * HEADERS_WAIT);
-        if is_settled && self.saving.knew_until_us.take().is_some() {
-            self.saving.restored.clear();
-            self.saving.saved_changes.clear();
-            self.note_unsaved_clock();
-        }
-    }
-
-    /// What becomes of a restored copy whose removal this agent may have missed; `None` for any other copy. A lease
-    /// has had no renewal here for as long as removals are kept, so its client has moved or ended.
-    pub(crate) fn duty_after_absence(&self, own: &KnownCopy) -> Option<CopyDuty> {
-        let is_restored = self.saving.restored.get(own.instance.id()) == Some(&own.held_since_ms);
-        let duty = if own.lease.is_some() { CopyDuty::Withdraw } else { CopyDuty::Withhold };
-        (is_restored && self.has_missed_endings_after(own.rank, own.retention())).then_some(duty)
-    }
-
-    fn has_missed_endings_after(&self, rank: Rank, retention: Retention) -> bool {
-        self.missed_until_us(retention).is_some_and(|horizon_us| rank.time_us <= horizon_us)
-    }
-
-    /// The horizon of the other agents, if this agent may have missed an ending before it.
-    fn missed_until_us(&self, retention: Retention) -> Option<u64> {
-        let horizon_us = self.horizons.at_start?.0[retention as usize];
-        (horizon_us > self.saving.knew_until_us?[retention as usize]).then_some(horizon_us)
-    }
-
-    pub(super) fn distrust_what_is_too_old(&mut self) {
-        let only_saved = self
-            .ledger
-            .store
-            .after(None)
-            .filter(|kept| kept.learned_from == LearnedFrom::Disk && self.ledger.others.listings(kept.digest) == 0);
-        let doubted = only_saved.map(|kept| &kept.statement).filter(|statement| {
-            statement.claim.is_change() && self.has_missed_endings_after(statement.rank, statement.retention)
-        });
-        doubted.map(RankedStatement::slot).collect::<Vec<_>>().iter().for_each(|slot| self.role().forget(slot));
-        self.saving.restored.keys().for_each(|key| self.holding.look_at(key, self.ledger.clock.now()));
-    }
-
-    /// While copies are in doubt, a crash must leave them in doubt.
     fn clock_to_save(&self) -> SavedClock {
-        let time_us = self.ledger.clock.time_us();
-        let has_doubts = Retention::BOTH.into_iter().any(|retention| self.missed_until_us(retention).is_some());
-        match self.saving.knew_until_us.filter(|_| has_doubts) {
-            Some(known) => SavedClock { time_us, horizons_us: [0; 2], informed_until_us: known[0].min(known[1]) },
-            None => {
-                let (horizons_us, informed_until_us) = (self.horizons.latest_us, self.horizons.informed_until_us);
-                SavedClock { time_us, horizons_us, informed_until_us }
-            }
-        }
+        let (horizons_us, informed_until_us) = match self.knowledge_in_doubt_us() {
+            Some(known_us) => ([0; 2], known_us),
+            None => (self.horizons.latest_us, self.horizons.informed_until_us),
+        };
+        let lead_us = Some(self.ledger.clock.lead_us()).filter(|lead_us| *lead_us > LEAD_MIN_US);
+        SavedClock { time_us: self.ledger.clock.time_us(), horizons_us, informed_until_us, lead_us }
     }
 }

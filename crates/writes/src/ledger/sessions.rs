@@ -113,7 +113,7 @@ impl AgentLedger {
     pub(crate) fn renew_session(&mut self, key: SessionKey) -> Result<SessionRenewal, SessionRefusal> {
         let (ttl, at) = (self.session_ttl(key).ok_or(SessionRefusal::Unknown)?, self.ledger.clock.now());
         let session = self.local_session(key, ttl)?;
-        (session.renewed_at, session.has_moved) = (Some(at), false);
+        (session.ttl, session.renewed_at, session.has_moved) = (ttl, Some(at), false);
         let mut renewal = SessionRenewal { ttl, at, held: Vec::new(), moving: Vec::new() };
         for id in self.ledger.copies.ids_of_session(key) {
             let Some(current) = self.ledger.current(id).filter(|copy| copy.session() == Some(key)) else { continue };
@@ -197,6 +197,17 @@ impl AgentLedger {
     pub fn running_sessions(&self, space: IdSpace) -> Vec<i64> {
         let ids = self.sessions.0.get(&space).into_iter().flat_map(BTreeMap::keys).copied();
         ids.filter(|id| self.running_session(SessionKey { space, id: *id }).is_some()).collect()
+    }
+
+    /// Ends a session here whose instances this agent has dropped. It may still run at another agent.
+    pub(super) fn lose_session(&mut self, key: SessionKey) {
+        if let Ok(session) = self.local_session(key, Duration::ZERO) {
+            session.renewed_at = None;
+        }
+    }
+
+    pub(super) fn is_session_running(&self, key: SessionKey) -> bool {
+        self.running_session(key).is_some()
     }
 
     fn running_session(&self, key: SessionKey) -> Option<&LocalSession> {

@@ -7,6 +7,7 @@ use proptest::prelude::*;
 
 use super::*;
 use tidings_core::effect::GoneReason;
+use tidings_core::journal::JournalEntry as _;
 use tidings_core::ledger::*;
 use tidings_core::own::{FieldChange, Maintenance, OperatorChanges};
 use tidings_core::records::{Instance, Statement};
@@ -19,7 +20,9 @@ fn started(number: u64, at: Duration, saved: Vec<SavedStatement>) -> AgentLedger
     let mut ledger = Ledger::new(NodeId(number));
     ledger.phase = MemberPhase::Ready;
     set_clocks(&mut ledger, at);
-    AgentLedger::start(ledger, Some(saved))
+    let mut started = AgentLedger::start(ledger, Some(saved));
+    started.entries.is_restored = true;
+    started
 }
 
 fn agent(number: u64) -> AgentLedger {
@@ -122,7 +125,7 @@ fn a_removal_stays_while_its_copy_is_in_view_or_may_run_behind_a_partition() {
 }
 
 #[test]
-fn a_restored_copy_is_in_doubt_only_if_a_removal_was_forgotten_meanwhile() {
+fn a_start_doubts_a_lease_or_what_0_1_3_has_saved_only_if_a_removal_was_forgotten_meanwhile() {
     let serve = CopyDuty::Serve(OperatorChanges::default());
     for (forgotten, expected) in [
         (None, [serve.clone(), serve.clone()]),
@@ -133,7 +136,8 @@ fn a_restored_copy_is_in_doubt_only_if_a_removal_was_forgotten_meanwhile() {
         let copies = [registered(&mut all[0], "web/lasting", 0), registered(&mut all[0], "web/leased", 7)];
         remove(&mut all[1], "web/seen", Retention::Lasting);
         run(&mut all, Duration::from_secs(1));
-        let disk = saved(&mut all[0]);
+        let mut disk = saved(&mut all[0]);
+        disk.retain(|entry| entry.key() != "contact");
         (0..PAGES_MAX)
             .for_each(|number| all[1].role().read_page(NodeId(1), LedgerPage { number, ..LedgerPage::default() }));
         forgotten.into_iter().for_each(|retention| remove(&mut all[1], "web/missed", retention));
@@ -142,6 +146,46 @@ fn a_restored_copy_is_in_doubt_only_if_a_removal_was_forgotten_meanwhile() {
         run(&mut all, Duration::from_secs(1));
         assert_eq!(copies.map(|copy| all[0].restore(&copy)), expected, "{forgotten:?}");
     }
+}
+
+/// Lets periods pass in which the ledgers are in touch. Only short steps count for that.
+fn catch_up(ledgers: &mut [AgentLedger]) {
+    (0..4).for_each(|_| run(ledgers, LedgerBounds::default().caught_up_after));
+}
+
+#[test]
+fn after_a_long_cut_only_the_entry_is_withheld_that_the_other_side_has_seen_and_removed() {
+    let mut all = [agent(1), agent(2)];
+    let [removed, kept] = ["web/removed", "web/kept"].map(|name| registered(&mut all[0], name, 0));
+    for copy in [&removed, &kept] {
+        see(&mut all[1], NodeId(1), copy);
+        lose(&mut all[1], NodeId(1), copy, GoneReason::Forgotten);
+    }
+    remove(&mut all[1], "web/removed", Retention::Lasting);
+    let new = registered(&mut all[0], "web/new", 0);
+    remove(&mut all[0], "web/own", Retention::Lasting);
+    for side in all.chunks_mut(1) {
+        catch_up(side);
+        run(side, 2 * LASTING_KEPT);
+        side[0].publishing.renew_header();
+    }
+    for copy in [&removed, &kept, &new] {
+        see(&mut all[1], NodeId(1), copy);
+    }
+    run(&mut all, Duration::from_secs(1));
+    let serve = CopyDuty::Serve(OperatorChanges::default());
+    assert_eq!([removed, kept, new].map(|copy| all[0].duty(&copy)), [CopyDuty::Withhold, serve.clone(), serve]);
+    assert!(all.iter().all(|ledger| ledger.contact.own.was_out_of_touch));
+    catch_up(&mut all);
+    assert!(all.iter().all(|ledger| !ledger.contact.own.was_out_of_touch));
+}
+
+#[test]
+fn the_lead_of_a_clock_that_was_ahead_goes_on_while_the_agent_is_stopped() {
+    let (mut before, year_us, day) = (agent(1), 365 * 86_400_000_000, Duration::from_secs(86_400));
+    before.ledger.observe(BEGIN_US + year_us);
+    before.follow_lead();
+    assert_eq!(started(1, day, saved(&mut before)).clock.lead_us(), year_us);
 }
 
 #[test]
@@ -220,7 +264,7 @@ fn a_removal_without_a_token_does_not_end_a_guarded_copy_that_it_has_not_seen() 
 }
 
 #[test]
-fn at_the_limits_only_new_lasting_instances_are_refused() {
+fn at_the_limits_the_oldest_removals_go_and_nothing_is_refused() {
     let mut all = [agent(1)];
     let in_view = registered(&mut all[0], "web/in-view", 7);
     registered(&mut all[0], "web/lasting", 0);
@@ -235,22 +279,22 @@ fn at_the_limits_only_new_lasting_instances_are_refused() {
     let [ledger] = &mut all;
     assert!(ledger.statements_len() <= 2 * REMOVALS_MAX + 1_000);
     assert!(ledger.store.after(None).all(|kept| ledger.publishing.has(&kept.statement.slot())));
-    assert!(matches!(ledger.horizons.latest_us, [(1..), 0]));
+    assert!(matches!(ledger.horizons.latest_us, [(1..), (1..)]));
     assert_eq!(ledger.duty(&in_view), CopyDuty::Withdraw);
-    assert_eq!(ledger.register(&mut key("web/new", 0)), Err(WriteRefusal::TooManyRemovals));
+    assert_eq!(ledger.register(&mut key("web/new", 0)), Ok(()));
     assert_eq!(ledger.register(&mut key("web/new", 7)).and(ledger.register(&mut key("web/lasting", 0))), Ok(()));
 }
 
 #[test]
-fn deletions_of_unknown_keys_cause_no_refusal() {
+fn deletions_of_unknown_keys_cause_no_refusal_and_no_doubt() {
     let mut ledger = agent(1);
     (0..=REMOVALS_MAX).for_each(|number| remove(&mut ledger, &format!("web/{number}"), Retention::Lasting));
-    assert_eq!(ledger.register(&mut key("web/new", 0)), Ok(()));
+    assert_eq!((ledger.register(&mut key("web/new", 0)), ledger.horizons.latest_us), (Ok(()), [0, 0]));
 }
 
 #[test]
-fn an_agent_knows_of_a_lasting_instance_whose_holder_had_left_before_its_start() {
-    let copy = registered(&mut agent(1), "web/1", 0);
+fn an_agent_knows_of_an_entry_that_cannot_be_taken_on_and_whose_holder_had_left_before_its_start() {
+    let copy = Rank::without_holder_mark(registered(&mut agent(1), "web/1", 0));
     let mut all = [agent(2), agent(3)];
     see(&mut all[0], NodeId(1), &copy);
     lose(&mut all[0], NodeId(1), &copy, GoneReason::OwnerLeft);
@@ -329,6 +373,13 @@ fn the_journal_has_the_format_that_later_releases_must_read() {
     let clock = serde_json::json!({ "time_us": BEGIN_US + 2, "horizons_us": [0, 0], "informed_until_us": 0 });
     assert_eq!((&entries[0]["statement"], &entries[1]["clock"]), (&statement, &clock));
     assert_eq!(entries[0]["kept_since_us"], BEGIN_US + 2);
+    let recent = serde_json::json!([[1, { "seen_us": BEGIN_US + 1, "forgotten_us": 0 }]]);
+    let contact = serde_json::json!({ "own": { "seen": [], "was_out_of_touch": false }, "recent": recent });
+    assert_eq!(entries[2]["contact"], contact);
+    let copy = registered(&mut agent(2), "web/2", 0);
+    see(&mut ledger, NodeId(2), &copy);
+    let entries = serde_json::to_value(saved(&mut ledger)).unwrap();
+    assert_eq!(entries[0]["copy"], serde_json::json!({ "holder": 2, "instance": copy }));
 }
 
 /// Lets a ledger learn the write with this time. `kind` chooses what it says.
@@ -347,7 +398,7 @@ fn arrive(ledger: &mut AgentLedger, time: usize, kind: u8) {
         _ => (id("web/1"), Claim::Weight(Some(WeightOverride { weight: 2 + time as u32, instead_of: 1 }))),
     };
     let statements = vec![RankedStatement::new(&subject, rank, Retention::Brief, claim)];
-    ledger.role().read_page(NodeId(9), LedgerPage { number: 1, header: None, statements });
+    ledger.role().read_page(NodeId(9), LedgerPage { number: 1, statements, ..LedgerPage::default() });
     ledger.role().follow(&mut Vec::new());
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::AgentLedger;
 use tidings_core::ledger::metadata::GUARDED;
 use tidings_core::ledger::{
-    CHANGES_MAX, Claim, KnownCopy, LearnedFrom, MemberPhase, REMOVALS_MAX, Rank, RankedStatement, Retention, SharedId,
+    CHANGES_MAX, Claim, KnownCopy, LearnedFrom, MemberPhase, Rank, RankedStatement, Retention, SharedId,
     StatedMaintenance, StatementClass, WeightOverride,
 };
 use tidings_core::membership::NodeId;
@@ -26,8 +26,6 @@ pub enum WriteRefusal {
     NeedsToken(Key, NodeId),
     /// The holder takes no changes from other members.
     HolderOnly(Key, NodeId),
-    /// The cluster keeps [`REMOVALS_MAX`] lasting removals.
-    TooManyRemovals,
     /// The cluster keeps [`CHANGES_MAX`] changes.
     TooManyChanges,
 }
@@ -63,10 +61,6 @@ impl AgentLedger {
         let rank = self.next_rank()?;
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
-        let is_full = self.ledger.store.units_of_lasting_instances() >= REMOVALS_MAX;
-        if is_full && Retention::of(instance) == Retention::Lasting && self.ledger.current(&id).is_none() {
-            return Err(WriteRefusal::TooManyRemovals);
-        }
         self.succeed(&id, instance)?;
         // Agents of 0.1.2 order copies by this time alone. It leaves room for a take-over that this agent has not seen.
         instance.registered_at = self.ledger.clock.unix_ms().max(self.last_held_since_ms(&id).saturating_add(2));
@@ -168,6 +162,7 @@ impl AgentLedger {
         };
         let statement = RankedStatement::new(id, rank, Retention::of(&instance), claim);
         if self.ledger.store.units(StatementClass::Changes) >= CHANGES_MAX
+            && !statement.claim.is_end_of_change()
             && self.ledger.store.at(&statement.slot()).is_none()
         {
             return Err(WriteRefusal::TooManyChanges);
@@ -188,10 +183,10 @@ impl AgentLedger {
     }
 
     /// Checks that the holders of these copies allow a change. Returns whether it has the rights of a token, as an
-    /// agent always has over its own copies.
+    /// agent has over its own copies, unless it has only taken them on.
     pub(crate) fn check_rights(&self, copies: &[KnownCopy], has_token: bool) -> Result<bool, WriteRefusal> {
-        for copy in copies.iter().filter(|copy| copy.holder != self.ledger.me) {
-            if copy.is_holder_only && copy.is_holder_bound {
+        for copy in copies.iter().filter(|copy| self.is_protected_by_other(copy)) {
+            if copy.is_holder_only && copy.is_holder_bound && copy.holder != self.ledger.me {
                 return Err(WriteRefusal::HolderOnly(copy.instance.id().clone(), copy.holder));
             }
             if copy.is_guarded && !has_token {
@@ -230,10 +225,14 @@ impl AgentLedger {
         }
     }
 
+    fn is_protected_by_other(&self, copy: &KnownCopy) -> bool {
+        copy.holder != self.ledger.me || copy.is_taken_on()
+    }
+
     /// Checks that a new copy may replace the one that counts.
     fn succeed(&mut self, id: &SharedId, new: &Instance) -> Result<(), WriteRefusal> {
         self.note_registration();
-        let Some(before) = self.ledger.current(id).filter(|copy| copy.holder != self.ledger.me) else { return Ok(()) };
+        let Some(before) = self.ledger.current(id).filter(|copy| self.is_protected_by_other(copy)) else { return Ok(()) };
         // A move ends the earlier copy, so it needs the token that a removal would need.
         if before.is_renewed() && before.is_guarded && !new.meta.contains_key(GUARDED) {
             return Err(WriteRefusal::NeedsToken(new.id.clone(), before.holder));

@@ -34,6 +34,11 @@ impl Node {
             .is_some_and(|one| !access.is_revoked(one) && access.check_right(&one.identity, right).is_ok())
     }
 
+    /// Whether an operator has revoked the certificate of a member.
+    pub fn is_revoked(&self, id: NodeId) -> bool {
+        self.guard.as_ref().zip(self.certificate_of(id)).is_some_and(|(guard, one)| guard.rules.access().is_revoked(one))
+    }
+
     /// Removes the forbidden instances from the reports from the index `first` on, and adds what new rules change.
     pub(in crate::node) fn show_allowed(&mut self, first: usize, reports: &mut Vec<Report>) {
         let Some(guard) = &mut self.guard else { return };

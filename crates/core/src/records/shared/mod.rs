@@ -5,13 +5,15 @@ pub mod metadata;
 mod overrides;
 mod page;
 mod rank;
+mod seen;
 mod shared_id;
 mod statement;
 
 pub use metadata::NamedLease;
 pub use overrides::{StatusOverride, WeightOverride};
-pub use page::{HEADER_PAGE, LedgerHeader, LedgerPage, PAGES_MAX};
+pub use page::{AgentContact, HEADER_PAGE, LedgerHeader, LedgerPage, PAGES_MAX};
 pub(crate) use rank::RANK_TIME_MAX_US;
 pub use rank::Rank;
+pub use seen::SeenWrites;
 pub use shared_id::{IdSpace, SessionKey, SharedId};
 pub use statement::{BRIEF_KEPT, Claim, LASTING_KEPT, RankedStatement, Retention, StatedMaintenance, StatementSlot};

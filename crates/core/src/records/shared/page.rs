@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::RankedStatement;
+use super::{RankedStatement, SeenWrites};
 
 /// The page that has only the [`LedgerHeader`].
 pub const HEADER_PAGE: u16 = 0;
@@ -17,6 +17,8 @@ pub struct LedgerPage {
     pub number: u16,
     /// Only the first page has one.
     pub header: Option<LedgerHeader>,
+    /// It comes with the header, except from agents of 0.1.3.
+    pub contact: Option<AgentContact>,
     /// The statements.
     pub statements: Vec<RankedStatement>,
 }
@@ -30,4 +32,13 @@ pub struct LedgerHeader {
     pub horizons_us: [u64; 2],
     /// Whether it has a data directory.
     pub has_disk: bool,
+}
+
+/// What an agent has seen of the others.
+#[derive(Clone, PartialEq, Eq, Hash, Default, Debug, Serialize, Deserialize)]
+pub struct AgentContact {
+    /// The writes that it has seen, or that an agent has seen with which it has caught up.
+    pub seen: SeenWrites,
+    /// Whether other agents have dropped a removal that it has never seen.
+    pub was_out_of_touch: bool,
 }

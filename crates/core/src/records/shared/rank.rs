@@ -26,6 +26,11 @@ impl Rank {
         Self { time_us: unix_ms.saturating_mul(1_000).min(RANK_TIME_MAX_US), writer: NodeId(0), edits: 0 }
     }
 
+    /// Whether the write is known to have been taken by another agent than this one.
+    pub fn is_of_other_than(self, agent: NodeId) -> bool {
+        self.writer != agent && self.writer != NodeId(0)
+    }
+
     /// The least rank above this one.
     pub const fn edited(self) -> Self {
         Self { edits: self.edits.saturating_add(1), ..self }

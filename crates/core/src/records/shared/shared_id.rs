@@ -68,6 +68,11 @@ impl SharedId {
         &self.0
     }
 
+    /// A short name for it in a journal.
+    pub fn hashed(&self) -> String {
+        format!("{:x}", xxhash_rust::xxh3::xxh3_128(self.0.as_bytes()))
+    }
+
     /// Whether it begins with this prefix.
     pub fn starts_with(&self, prefix: &Self) -> bool {
         self.0.starts_with(&*prefix.0)

@@ -37,8 +37,8 @@ pub struct RankedStatement {
     pub has_token: bool,
     /// What it says.
     pub claim: Claim,
-    /// Whether a removal is lasting only because its agent may not have seen all instances. Deployments make such
-    /// removals, so they never cause a refusal.
+    /// Whether the statement is made in doubt. A removal is then lasting only because its agent may not have seen all
+    /// instances. With [`Claim::Superseded`], the holder withholds its copy instead of erasing it.
     #[serde(default)]
     pub is_precaution: bool,
 }
@@ -94,14 +94,6 @@ impl Retention {
     pub fn of(instance: &Instance) -> Self {
         if NamedLease::of(instance).is_some() { Self::Brief } else { Self::Lasting }
     }
-
-    /// How long that is.
-    pub const fn kept(self) -> Duration {
-        match self {
-            Self::Brief => BRIEF_KEPT,
-            Self::Lasting => LASTING_KEPT,
-        }
-    }
 }
 
 /// The place of a statement. Of two statements in one place, only that with the higher rank is kept.
@@ -120,8 +112,7 @@ impl StatementSlot {
 
     /// The key in the journal.
     pub fn text(&self) -> String {
-        let hash = xxhash_rust::xxh3::xxh3_128(self.subject.as_str().as_bytes());
-        format!("{hash:x}.{}.{:x}", self.kind, self.variant)
+        format!("{}.{}.{:x}", self.subject.hashed(), self.kind, self.variant)
     }
 }
 
@@ -135,12 +126,30 @@ impl Claim {
     pub const fn is_change(&self) -> bool {
         matches!(self, Self::Weight(_) | Self::Maintenance(_) | Self::Override(_))
     }
+
+    /// Whether it says that no change of its kind holds.
+    pub const fn is_end_of_change(&self) -> bool {
+        matches!(self, Self::Weight(None) | Self::Maintenance(None) | Self::Override(None))
+    }
 }
 
 impl RankedStatement {
     /// A statement that holds whatever tokens an agent requires.
     pub fn new(subject: &SharedId, rank: Rank, retention: Retention, claim: Claim) -> Self {
         Self { subject: subject.clone(), rank, retention, has_token: true, claim, is_precaution: false }
+    }
+
+    /// The lasting statement that takes the place of this change, and ends it. `None` if this is no change, or is
+    /// such a statement already.
+    pub fn end_of_change(&self) -> Option<Self> {
+        let claim = match self.claim {
+            _ if self.claim.is_end_of_change() && self.retention == Retention::Lasting => return None,
+            Claim::Weight(_) => Claim::Weight(None),
+            Claim::Maintenance(_) => Claim::Maintenance(None),
+            Claim::Override(_) => Claim::Override(None),
+            _ => return None,
+        };
+        Some(Self::new(&self.subject, self.rank.edited(), Retention::Lasting, claim))
     }
 
     /// Its place.

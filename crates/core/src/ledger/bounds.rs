@@ -1,0 +1,48 @@
+//! How long statements are kept, and how many.
+
+use std::time::Duration;
+
+use crate::records::shared::{BRIEF_KEPT, LASTING_KEPT, Retention};
+
+/// The most removals of each kind that are kept: brief ones, lasting ones, and those that have found no instance.
+pub const REMOVALS_MAX: usize = 50_000;
+
+/// With this many changes by operators, those of further instances are refused.
+pub const CHANGES_MAX: usize = 50_000;
+
+/// All members have the defaults. The simulator draws smaller bounds, so that its histories cross them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct LedgerBounds {
+    /// See [`BRIEF_KEPT`].
+    pub brief_kept: Duration,
+    /// See [`LASTING_KEPT`].
+    pub lasting_kept: Duration,
+    /// How long a statement is kept that no agent needs or publishes. Its next keeper publishes it within this time.
+    pub unlisted_kept: Duration,
+    /// An agent that has been in touch with another one for this long has all that the other one had before.
+    pub caught_up_after: Duration,
+    /// See [`REMOVALS_MAX`].
+    pub removals_max: usize,
+}
+
+impl Default for LedgerBounds {
+    fn default() -> Self {
+        Self {
+            brief_kept: BRIEF_KEPT,
+            lasting_kept: LASTING_KEPT,
+            unlisted_kept: Duration::from_secs(60),
+            caught_up_after: Duration::from_secs(30),
+            removals_max: REMOVALS_MAX,
+        }
+    }
+}
+
+impl LedgerBounds {
+    /// How long a statement is kept after it was written, or after it last applied to a copy.
+    pub const fn kept(&self, retention: Retention) -> Duration {
+        match retention {
+            Retention::Brief => self.brief_kept,
+            Retention::Lasting => self.lasting_kept,
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! The entries that an agent keeps for the operator, but does not publish.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::answers::Promise;
+use super::registering::CopyCause;
+use super::{Admission, AgentWrites, WriteTicket};
+use crate::SERVICES_LOG;
+use crate::entry_definition::EntryDefinition;
+use crate::error::LocalServiceError;
+use crate::saved::SavedInstance;
+use tidings_core::effect::Report;
+use tidings_core::ledger::{KnownCopy, Rank, SharedId};
+use tidings_core::node::Node;
+use tidings_core::records::Key;
+use tidings_core::time::Time;
+
+/// How often an agent looks whether withheld ids are registered again, and tells the log of new ones.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// A look takes this many entries, so that it never holds up the member.
+const LOOKED_AT_ONCE: usize = 1_024;
+
+#[derive(Default, Debug)]
+pub(super) struct Withholding {
+    pub(super) entries: BTreeMap<Key, SavedInstance>,
+    unsaved: BTreeSet<Key>,
+    /// An entry that the log has not told of.
+    pub(super) untold: Option<Key>,
+    next_look_at: Time,
+    next_key: Option<Key>,
+}
+
+impl Withholding {
+    pub(super) fn take_unsaved(&mut self) -> Vec<(Key, Option<SavedInstance>)> {
+        let ids = std::mem::take(&mut self.unsaved);
+        ids.into_iter().map(|id| (id.clone(), self.entries.get(&id).cloned())).collect()
+    }
+}
+
+/// # Withheld entries
+impl AgentWrites {
+    /// The entries that were probably removed while this agent was out of touch, or whose holder was revoked.
+    pub fn withheld(&self) -> impl Iterator<Item = &SavedInstance> {
+        self.withholding.entries.values()
+    }
+
+    /// Registers a withheld entry anew, with its checks.
+    pub fn register_withheld(&mut self, id: &Key, admission: Admission<'_>) -> Result<WriteTicket, LocalServiceError> {
+        let entry = self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
+        let promise = self.add_saved(entry.clone(), CopyCause::Registration, admission)?;
+        Ok(self.answer_after_save(promise))
+    }
+
+    /// Erases a withheld entry.
+    pub fn discard_withheld(&mut self, id: &Key) -> Result<WriteTicket, LocalServiceError> {
+        self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
+        self.set_withheld(id, None);
+        Ok(self.answer_after_save(Promise::default()))
+    }
+
+    pub(super) fn set_withheld(&mut self, id: &Key, entry: Option<SavedInstance>) {
+        match entry {
+            Some(entry) => {
+                self.withholding.entries.insert(id.clone(), entry);
+                self.withholding.untold = Some(id.clone());
+            }
+            None => drop(self.withholding.entries.remove(id)),
+        }
+        if self.has_disk() {
+            self.withholding.unsaved.insert(id.clone());
+            self.saving.note_withheld(self.now());
+        }
+    }
+
+    /// Call this before the ledger reads the reports, which take the copies away.
+    pub(super) fn withhold_entries_of_revoked(&mut self, node: &Node, reports: &[Report]) {
+        for report in reports {
+            let Report::Down { owner, instance, .. } = report else { continue };
+            if !instance.is_shared() || !node.is_revoked(*owner) {
+                continue;
+            }
+            let record = instance.unpack();
+            if self.ledger.end_entry_of_revoked(*owner, &record) {
+                let definition = EntryDefinition::of(&KnownCopy::new(*owner, instance.clone(), &record));
+                self.set_withheld(&record.id, Some(definition.unwrap_or_default().into_entry(&record)));
+            }
+        }
+    }
+
+    /// Drops the entries whose id is registered again, and warns of new ones.
+    pub(super) fn follow_withheld(&mut self) {
+        if self.withholding.entries.is_empty() || self.now() < self.withholding.next_look_at {
+            return;
+        }
+        self.withholding.next_look_at = self.now() + LOOK_EVERY;
+        let first = self.withholding.next_key.take().unwrap_or_else(Key::member);
+        let mut entries = self.withholding.entries.range(first..).map(|(_, entry)| entry);
+        let served = entries.by_ref().take(LOOKED_AT_ONCE).filter(|entry| self.is_served_again(entry));
+        let served: Vec<_> = served.map(|entry| entry.id.clone()).collect();
+        self.withholding.next_key = entries.next().map(|entry| entry.id.clone());
+        served.iter().for_each(|id| self.set_withheld(id, None));
+        let count = self.withholding.entries.len();
+        if let Some(id) = self.withholding.untold.take().filter(|_| count > 0) {
+            tracing::warn!(target: SERVICES_LOG, such_as = %id, "{count} instances are withheld: they were probably \
+                removed while this agent was out of touch, or their holder was revoked; `tidings withheld` lists \
+                them, `tidings withheld register` registers them again, and `tidings withheld discard` erases them");
+        }
+    }
+
+    /// A registration here ends the withholding only after its save, so that a crash cannot lose both.
+    fn is_served_again(&self, entry: &SavedInstance) -> bool {
+        let Some((id, rank)) = entry.instance.as_ref().and_then(|one| Some((SharedId::of(one)?, Rank::of(one)))) else {
+            return false;
+        };
+        let is_served = |copy: &KnownCopy| copy.rank > rank || (copy.rank == rank && copy.holder != self.own.me());
+        self.ledger.current(&id).is_some_and(is_served)
+    }
+}

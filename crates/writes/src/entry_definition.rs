@@ -1,0 +1,62 @@
+//! What the copy of an instance without a lease carries, so that another agent can take it on.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use crate::external_node::ExternalNode;
+use crate::saved::{SavedCheck, SavedInstance};
+use tidings_core::ledger::metadata::OPERATOR_CHANGES;
+use tidings_core::ledger::{IdSpace, KnownCopy};
+use tidings_core::own::OperatorChanges;
+use tidings_core::records::{Instance, InstanceStatus};
+
+/// The parts of a registration that its record does not show otherwise.
+#[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct EntryDefinition {
+    /// The status before checks and maintenance are applied.
+    pub(crate) status: InstanceStatus,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) warning_weight: Option<u32>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) checks: Vec<SavedCheck>,
+}
+
+#[derive(Deserialize)]
+struct DefinitionField {
+    definition: EntryDefinition,
+}
+
+impl EntryDefinition {
+    /// The JSON for the record of this instance. A key of etcd usually needs none.
+    pub(crate) fn to_json(&self, instance: &Instance) -> Option<Arc<str>> {
+        let is_implied = IdSpace::of(instance) == Some(IdSpace::Etcd) && *self == Self::default();
+        if is_implied { None } else { serde_json::to_string(self).ok().map(Into::into) }
+    }
+
+    /// `None` if the holder is of an earlier release, or if the record had no room for the checks.
+    pub(crate) fn of(copy: &KnownCopy) -> Option<Self> {
+        let instance = copy.instance.unpack();
+        let stated = instance.meta.get(OPERATOR_CHANGES).and_then(|json| serde_json::from_str(json).ok());
+        let implied = || (copy.is_holder_bound && IdSpace::of(&instance) == Some(IdSpace::Etcd)).then(Self::default);
+        stated.map(|DefinitionField { definition }| definition).or_else(implied)
+    }
+
+    /// The registration that this copy was published for.
+    pub(crate) fn into_entry(self, copy: &Instance) -> SavedInstance {
+        let mut instance = copy.clone().with_status(self.status).with_weight(OperatorChanges::registered_weight(copy));
+        for mark in [OPERATOR_CHANGES, Instance::FLAPPING, Instance::STALLED] {
+            instance.meta.remove(mark);
+        }
+        SavedInstance {
+            id: copy.id.clone(),
+            external: ExternalNode::of(copy),
+            instance: Some(instance),
+            warning_weight: self.warning_weight,
+            checks: self.checks,
+            has_statements: true,
+            ..SavedInstance::member()
+        }
+    }
+}

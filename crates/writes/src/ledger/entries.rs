@@ -1,0 +1,159 @@
+//! Entries: the shared instances without a lease. Each agent saves them all, and takes on those whose holder is gone.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use super::AgentLedger;
+use super::writes::WriteRefusal;
+use tidings_core::ledger::{KnownCopy, MemberPhase, Rank, SharedId};
+use tidings_core::membership::NodeId;
+use tidings_core::own::{CHANGES_PER_TURN, DeadlineIndex};
+use tidings_core::records::{Instance, PackedInstance};
+use tidings_core::time::Time;
+
+/// The first agent takes on an orphan at once. If it has not, the next two try after this time, then the next four.
+const NEXT_AGENTS_AFTER: Duration = Duration::from_secs(2);
+
+/// When an agent tries again to take on an orphan.
+const RETRY_AFTER: Duration = Duration::from_secs(10);
+
+/// The entries of the cluster. An *orphan* is one that no agent serves.
+#[derive(Default, Debug)]
+pub(super) struct LastingEntries {
+    /// Each with the record that the journal has. That is `None` for an own copy, which is saved as a service.
+    known: BTreeMap<SharedId, Option<PackedInstance>>,
+    taken_on: BTreeSet<SharedId>,
+    /// When this agent takes on each orphan.
+    orphans: DeadlineIndex<SharedId, Time>,
+    /// The orphans that it has not tried yet, and those that it could not take.
+    untried: BTreeSet<SharedId>,
+    refused: BTreeSet<SharedId>,
+    /// Whether the agent has read all its own copies.
+    pub(super) is_restored: bool,
+}
+
+impl LastingEntries {
+    pub(super) fn has_orphans_to_take(&self) -> bool {
+        !self.untried.is_empty()
+    }
+
+    pub(super) fn note_known(&mut self, id: SharedId, saved: Option<PackedInstance>) {
+        self.known.entry(id).or_insert(saved);
+    }
+}
+
+impl AgentLedger {
+    /// The number of entries in the cluster.
+    pub(crate) fn entries_len(&self) -> usize {
+        self.entries.known.len()
+    }
+
+    /// The number of entries that this agent serves although another one has taken their registration.
+    pub(crate) fn taken_on_len(&self) -> usize {
+        self.entries.taken_on.len()
+    }
+
+    /// The number of orphans that this agent could not take on.
+    pub(crate) fn refused_orphans_len(&self) -> usize {
+        self.entries.refused.len()
+    }
+
+    /// Notes that the agent has read all its own copies, so that it may judge and take on those of others.
+    pub(crate) fn end_restore(&mut self) {
+        self.entries.is_restored = true;
+        self.saving.saved_changes.clear();
+        self.end_all_that_have_returned();
+    }
+
+    /// When [`take_due_orphans`](Self::take_due_orphans) returns something next.
+    pub(crate) fn next_orphan(&self) -> Option<Time> {
+        self.entries.orphans.next().filter(|_| self.entries.is_restored && self.ledger.phase == MemberPhase::Ready)
+    }
+
+    /// The next orphans that this agent must take on. Each comes again later, unless an agent serves it by then.
+    pub(crate) fn take_due_orphans(&mut self) -> Vec<(SharedId, KnownCopy)> {
+        let now = self.ledger.clock.now();
+        if self.next_orphan().is_none_or(|at| at > now) {
+            return Vec::new();
+        }
+        let ids: Vec<_> = self.entries.orphans.due(now).take(CHANGES_PER_TURN).cloned().collect();
+        for id in &ids {
+            self.entries.orphans.set(id, Some(now + RETRY_AFTER));
+            self.entries.untried.remove(id);
+        }
+        ids.into_iter().filter_map(|id| self.ledger.current(&id).cloned().map(|copy| (id, copy))).collect()
+    }
+
+    /// Notes that this agent cannot take on an orphan. Returns whether that is news.
+    pub(crate) fn note_refused_orphan(&mut self, id: SharedId) -> bool {
+        self.entries.refused.insert(id)
+    }
+
+    /// Prepares this agent's copy of an orphan. The rank stays, and the copy is junior to the one that it stands in
+    /// for. So the entry returns to its holder, which may only have been cut off.
+    pub(crate) fn stand_in(&mut self, instance: &mut Instance) -> Result<(), WriteRefusal> {
+        self.next_rank()?;
+        self.note_registration();
+        let rank = Rank::of(instance);
+        instance.registered_at = instance.registered_at.saturating_sub(1);
+        rank.write(instance);
+        Ok(())
+    }
+
+    /// Ends the entry of a revoked holder, unless that only stood in for another one. Returns whether this agent must
+    /// withhold it. The keepers do, so that the list outlasts the loss of one agent.
+    pub(crate) fn end_entry_of_revoked(&mut self, holder: NodeId, instance: &Instance) -> bool {
+        let Some(id) = SharedId::of(instance) else { return false };
+        let senior = self.ledger.copies.of(&id).iter().max_by_key(|copy| copy.seniority());
+        let Some(rank) = senior.filter(|copy| copy.holder == holder && copy.lease.is_none()).map(|copy| copy.rank)
+        else {
+            return false;
+        };
+        let was_registered = self.ledger.current(&id).is_some();
+        self.end_in_doubt(&id, rank);
+        was_registered && self.is_keeper()
+    }
+
+    /// The copy of another agent that the journal must have of an id.
+    pub(super) fn entry_of_other(&self, id: &SharedId) -> Option<&KnownCopy> {
+        self.ledger.current(id).filter(|copy| copy.lease.is_none() && copy.holder != self.ledger.me)
+    }
+
+    /// Follows an id, after its copies or statements have changed.
+    pub(super) fn follow_entry(&mut self, id: &SharedId) {
+        let entry = self.ledger.current(id).filter(|copy| copy.lease.is_none()).cloned();
+        let to_save = self.entry_of_other(id).map(|copy| copy.instance.clone());
+        let before = match entry {
+            Some(_) => self.entries.known.insert(id.clone(), to_save.clone()),
+            None => self.entries.known.remove(id),
+        };
+        if before.clone().flatten() != to_save {
+            self.note_unsaved_entry(id);
+        }
+        if entry.as_ref().is_some_and(|copy| copy.holder == self.ledger.me && copy.is_taken_on()) {
+            self.entries.taken_on.insert(id.clone());
+        } else {
+            self.entries.taken_on.remove(id);
+        }
+        self.follow_orphan(id, entry.as_ref().filter(|copy| !copy.is_renewed()).map(|copy| copy.holder));
+        if let Some(arrived) = entry.filter(|copy| before.is_none() && copy.holder != self.ledger.me) {
+            self.note_arrival(id, arrived.rank);
+        }
+    }
+
+    /// `lost_holder` is `None` unless the id is that of an orphan.
+    fn follow_orphan(&mut self, id: &SharedId, lost_holder: Option<NodeId>) {
+        let LastingEntries { orphans, untried, refused, .. } = &mut self.entries;
+        let Some(lost_holder) = lost_holder else {
+            orphans.set(id, None);
+            untried.remove(id);
+            refused.remove(id);
+            return;
+        };
+        if !refused.contains(id) && untried.insert(id.clone()) {
+            let before = self.ledger.others.preferred_to(self.ledger.me, self.has_disk);
+            let place = before.filter(|agent| *agent != lost_holder).count() + 1;
+            orphans.set(id, Some(self.ledger.clock.now() + NEXT_AGENTS_AFTER * place.ilog2()));
+        }
+    }
+}
