@@ -3,9 +3,9 @@
 use std::any::Any;
 use std::fmt::Debug;
 
-use crate::effect::{Input, InputError, Report};
+use crate::effect::{Event, Input, InputError, Report};
 use crate::ledger::{Ledger, LedgerRole, MemberPhase};
-use crate::membership::Peer;
+use crate::membership::{MemberState, Peer};
 use crate::node::Node;
 use crate::own::OwnInstances;
 use crate::records::Key;
@@ -94,6 +94,15 @@ impl MemberWrites for ProgramWrites {
 pub fn follow_node(node: &mut Node, reports: &mut Vec<Report>, own: &mut OwnInstances, role: &mut dyn LedgerRole) {
     own.set_peer(&node.peer());
     role.ledger().me = node.peer().id;
+    // An agent that was silent may still act on statements that this member has dropped meanwhile.
+    for report in reports.iter() {
+        if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = report
+            && member.state == MemberState::Reachable
+            && role.ledger().others.is_silent_agent(member.peer.id)
+        {
+            node.repeat_pages(member.peer.id);
+        }
+    }
     // Statements come first, so that a copy which arrives together with its removal is never shown.
     for (owner, page) in node.take_changed_pages() {
         role.read_page(owner, page);

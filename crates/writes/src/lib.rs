@@ -26,8 +26,8 @@ pub mod saved;
 
 pub use agent::{
     Admission, AgentSetup, AgentWrites, CHECKS_MAX, InstanceDrain, LOCAL_CHECKS_MAX, LOCAL_INSTANCES_MAX,
-    NumberedCheck, RemovalReach, TAKEN_ON_BELOW, RenewedSession, SaveBatch, SavedFiles, WriteCounts, WriteTicket, check_definitions,
-    removal_of,
+    NumberedCheck, RemovalReach, RenewedSession, SaveBatch, SavedFiles, TAKEN_ON_BELOW, WriteCounts, WriteTicket,
+    check_definitions, removal_of,
 };
 pub use check_state::LocalCheck;
 pub use compat::StrayCopy;

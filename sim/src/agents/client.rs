@@ -106,6 +106,11 @@ impl SimulatedClient {
         (self.has_small_bounds, self.writes_again_at) = (true, writes_again_at);
     }
 
+    /// An agent returns that may have a change whose end is forgotten. Only a registration keeps that from holding.
+    pub(super) fn meet_forgotten_changes(&mut self) {
+        self.has_sure_changes &= !self.model.allows(ModelState::default());
+    }
+
     /// Notes that a process has ended. Its disk is sure to have only what it has acknowledged itself.
     pub(super) fn note_end_of(&mut self, host: HostIndex, keeps_its_disk: bool) {
         if let Some(informed) = self.informed.as_mut().filter(|_| !keeps_its_disk || self.written_at != Some(host)) {

@@ -17,15 +17,18 @@ const FORGOTTEN_WITHIN: Duration = Duration::from_secs(15);
 /// A new agent has joined, and has all entries, after this time.
 const READY_AFTER: Duration = Duration::from_secs(3);
 
+/// With this limit of removals, the ends of all changes of a history have room.
+const ROOM_FOR_ALL_ENDS: usize = 72;
+
 impl HistoryPlan {
     /// Draws bounds of seconds and dozens, and one kind of fault around them.
     pub(super) fn draw_long_faults(&mut self, rng: &mut Xoshiro256PlusPlus) {
         self.bounds = LedgerBounds {
             brief_kept: Duration::from_secs(rng.random_range(12..20)),
-            lasting_kept: Duration::from_secs(rng.random_range(25..35)),
+            lasting_kept: Duration::from_secs(rng.random_range(30..40)),
             unlisted_kept: Duration::from_secs(4),
             caught_up_after: Duration::from_secs(4),
-            removals_max: rng.random_range(6..48),
+            removals_max: if rng.random_bool(0.5) { rng.random_range(6..48) } else { ROOM_FOR_ALL_ENDS },
         };
         self.loss = if rng.random_bool(0.3) { 0.05 } else { 0.0 };
         let (at, away) = (Time::from(BUSY_FOR.mul_f64(rng.random_range(0.2..0.6))), self.draw_length(rng));
@@ -43,13 +46,19 @@ impl HistoryPlan {
             _ => self.draw_replacement_with_empty_disks(&hosts, at, rng),
         }
         self.busy_again_at = self.steps.iter().map(|(at, _)| *at).max();
+        let ends_kept_until = at + self.bounds.brief_kept + self.bounds.lasting_kept;
+        self.may_forget_ends =
+            self.bounds.removals_max < ROOM_FOR_ALL_ENDS || self.busy_again_at > Some(ends_kept_until);
     }
 
     fn draw_length(&self, rng: &mut Xoshiro256PlusPlus) -> Duration {
         let LedgerBounds { brief_kept, lasting_kept, .. } = self.bounds;
         // The statement that ends a change begins its own time when the removal is dropped.
         let beyond = [brief_kept, lasting_kept, lasting_kept * 2].map(|kept| BUSY_FOR / 2 + kept + FORGOTTEN_WITHIN);
-        *[[brief_kept / 2, brief_kept, lasting_kept].as_slice(), &beyond, &beyond].concat().choose(rng).expect("it has 9")
+        *[[brief_kept / 2, brief_kept, lasting_kept].as_slice(), &beyond, &beyond]
+            .concat()
+            .choose(rng)
+            .expect("it has 9")
     }
 
     /// The agents may meet each other before they meet the rest.

@@ -116,6 +116,11 @@ impl HistoryRun {
         for (at, fault) in &plan.steps {
             self.run_until(*at)?;
             self.inject(fault)?;
+            if plan.may_forget_ends
+                && matches!(fault, AgentFault::Heal | AgentFault::Start(_) | AgentFault::Continue(_))
+            {
+                self.clients.iter_mut().for_each(SimulatedClient::meet_forgotten_changes);
+            }
         }
         self.run_until(plan.busy_again_at.map_or(Time::ZERO, |at| at + BUSY_AGAIN_FOR))?;
         self.settle_and_check()

@@ -47,7 +47,7 @@ pub(super) enum AgentFault {
     StepClock(HostIndex, i64),
 }
 
-#[derive(Debug)]
+#[derive(Default, Debug)]
 pub(super) struct HistoryPlan {
     pub(super) agents: usize,
     pub(super) has_disks: bool,
@@ -60,6 +60,8 @@ pub(super) struct HistoryPlan {
     pub(super) bounds: LedgerBounds,
     /// When clients write once more, after a long fault.
     pub(super) busy_again_at: Option<Time>,
+    /// Whether an agent may return after the end of an operator's change was dropped.
+    pub(super) may_forget_ends: bool,
 }
 
 impl HistoryPlan {
@@ -82,8 +84,7 @@ impl HistoryPlan {
 
     /// Agents with disks and right clocks, on links without loss.
     pub(super) fn without_faults(agents: usize) -> Self {
-        let (clock_errors, steps, bounds) = (Vec::new(), Vec::new(), LedgerBounds::default());
-        Self { agents, has_disks: true, clock_errors, loss: 0.0, steps, faults: 0, bounds, busy_again_at: None }
+        Self { agents, has_disks: true, ..Self::default() }
     }
 
     pub(super) fn has_small_bounds(&self) -> bool {
@@ -163,7 +164,13 @@ impl HistoryPlan {
     }
 
     /// Returns when the agent starts again.
-    pub(super) fn draw_restart(&mut self, host: HostIndex, at: Time, away: Duration, rng: &mut Xoshiro256PlusPlus) -> Time {
+    pub(super) fn draw_restart(
+        &mut self,
+        host: HostIndex,
+        at: Time,
+        away: Duration,
+        rng: &mut Xoshiro256PlusPlus,
+    ) -> Time {
         let (end, takes) = match rng.random_range(0..3 + usize::from(self.has_disks)) {
             0 => (AgentFault::Kill(host), Duration::ZERO),
             1 => (AgentFault::Crash(host), Duration::ZERO),

@@ -26,6 +26,10 @@ RULES = (Path(__file__).resolve().parents[3] / "contrib/prometheus/alerts.yml").
 PATIENCE_S = 60
 # It needs a bug in tidings. alerts_test.yml tests its rule, and `idle_agent` looks for its series.
 WITHOUT_CAUSE = {"TidingsBug"}
+# These need an absence of a week, or tens of thousands of entries. The same holds for their rules and series.
+WITHOUT_CAUSE |= {
+    "TidingsEntriesWithheld", "TidingsEntriesNotTaken", "TidingsManyOperatorChanges", "TidingsManyLastingEntries",
+}
 
 fired: set[str] = set()
 
@@ -260,6 +264,8 @@ def steady_changes(cluster: Cluster) -> None:
 def idle_agent(cluster: Cluster) -> None:
     cluster.agent(1)
     until("tidings_bugs_total == 0 and on (instance) tidings_seal_not_sealed_total == 0")
+    for gauge in ["withheld", "not_taken", "operator_changes", "lasting_entries"]:
+        until(f"tidings_agent_{gauge} == 0")
 
 
 CASES = [

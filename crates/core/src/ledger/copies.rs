@@ -61,7 +61,8 @@ impl KnownCopy {
     /// A copy at a holder that answers. `instance` is `packed`, unpacked.
     pub fn new(holder: NodeId, packed: PackedInstance, instance: &Instance) -> Self {
         let lease = NamedLease::of(instance);
-        let drains_with_holder = || instance.status == InstanceStatus::Draining && !OperatorChanges::of(instance).is_draining;
+        let drains_with_holder =
+            || instance.status == InstanceStatus::Draining && !OperatorChanges::of(instance).is_draining;
         Self {
             holder,
             instance: packed,
@@ -95,7 +96,7 @@ impl KnownCopy {
 
     /// Whether it has no lease, and its holder stands in for the agent that took its registration.
     pub fn is_taken_on(&self) -> bool {
-        self.lease.is_none() && self.rank.is_of_other_than(self.holder)
+        self.lease.is_none() && self.rank.is_taken_on_by(self.holder, self.held_since_ms)
     }
 
     /// The session of its registration.

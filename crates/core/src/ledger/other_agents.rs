@@ -40,6 +40,10 @@ impl OtherAgents {
         !self.silent.contains(&id)
     }
 
+    pub(crate) fn is_silent_agent(&self, id: NodeId) -> bool {
+        self.is_agent(id) && !self.is_reachable(id)
+    }
+
     /// Returns whether that is a change.
     pub(super) fn set_reachable(&mut self, id: NodeId, is_reachable: bool) -> bool {
         if is_reachable { self.silent.remove(&id) } else { self.silent.insert(id) }

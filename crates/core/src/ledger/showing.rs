@@ -224,6 +224,12 @@ impl Ledger {
         self.showing.changed.insert(id);
     }
 
+    /// Drops the copies of an id that have vanished with their holder.
+    pub fn drop_departed(&mut self, id: &SharedId) {
+        self.copies.edit(id, |copies| copies.retain(|copy| !copy.has_departed()));
+        self.showing.changed.insert(id.clone());
+    }
+
     /// Looks at all ids again, because the role has changed.
     pub fn show_all_again(&mut self) {
         self.showing.note_changed(self.copies.all().map(|(id, _)| id.clone()));

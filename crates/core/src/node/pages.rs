@@ -31,6 +31,12 @@ impl Node {
         self.changed_pages.extend(others.map(|id| (HEADER_PAGE, id)));
     }
 
+    /// Hands over all pages of one agent once more.
+    pub(crate) fn repeat_pages(&mut self, owner: NodeId) {
+        let numbers = self.table.live(owner).filter_map(|(key, ..)| key.page_number());
+        self.changed_pages.extend(numbers.map(|number| (number, owner)));
+    }
+
     pub(crate) const fn has_left(&self) -> bool {
         self.has_left
     }

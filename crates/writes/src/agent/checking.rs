@@ -13,6 +13,7 @@ use crate::checks::{Check, CheckKind, CheckOutcome, Level};
 use crate::definition::Origin;
 use crate::error::LocalServiceError;
 use crate::registered_instance::health_of;
+use tidings_core::ledger::{Rank, SharedId};
 use tidings_core::name_counters::NameCounters;
 use tidings_core::own::CHANGES_PER_TURN;
 use tidings_core::records::Key;
@@ -286,8 +287,9 @@ impl AgentWrites {
         let (instance, is_entry) = (Arc::clone(own.stated()), is_entry(own));
         tracing::warn!(target: SERVICES_LOG, id = %instance.id, "withdrawn: a check was critical for too long");
         self.counts.deregistered_critical += 1;
-        if is_entry {
-            self.ledger.supersede(&instance);
+        if let Some(id) = SharedId::of(&instance).filter(|_| is_entry) {
+            let rank = self.ledger.next_rank().unwrap_or_else(|_| Rank::of(&instance));
+            self.ledger.end_entries_up_to(&id, rank);
         }
         self.remove_instance(&instance.id);
         self.saving.save_soon(self.now());

@@ -43,16 +43,19 @@ impl AgentWrites {
     /// Checks that a client of this agent may change an instance here. An entry that was registered with a token needs
     /// one still, although this agent may require none.
     pub fn check_protection(&self, id: &Key) -> Result<(), LocalServiceError> {
-        let is_guarded = |own: &OwnInstance| self.is_taken_on(own) && own.stated().meta.contains_key(GUARDED);
-        let Some(own) = self.own.get(id).filter(|own| !self.taking_on.requires_token && is_guarded(own)) else {
+        self.own.get(id).filter(|own| self.is_taken_on(own)).map_or(Ok(()), |own| self.check_guard(own.stated()))
+    }
+
+    pub(super) fn check_guard(&self, entry: &Instance) -> Result<(), LocalServiceError> {
+        if self.taking_on.requires_token || !entry.meta.contains_key(GUARDED) {
             return Ok(());
-        };
-        let owner = self.member_name(Rank::of(own.stated()).writer);
-        Err(LocalServiceError::GuardedElsewhere { id: id.clone(), owner })
+        }
+        let owner = self.member_name(Rank::of(entry).writer);
+        Err(LocalServiceError::GuardedElsewhere { id: entry.id.clone(), owner })
     }
 
     pub(super) fn is_taken_on(&self, own: &OwnInstance) -> bool {
-        is_entry(own) && Rank::of(own.stated()).is_of_other_than(self.own.me())
+        is_entry(own) && Rank::of(own.stated()).is_taken_on_by(self.own.me(), own.stated().registered_at)
     }
 
     pub(super) fn next_orphan(&self) -> Option<Time> {
@@ -68,6 +71,10 @@ impl AgentWrites {
             let key = copy.instance.id();
             // The ledger learns of a copy here only when that is published.
             if self.shared_copy(key).is_some_and(|own| Rank::of(&own) >= copy.rank) {
+                continue;
+            }
+            if self.ledger.drop_orphan_in_doubt(&id, &copy) {
+                self.withhold_copy_of_other(&copy);
                 continue;
             }
             match self.take_on(&copy, node) {

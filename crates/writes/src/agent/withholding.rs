@@ -49,6 +49,7 @@ impl AgentWrites {
     /// Registers a withheld entry anew, with its checks.
     pub fn register_withheld(&mut self, id: &Key, admission: Admission<'_>) -> Result<WriteTicket, LocalServiceError> {
         let entry = self.withholding.entries.get(id).ok_or_else(|| LocalServiceError::unknown(id))?;
+        entry.instance.iter().try_for_each(|instance| self.check_guard(instance))?;
         let promise = self.add_saved(entry.clone(), CopyCause::Registration, admission)?;
         Ok(self.answer_after_save(promise))
     }
@@ -83,10 +84,14 @@ impl AgentWrites {
             }
             let record = instance.unpack();
             if self.ledger.end_entry_of_revoked(*owner, &record) {
-                let definition = EntryDefinition::of(&KnownCopy::new(*owner, instance.clone(), &record));
-                self.set_withheld(&record.id, Some(definition.unwrap_or_default().into_entry(&record)));
+                self.withhold_copy_of_other(&KnownCopy::new(*owner, instance.clone(), &record));
             }
         }
+    }
+
+    pub(super) fn withhold_copy_of_other(&mut self, copy: &KnownCopy) {
+        let entry = EntryDefinition::of(copy).unwrap_or_default().into_entry(&copy.instance.unpack());
+        self.set_withheld(copy.instance.id(), Some(entry));
     }
 
     /// Drops the entries whose id is registered again, and warns of new ones.

@@ -90,6 +90,7 @@ impl AgentWrites {
     /// replaced, and its next registration ranks by its own clock. So the statement ends no later registration.
     pub fn withdraw_copy(&mut self, copy: &Instance, which: CopyWithdrawal) -> Result<WriteTicket, LocalServiceError> {
         let id = SharedId::of(copy).ok_or_else(|| LocalServiceError::unknown(&copy.id))?;
+        self.check_protection(&copy.id)?;
         self.state(&copy.id, |ledger| ledger.state_withdrawal(id, copy, which))
     }
 }

@@ -75,7 +75,8 @@ impl AgentLedger {
     /// Counts the time in touch, and ends the period when it is over.
     pub(super) fn follow_contact(&mut self) {
         let (now, contact) = (self.ledger.clock.now(), &mut self.contact);
-        contact.in_period += contact.looked_at.replace(now).map_or(Duration::ZERO, |at| now.since(at).min(LOOK_GAP_MAX));
+        contact.in_period +=
+            contact.looked_at.replace(now).map_or(Duration::ZERO, |at| now.since(at).min(LOOK_GAP_MAX));
         if contact.in_period >= self.ledger.bounds.caught_up_after {
             contact.in_period = Duration::ZERO;
             self.end_period();
@@ -165,11 +166,8 @@ impl AgentLedger {
             offer.next.take().map(|next| offer.seen = next).is_some()
         });
         let is_behind = offers.values().any(|offer| offer.seen.has_forgotten_beyond(&own.seen));
-        // A recent removal must not hide an earlier one of the same agent that was missed.
-        if !own.was_out_of_touch || (*has_caught_up && !is_behind) {
-            has_news |= own.seen.merge(&recent[1]);
-            *recent = [SeenWrites::default(), std::mem::take(&mut recent[0])];
-        }
+        has_news |= own.seen.merge(&recent[1]);
+        *recent = [SeenWrites::default(), std::mem::take(&mut recent[0])];
         *returned = [BTreeSet::new(), std::mem::take(&mut returned[0])];
         if has_news {
             self.note_changed_contact();
@@ -195,4 +193,9 @@ impl AgentLedger {
 
 fn is_lasting_ending(statement: &RankedStatement) -> bool {
     statement.claim.is_ending() && statement.retention == Retention::Lasting
+}
+
+/// Whether a statement is one of [`AgentLedger::end_in_doubt`].
+pub(super) fn is_ending_in_doubt(statement: &RankedStatement) -> bool {
+    statement.is_precaution && statement.claim == Claim::Superseded
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::AgentLedger;
 use super::holding::CopyDuty;
-use tidings_core::ledger::{HEADERS_WAIT, KnownCopy, LearnedFrom, RankedStatement, Retention};
+use tidings_core::ledger::{HEADERS_WAIT, KnownCopy, LearnedFrom, RankedStatement, Retention, SharedId};
 use tidings_core::records::Key;
 
 /// What is in doubt since the start.
@@ -56,8 +56,20 @@ impl AgentLedger {
         Some(CopyDuty::Withdraw)
     }
 
+    /// Drops another agent's entry from the data directory, if agents of 0.1.3 may have removed it. Returns whether it
+    /// has.
+    pub(crate) fn drop_orphan_in_doubt(&mut self, id: &SharedId, copy: &KnownCopy) -> bool {
+        let missed_us = self.missed_us(self.horizons.at_start_of_old_agents, Retention::Lasting);
+        let is_in_doubt = copy.has_departed() && missed_us.is_some_and(|missed_us| copy.rank.time_us <= missed_us);
+        if is_in_doubt {
+            self.ledger.drop_departed(id);
+        }
+        is_in_doubt
+    }
+
     pub(super) fn review_doubts(&mut self) {
-        let is_only_saved = |learned_from, digest| learned_from == LearnedFrom::Disk && self.others.listings(digest) == 0;
+        let is_only_saved =
+            |learned_from, digest| learned_from == LearnedFrom::Disk && self.others.listings(digest) == 0;
         let only_saved = self.ledger.store.after(None).filter(|kept| is_only_saved(kept.learned_from, kept.digest));
         let doubted = only_saved.map(|kept| &kept.statement).filter(|one| {
             let is_set = one.claim.is_change() && !one.claim.is_end_of_change();

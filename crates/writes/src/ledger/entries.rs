@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::AgentLedger;
+use super::contact::is_ending_in_doubt;
 use super::writes::WriteRefusal;
-use tidings_core::ledger::{KnownCopy, MemberPhase, Rank, SharedId};
+use tidings_core::ledger::{Claim, KnownCopy, MemberPhase, Rank, RankedStatement, Retention, SharedId};
 use tidings_core::membership::NodeId;
 use tidings_core::own::{CHANGES_PER_TURN, DeadlineIndex};
 use tidings_core::records::{Instance, PackedInstance};
@@ -81,12 +82,28 @@ impl AgentLedger {
             self.entries.orphans.set(id, Some(now + RETRY_AFTER));
             self.entries.untried.remove(id);
         }
-        ids.into_iter().filter_map(|id| self.ledger.current(&id).cloned().map(|copy| (id, copy))).collect()
+        // An entry that may have been removed waits until its holder has said whether it was out of touch.
+        let unsuspected = ids.into_iter().filter(|id| !self.contact.returned.iter().any(|ids| ids.contains(id)));
+        unsuspected.filter_map(|id| self.ledger.current(&id).cloned().map(|copy| (id, copy))).collect()
     }
 
     /// Notes that this agent cannot take on an orphan. Returns whether that is news.
     pub(crate) fn note_refused_orphan(&mut self, id: SharedId) -> bool {
-        self.entries.refused.insert(id)
+        let is_news = self.entries.refused.insert(id.clone());
+        self.derive_statements(&id);
+        is_news
+    }
+
+    pub(super) fn is_refused_orphan(&self, id: &SharedId) -> bool {
+        self.entries.refused.contains(id)
+    }
+
+    /// Ends the entries of an id up to `rank` for good, where no removal does. An absent agent may have saved them.
+    pub(crate) fn end_entries_up_to(&mut self, id: &SharedId, rank: Rank) {
+        let entries = self.ledger.copies.of(id).iter().filter(|copy| copy.lease.is_none());
+        if let Some(latest) = entries.map(|copy| copy.rank).max() {
+            self.state(RankedStatement::new(id, rank.max(latest), Retention::Lasting, Claim::Superseded));
+        }
     }
 
     /// Prepares this agent's copy of an orphan. The rank stays, and the copy is junior to the one that it stands in
@@ -101,17 +118,14 @@ impl AgentLedger {
     }
 
     /// Ends the entry of a revoked holder, unless that only stood in for another one. Returns whether this agent must
-    /// withhold it. The keepers do, so that the list outlasts the loss of one agent.
+    /// withhold it. All agents do, because any other one may be revoked too.
     pub(crate) fn end_entry_of_revoked(&mut self, holder: NodeId, instance: &Instance) -> bool {
         let Some(id) = SharedId::of(instance) else { return false };
         let senior = self.ledger.copies.of(&id).iter().max_by_key(|copy| copy.seniority());
-        let Some(rank) = senior.filter(|copy| copy.holder == holder && copy.lease.is_none()).map(|copy| copy.rank)
-        else {
-            return false;
-        };
-        let was_registered = self.ledger.current(&id).is_some();
+        let Some(copy) = senior.filter(|copy| copy.holder == holder && copy.lease.is_none()) else { return false };
+        let (rank, was_registered) = (copy.rank, self.ledger.history(&id).endings_of(copy).all(is_ending_in_doubt));
         self.end_in_doubt(&id, rank);
-        was_registered && self.is_keeper()
+        was_registered
     }
 
     /// The copy of another agent that the journal must have of an id.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::AgentLedger;
+use super::contact::is_ending_in_doubt;
 use crate::entry_definition::EntryDefinition;
 use tidings_core::ledger::{
     CHANGES_MAX, Claim, IdHistory, KnownCopy, RankedStatement, Retention, SharedId, StatementClass,
@@ -77,16 +78,17 @@ impl AgentLedger {
         let withdrawn_at = self.holding.replaced.remove(&instance.id);
         let sessions = self.unstated_sessions(&id, &history);
         let winner = history.winner().cloned();
-        let is_in_doubt = |ending: &RankedStatement| ending.is_precaution && ending.claim == Claim::Superseded;
         let is_latest = copies.iter().all(|copy| copy.rank <= own.rank);
-        let has_ended_in_doubt = is_latest && history.endings_of(&own).all(is_in_doubt);
+        let has_ended_in_doubt = is_latest && history.endings_of(&own).all(is_ending_in_doubt);
         let is_only_copy = copies.iter().filter(|copy| copy.rank == own.rank).count() == 1;
         sessions.into_iter().for_each(|statement| self.learn_derived(statement));
         match winner {
             None if has_ended_in_doubt => CopyDuty::Withhold,
             None => CopyDuty::Withdraw,
             // Only seniority makes a copy go. Two holders may each take the other's copy for the renewed one.
-            Some(winner) if winner.seniority() <= own.seniority() => self.duty_after_absence(&own, is_only_copy).unwrap_or(serve),
+            Some(winner) if winner.seniority() <= own.seniority() => {
+                self.duty_after_absence(&own, is_only_copy).unwrap_or(serve)
+            }
             Some(_) if !self.ledger.copies.of(&id).iter().any(|copy| copy.is_at(self.ledger.me, &instance.id)) => {
                 CopyDuty::Withdraw
             }
@@ -167,7 +169,7 @@ impl AgentLedger {
         }
         let has_room = self.ledger.store.units(StatementClass::Changes) < ABSENCES_STATED_BELOW;
         let away = winner.filter(|copy| copy.has_departed() && copy.lease.is_none() && has_room);
-        let away = away.filter(|copy| EntryDefinition::of(copy).is_none());
+        let away = away.filter(|copy| self.is_refused_orphan(id) || EntryDefinition::of(copy).is_none());
         derived.extend(away.map(|copy| RankedStatement::new(id, copy.rank, Retention::Lasting, Claim::HolderAway)));
         let latest = winner.map(|winner| winner.rank);
         let ended = history.copies.iter().filter(|copy| copy.lease.is_none() && Some(copy.rank) != latest);

@@ -30,7 +30,9 @@ pub use writes::{Removal, WriteRefusal};
 
 use crate::compat::OldHolders;
 use tidings_core::effect::Report;
-use tidings_core::ledger::{AgentContact, Claim, IdSpace, KnownCopy, Ledger, LedgerRole, RankedStatement, SharedId, StatementSlot};
+use tidings_core::ledger::{
+    AgentContact, Claim, IdSpace, KnownCopy, Ledger, LedgerRole, RankedStatement, SharedId, StatementSlot,
+};
 use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 

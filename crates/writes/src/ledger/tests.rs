@@ -181,6 +181,16 @@ fn after_a_long_cut_only_the_entry_is_withheld_that_the_other_side_has_seen_and_
 }
 
 #[test]
+fn an_entry_that_a_lease_has_replaced_does_not_return_with_an_agent_that_has_saved_it() {
+    let mut all = [agent(1)];
+    let entry = registered(&mut all[0], "web/1", 0);
+    let leased = registered(&mut all[0], "web/1", 7);
+    lose(&mut all[0], NodeId(1), &leased, GoneReason::Withdrawn);
+    run(&mut all, 3 * BRIEF_KEPT);
+    assert!(see(&mut all[0], NodeId(2), &entry).is_empty());
+}
+
+#[test]
 fn the_lead_of_a_clock_that_was_ahead_goes_on_while_the_agent_is_stopped() {
     let (mut before, year_us, day) = (agent(1), 365 * 86_400_000_000, Duration::from_secs(86_400));
     before.ledger.observe(BEGIN_US + year_us);

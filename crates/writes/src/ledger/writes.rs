@@ -58,7 +58,7 @@ impl AgentLedger {
     /// # Errors
     /// See [`WriteRefusal`].
     pub fn register(&mut self, instance: &mut Instance) -> Result<(), WriteRefusal> {
-        let rank = self.next_rank()?;
+        let (just_before, rank) = (self.next_rank()?, self.next_rank()?);
         rank.write(instance);
         let id = SharedId::of(instance).ok_or(WriteRefusal::NotRegistered)?;
         self.succeed(&id, instance)?;
@@ -66,6 +66,10 @@ impl AgentLedger {
         instance.registered_at = self.ledger.clock.unix_ms().max(self.last_held_since_ms(&id).saturating_add(2));
         rank.write(instance);
         self.end_outdated_changes(&id, instance, rank);
+        // A lease ends without a lasting statement.
+        if Retention::of(instance) == Retention::Brief {
+            self.end_entries_up_to(&id, just_before);
+        }
         if !self.ledger.copies.of(&id).is_empty() {
             let new = KnownCopy::new(self.ledger.me, Arc::new(instance.clone()).into(), instance);
             let copies: Vec<_> = self.ledger.copies.of(&id).iter().cloned().chain([new]).collect();
@@ -232,9 +236,11 @@ impl AgentLedger {
     /// Checks that a new copy may replace the one that counts.
     fn succeed(&mut self, id: &SharedId, new: &Instance) -> Result<(), WriteRefusal> {
         self.note_registration();
-        let Some(before) = self.ledger.current(id).filter(|copy| self.is_protected_by_other(copy)) else { return Ok(()) };
+        let Some(before) = self.ledger.current(id).filter(|copy| self.is_protected_by_other(copy)) else {
+            return Ok(());
+        };
         // A move ends the earlier copy, so it needs the token that a removal would need.
-        if before.is_renewed() && before.is_guarded && !new.meta.contains_key(GUARDED) {
+        if (before.lease.is_none() || before.is_renewed()) && before.is_guarded && !new.meta.contains_key(GUARDED) {
             return Err(WriteRefusal::NeedsToken(new.id.clone(), before.holder));
         }
         self.state_changes_of_old_holder(id, &before.clone());

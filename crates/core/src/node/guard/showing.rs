@@ -36,7 +36,10 @@ impl Node {
 
     /// Whether an operator has revoked the certificate of a member.
     pub fn is_revoked(&self, id: NodeId) -> bool {
-        self.guard.as_ref().zip(self.certificate_of(id)).is_some_and(|(guard, one)| guard.rules.access().is_revoked(one))
+        self.guard
+            .as_ref()
+            .zip(self.certificate_of(id))
+            .is_some_and(|(guard, one)| guard.rules.access().is_revoked(one))
     }
 
     /// Removes the forbidden instances from the reports from the index `first` on, and adds what new rules change.

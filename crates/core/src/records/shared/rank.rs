@@ -26,9 +26,13 @@ impl Rank {
         Self { time_us: unix_ms.saturating_mul(1_000).min(RANK_TIME_MAX_US), writer: NodeId(0), edits: 0 }
     }
 
-    /// Whether the write is known to have been taken by another agent than this one.
-    pub fn is_of_other_than(self, agent: NodeId) -> bool {
-        self.writer != agent && self.writer != NodeId(0)
+    /// Whether a copy without a lease stands in for that of the agent which took the write. A rank of 0.1.2 names no
+    /// agent, but has the time of the first copy, and a stand-in has an earlier one.
+    pub fn is_taken_on_by(self, holder: NodeId, held_since_ms: u64) -> bool {
+        match self.writer {
+            NodeId(0) => held_since_ms < self.time_us / 1_000,
+            writer => writer != holder,
+        }
     }
 
     /// The least rank above this one.
