@@ -124,6 +124,8 @@ impl AgentLedger {
         let was_away = self.ledger.store.about(id.clone()).any(|one| one.claim == Claim::HolderAway);
         if self.contact.own.seen.has(rank) && !was_away {
             self.contact.returned[0].insert(id.clone());
+            // Only keepers publish each change of their contact. An agent that was alone may not have been one.
+            self.publishing.renew_header();
             self.end_if_it_has_returned(id);
         }
     }
