@@ -206,8 +206,8 @@ impl Ledger {
         self.changes_for(&instance).anticipate(Arc::unwrap_or_clone(instance))
     }
 
-    /// A hash of which registration of each id is shown, and of the operators' changes that hold. It is equal at
-    /// members that agree, and 0 without shared instances.
+    /// A hash of the shown registrations and of their operators' changes. Members that agree have the same hash. It is
+    /// 0 without shared instances.
     pub const fn decisions(&self) -> u64 {
         self.showing.decisions
     }

@@ -1,9 +1,9 @@
 //! The saved copies that an agent does not publish after its start, although no statement ends them.
 //!
-//! These are the cases that the [rule of contact](super::contact) cannot judge: a lease that its client has not renewed
-//! since the start, and all writes between agents of which one is of 0.1.3. Both rest on the *horizon* of the other
-//! agents: the time of the latest ending that they no longer keep. If that is later than all that this agent has read
-//! or dropped itself, it may have missed the removal of any copy that it has restored.
+//! The [rule of contact](super::contact) cannot judge a lease that its client has not renewed since the start. It also
+//! does not work with agents of 0.1.3. In both cases, the *horizon* of the other agents decides: the time of the latest
+//! ending that they no longer keep. If that is later than all that this agent has read or dropped itself, it may have
+//! missed the removal of any copy that it has restored.
 
 use std::collections::BTreeMap;
 
