@@ -161,6 +161,22 @@ fn a_revoked_identity_is_gone_and_its_next_certificate_works() {
 }
 
 #[test]
+fn the_entries_of_a_revoked_agent_are_withheld_until_an_operator_registers_them() {
+    let site = Site::with(&["agent/a", "agent/b", "operator/ann"]);
+    let a = site.agent("a", "--identity a");
+    let b = site.agent("b", &format!("--identity b --join {}", a.addr));
+    let entry = json!({ "Node": "rds", "Address": "127.0.0.9", "Service": { "Service": "db", "Port": 5432 } });
+    assert_eq!(b.send("PUT", "/v1/catalog/register", &entry).0, 200);
+    site.until(&a.ask("get db"), "127.0.0.9");
+    site.ok(&a.ask("revoke agent/b --identity ann"));
+    site.until(&a.ask("withheld"), "127.0.0.9");
+    assert_eq!(a.send("GET", "/v2/instances", &Value::Null).1["instances"], json!([]));
+    site.until(&a.ask("doctor"), "tidings withheld");
+    site.ok(&a.ask("withheld register --all"));
+    site.until(&a.ask("get db"), "127.0.0.9");
+}
+
+#[test]
 fn a_forbidden_program_does_not_start_until_the_policy_allows_it() {
     let site = Site::with(&["agent/a", "service/web", "operator/ann"]);
     let a = site.agent("a", "--identity a");

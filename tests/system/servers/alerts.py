@@ -26,10 +26,8 @@ RULES = (Path(__file__).resolve().parents[3] / "contrib/prometheus/alerts.yml").
 PATIENCE_S = 60
 # It needs a bug in tidings. alerts_test.yml tests its rule, and `idle_agent` looks for its series.
 WITHOUT_CAUSE = {"TidingsBug"}
-# These need an absence of a week, or tens of thousands of entries. The same holds for their rules and series.
-WITHOUT_CAUSE |= {
-    "TidingsEntriesWithheld", "TidingsEntriesNotTaken", "TidingsManyOperatorChanges", "TidingsManyLastingEntries",
-}
+# These need tens of thousands of entries. The same holds for their rules and series.
+WITHOUT_CAUSE |= {"TidingsEntriesNotTaken", "TidingsManyOperatorChanges", "TidingsManyLastingEntries"}
 
 fired: set[str] = set()
 
@@ -166,6 +164,21 @@ def new_authority(cluster: Cluster) -> None:
     cluster.fires("TidingsRulesRefused")
 
 
+def revoked_holder(cluster: Cluster) -> None:
+    sh(f'"$TIDINGS" ca init --cluster {cluster.job} --dir holders')
+    for identity in ["operator/bob", "agent/first", "agent/holder"]:
+        sh(f'"$TIDINGS" ca issue {identity} --dir holders --out {identity.split("/")[1]}')
+    cluster.agent(1, "--identity", "first")
+    cluster.agent(2, "--identity", "holder")
+    entry = {"Node": "rds", "Address": f"{cluster.net}.9", "Service": {"Service": "db", "Port": 5432}}
+    url = f"http://{cluster.net}.2:8500/v1/catalog/register"
+    urllib.request.urlopen(urllib.request.Request(url, json.dumps(entry).encode(), method="PUT"), timeout=10).close()
+    until(f'tidings_agent_lasting_entries{{instance="{cluster.net}.1:8500"}} == 1')
+    assert cluster.is_quiet("TidingsEntriesWithheld")
+    sh(f'"$TIDINGS" revoke agent/holder --identity bob --api {cluster.net}.1:8500')
+    cluster.fires("TidingsEntriesWithheld")
+
+
 def full_disk(cluster: Cluster) -> None:
     sh("mkdir disk && mount -t tmpfs -o size=256k,mode=700 none disk")
     cluster.agent(1, "--data-dir", "disk")
@@ -270,7 +283,7 @@ def idle_agent(cluster: Cluster) -> None:
 
 CASES = [
     lost_service, certificates, full_disk, lost_gateway, forgotten_join, old_key, pauses, partition,
-    blocked_udp, small_mtu, many_dns_connections, steady_changes, new_authority, idle_agent,
+    blocked_udp, small_mtu, many_dns_connections, steady_changes, new_authority, revoked_holder, idle_agent,
 ]
 
 
