@@ -73,8 +73,7 @@ enum SimCommand {
     /// Run random histories of clients that write at any agent, and check each against a model.
     ///
     /// Agents stop, crash, pause and are cut off, clocks are wrong, and disks lose what was not synced. Exit code 0:
-    /// every acknowledged write has held. 1: one has not, and its history is printed. A violation that is printed as a
-    /// known fault does not change the exit code.
+    /// every acknowledged write has held. 1: one has not, and its history is printed.
     Agents(AgentsArgs),
     /// Compare plain foca in this simulator with theory and with published measurements
     Oracle(OracleArgs),
