@@ -20,6 +20,10 @@ use tidings_core::view::{PackedEntry, Service, ServiceInstance, ViewReader};
 /// everything.
 const DELTA_KEPT: Duration = Duration::from_secs(180);
 
+/// Of the time between two requests, at most this much counts towards [`DELTA_KEPT`]. If the agent has stood still, its
+/// clients have yet to see the last changes. A hash code does not show that an instance has a new address.
+const REQUEST_GAP_MAX: Duration = Duration::from_secs(60);
+
 /// Maximum number of deleted instances in the delta.
 const DELTA_DELETIONS_MAX: usize = 16_384;
 
@@ -74,13 +78,16 @@ pub(super) struct EurekaListing {
     by_service: BTreeMap<Arc<str>, ListedApplication>,
     len: usize,
     changes: BTreeMap<ListingKey, ListingChange>,
+    asked_at: Option<Instant>,
+    /// The time that has counted until the last request. The times of changes are readings of this clock.
+    clock: Duration,
 }
 
 struct ListedApplication {
     snapshot: Arc<Service>,
     /// When the service became known, while that is part of the delta. Its first instances have no `ListingChange`,
     /// because the first request would need one for every instance.
-    added_at: Option<Instant>,
+    added_at: Option<Duration>,
     tallies: Box<[(InstanceClass, usize)]>,
 }
 
@@ -106,7 +113,7 @@ struct ListingChange {
     instance: PackedEntry,
     /// `ADDED`, `MODIFIED` or `DELETED`.
     action: &'static str,
-    noticed_at: Instant,
+    noticed_at: Duration,
 }
 
 impl EurekaListing {
@@ -116,7 +123,9 @@ impl EurekaListing {
         self.update(&services, Instant::now());
     }
 
-    fn update(&mut self, services: &[Arc<Service>], now: Instant) {
+    fn update(&mut self, services: &[Arc<Service>], at: Instant) {
+        self.clock += self.asked_at.replace(at).map_or(Duration::ZERO, |before| (at - before).min(REQUEST_GAP_MAX));
+        let now = self.clock;
         self.changes.retain(|_, change| now - change.noticed_at < DELTA_KEPT);
         for application in self.by_service.values_mut() {
             application.added_at.take_if(|at| now - *at >= DELTA_KEPT);
@@ -124,7 +133,7 @@ impl EurekaListing {
         services.iter().for_each(|service| self.update_service(service, now));
     }
 
-    fn update_service(&mut self, service: &Arc<Service>, now: Instant) {
+    fn update_service(&mut self, service: &Arc<Service>, now: Duration) {
         if self.by_service.get(service.name()).is_some_and(|known| Arc::ptr_eq(&known.snapshot, service)) {
             return;
         }
@@ -147,7 +156,7 @@ impl EurekaListing {
         &mut self,
         mut before: BTreeMap<ListingKey, EurekaCopy<'_>>,
         after: &BTreeMap<ListingKey, EurekaCopy<'_>>,
-        noticed_at: Instant,
+        noticed_at: Duration,
     ) {
         self.len -= before.len();
         for (key, new) in after {
@@ -228,13 +237,17 @@ mod tests {
             listing.changes(&LookupScope::all()).unpack().into_iter().map(|(_, action)| action).collect::<Vec<_>>()
         };
         let [first, second] = [web(), web().with_weight(2)].map(|one| InMemory::of([one]).unwrap().reader().services());
-        assert_eq!(delta(0, &first), ["ADDED"]);
-        assert_eq!(delta(179, &first), ["ADDED"]);
+        for after_s in [0, 60, 120, 179] {
+            assert_eq!(delta(after_s, &first), ["ADDED"]);
+        }
         assert!(delta(180, &first).is_empty());
         assert_eq!(delta(190, &second), ["MODIFIED"]);
         assert_eq!(delta(200, &[Arc::new(Service::empty("web"))]), ["DELETED"]);
         assert_eq!(delta(210, &first), ["ADDED"]);
         assert_eq!(delta(220, &second), ["MODIFIED"]);
-        assert!(delta(400, &second).is_empty());
+        for after_s in [1_000, 1_060] {
+            assert_eq!(delta(after_s, &second), ["MODIFIED"], "the agent has stood still");
+        }
+        assert!(delta(1_120, &second).is_empty());
     }
 }

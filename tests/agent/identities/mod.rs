@@ -165,14 +165,19 @@ fn the_entries_of_a_revoked_agent_are_withheld_until_an_operator_registers_them(
     let site = Site::with(&["agent/a", "agent/b", "operator/ann"]);
     let a = site.agent("a", "--identity a");
     let b = site.agent("b", &format!("--identity b --join {}", a.addr));
-    let entry = json!({ "Node": "rds", "Address": "127.0.0.9", "Service": { "Service": "db", "Port": 5432 } });
-    assert_eq!(b.send("PUT", "/v1/catalog/register", &entry).0, 200);
+    for (node, address) in [("old", "127.0.0.8"), ("rds", "127.0.0.9")] {
+        let entry = json!({ "Node": node, "Address": address, "Service": { "Service": "db", "Port": 5432 } });
+        assert_eq!(b.send("PUT", "/v1/catalog/register", &entry).0, 200);
+    }
     site.until(&a.ask("get db"), "127.0.0.9");
     site.ok(&a.ask("revoke agent/b --identity ann"));
     site.until(&a.ask("withheld"), "127.0.0.9");
     assert_eq!(a.send("GET", "/v2/instances", &Value::Null).1["instances"], json!([]));
     site.until(&a.ask("doctor"), "tidings withheld");
-    site.ok(&a.ask("withheld register --all"));
+    assert_eq!(a.send("PUT", "/v1/catalog/deregister", &json!({ "Node": "old", "ServiceID": "db" })).0, 200);
+    site.until(&a.ask("stats -o json"), "\"agent_withheld\": 1");
+    let (code, _, errors) = output(tidings(&["withheld", "register", "--all"]).env("TIDINGS_HTTP_ADDR", &a.http));
+    assert_eq!(code, Some(0), "{errors}");
     site.until(&a.ask("get db"), "127.0.0.9");
 }
 

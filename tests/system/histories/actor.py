@@ -63,6 +63,8 @@ class Actor:
             # An agent that ends at that moment may miss the end of the connection.
             outages = self.timeline.outages_during(crash.start, crash.end + SPREAD_S)
             crash.is_certain &= not any(one.agent is crash.agent and one.kind != "cut" for one in outages)
+            # A skip is a pause of all agents, after which one may close the connection itself.
+            crash.is_certain &= not self.timeline.skips_during(crash.start, crash.end + SPREAD_S)
         writes = self.writes + self._forgetting()
         # An absence of minutes outlasts only the removals of leased instances.
         may_forget = self.client.has_lease or (self.plan.absence == "days" and not isinstance(self.client, V2))

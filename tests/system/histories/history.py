@@ -103,7 +103,7 @@ class History:
 
     def _skip_time(self, fault):
         self._note(fault, "the clocks begin to skip")
-        self.timeline.skips_until = math.inf
+        self.timeline.skips_from, self.timeline.skips_until = self.timeline.now(), math.inf
         if fault.absence == "days":
             self.cluster.clocks.pass_minutes(2)
             self._note(fault, f"the clocks skip {ABSENCE_DAYS} days")

@@ -33,7 +33,7 @@ class Outage:
 class Timeline:
     def __init__(self, clocks):
         self.began, self.entries, self.outages = time.monotonic(), [], []
-        self.clocks, self.skips_until = clocks, -math.inf
+        self.clocks, self.skips_from, self.skips_until = clocks, math.inf, -math.inf
 
     def now(self):
         return time.monotonic() - self.began
@@ -61,6 +61,9 @@ class Timeline:
 
     def outages_during(self, start, end):
         return [one for one in self.outages if one.start <= end and start <= one.end]
+
+    def skips_during(self, start, end):
+        return self.skips_from <= end and start <= self.skips_until
 
     def had_time_to_spread(self, agents, start, end):
         """Whether these agents were all free of faults for long enough, at some time in between."""

@@ -28,9 +28,9 @@ Examples:
 /// Show, register again or discard the entries that the agent withholds.
 ///
 /// An agent withholds an entry without a lease if it was probably removed while the agent was out of touch, or if its
-/// holder was revoked. No client finds such an entry. It leaves the list by itself when its id is registered again.
+/// holder was revoked. No client finds such an entry. It leaves the list when a client registers or removes its id.
 #[derive(Debug, clap::Args)]
-#[command(after_help = EXAMPLES, args_conflicts_with_subcommands = true)]
+#[command(after_help = EXAMPLES, mut_args = |option| option.global(true))]
 pub struct WithheldArgs {
     #[command(flatten)]
     common: Common,
@@ -42,18 +42,9 @@ pub struct WithheldArgs {
 #[derive(Debug, clap::Subcommand)]
 enum WithheldSubcommand {
     /// Register withheld entries again, with their checks
-    Register(WithheldChangeArgs),
-    /// Delete withheld entries for good
-    Discard(WithheldChangeArgs),
-}
-
-#[derive(Debug, clap::Args)]
-struct WithheldChangeArgs {
-    #[command(flatten)]
-    common: Common,
-
-    #[command(flatten)]
-    choice: WithheldChoiceArgs,
+    Register(WithheldChoiceArgs),
+    /// Delete withheld entries at this agent
+    Discard(WithheldChoiceArgs),
 }
 
 #[derive(Debug, clap::Args)]
@@ -81,14 +72,16 @@ const ENTRIES: &[Column<WithheldEntryJson>] = &[
 pub(super) async fn run(args: WithheldArgs, output: &Output) -> Result<(), CliFailure> {
     match args.command {
         None => list(&args.common, output).await,
-        Some(WithheldSubcommand::Register(args)) => change("/v2/withheld/register", args, output).await,
-        Some(WithheldSubcommand::Discard(args)) => change("/v2/withheld/discard", args, output).await,
+        Some(WithheldSubcommand::Register(choice)) => {
+            change("/v2/withheld/register", choice, &args.common, output).await
+        }
+        Some(WithheldSubcommand::Discard(choice)) => change("/v2/withheld/discard", choice, &args.common, output).await,
     }
 }
 
-async fn change(path: &str, args: WithheldChangeArgs, output: &Output) -> Result<(), CliFailure> {
-    let (api, screen) = args.common.open(output)?;
-    let WithheldChoiceArgs { ids, all } = args.choice;
+async fn change(path: &str, choice: WithheldChoiceArgs, common: &Common, output: &Output) -> Result<(), CliFailure> {
+    let (api, screen) = common.open(output)?;
+    let WithheldChoiceArgs { ids, all } = choice;
     let body = json!(WithheldChoiceJson { ids, all });
     let answer: Answer<WithheldOutcomeJson> = api.send(Method::POST, path, Some(&body), EXTRA_TIMEOUT).await?;
     screen.result(&answer.done, &answer.json).await?;
@@ -140,7 +133,14 @@ mod tests {
         for wrong in ["withheld register", "withheld discard", "withheld discard a --all"] {
             assert!(!parses(wrong), "{wrong}");
         }
-        assert!(!parses("withheld --api 127.0.0.1:1 discard --all"), "the change would go to the default agent");
+    }
+
+    #[test]
+    fn the_agent_may_be_named_before_or_after_the_change() {
+        for line in ["withheld --api 127.0.0.1:1 discard --all", "withheld discard --all --api 127.0.0.1:1"] {
+            let common = WithheldCommandLine::parse_from(line.split(' ')).args.common;
+            assert!(format!("{common:?}").contains("port: 1 "), "{common:?}");
+        }
     }
 
     #[test]

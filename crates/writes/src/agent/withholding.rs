@@ -16,7 +16,7 @@ use tidings_core::node::Node;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
-/// How often an agent looks whether withheld ids are registered again, and tells the log of new ones.
+/// How often an agent looks whether clients have written withheld ids, and tells the log of new ones.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// A look takes this many entries, so that it never holds up the member.
@@ -94,7 +94,7 @@ impl AgentWrites {
         self.set_withheld(copy.instance.id(), Some(entry));
     }
 
-    /// Drops the entries whose id is registered again, and warns of new ones.
+    /// Drops the entries whose id a client has registered or removed since, and warns of new ones.
     pub(super) fn follow_withheld(&mut self) {
         if self.withholding.entries.is_empty() || self.now() < self.withholding.next_look_at {
             return;
@@ -102,10 +102,10 @@ impl AgentWrites {
         self.withholding.next_look_at = self.now() + LOOK_EVERY;
         let first = self.withholding.next_key.take().unwrap_or_else(Key::member);
         let mut entries = self.withholding.entries.range(first..).map(|(_, entry)| entry);
-        let served = entries.by_ref().take(LOOKED_AT_ONCE).filter(|entry| self.is_served_again(entry));
-        let served: Vec<_> = served.map(|entry| entry.id.clone()).collect();
+        let decided = entries.by_ref().take(LOOKED_AT_ONCE).filter(|entry| self.is_decided_by_client(entry));
+        let decided: Vec<_> = decided.map(|entry| entry.id.clone()).collect();
         self.withholding.next_key = entries.next().map(|entry| entry.id.clone());
-        served.iter().for_each(|id| self.set_withheld(id, None));
+        decided.iter().for_each(|id| self.set_withheld(id, None));
         let count = self.withholding.entries.len();
         if let Some(id) = self.withholding.untold.take().filter(|_| count > 0) {
             tracing::warn!(target: SERVICES_LOG, such_as = %id, "{count} instances are withheld: they were probably \
@@ -115,11 +115,11 @@ impl AgentWrites {
     }
 
     /// A registration here ends the withholding only after its save, so that a crash cannot lose both.
-    fn is_served_again(&self, entry: &SavedInstance) -> bool {
+    fn is_decided_by_client(&self, entry: &SavedInstance) -> bool {
         let Some((id, rank)) = entry.instance.as_ref().and_then(|one| Some((SharedId::of(one)?, Rank::of(one)))) else {
             return false;
         };
         let is_served = |copy: &KnownCopy| copy.rank > rank || (copy.rank == rank && copy.holder != self.own.me());
-        self.ledger.current(&id).is_some_and(is_served)
+        self.ledger.current(&id).is_some_and(is_served) || self.ledger.is_removed_by_client(&id, rank)
     }
 }

@@ -14,8 +14,8 @@ use tidings_core::ledger::{
 use tidings_core::membership::NodeId;
 use tidings_core::time::Time;
 
-/// Of the time between two looks, at most this much counts as time in touch. The process has stood still for the rest.
-const LOOK_GAP_MAX: Duration = Duration::from_secs(2);
+/// A period needs at least this many looks, however long the process has stood still between two of them.
+const LOOKS_PER_PERIOD_MIN: u32 = 3;
 
 /// What an agent has seen, and what it is about to count as seen.
 ///
@@ -75,9 +75,10 @@ impl AgentLedger {
     /// Counts the time in touch, and ends the period when it is over.
     pub(super) fn follow_contact(&mut self) {
         let (now, contact) = (self.ledger.clock.now(), &mut self.contact);
-        contact.in_period +=
-            contact.looked_at.replace(now).map_or(Duration::ZERO, |at| now.since(at).min(LOOK_GAP_MAX));
-        if contact.in_period >= self.ledger.bounds.caught_up_after {
+        let period = self.ledger.bounds.caught_up_after;
+        let since_last_look = contact.looked_at.replace(now).map_or(Duration::ZERO, |at| now.since(at));
+        contact.in_period += since_last_look.min(period / LOOKS_PER_PERIOD_MIN);
+        if contact.in_period >= period {
             contact.in_period = Duration::ZERO;
             self.end_period();
         }

@@ -128,6 +128,13 @@ impl AgentLedger {
         was_registered
     }
 
+    /// Whether a client has removed a registration without a lease. A precaution of an agent does not count.
+    pub(crate) fn is_removed_by_client(&self, id: &SharedId, rank: Rank) -> bool {
+        let mut history = self.ledger.history(id);
+        history.statements.retain(|statement| !is_ending_in_doubt(statement));
+        history.ends_rank(rank)
+    }
+
     /// The copy of another agent that the journal must have of an id.
     pub(super) fn entry_of_other(&self, id: &SharedId) -> Option<&KnownCopy> {
         self.ledger.current(id).filter(|copy| copy.lease.is_none() && copy.holder != self.ledger.me)

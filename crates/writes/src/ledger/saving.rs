@@ -164,7 +164,11 @@ impl AgentLedger {
             });
             unstated.into_iter().for_each(|statement| self.role().learn(statement, LearnedFrom::Disk, Duration::ZERO));
         }
-        self.duty(instance)
+        let duty = self.duty(instance);
+        if let Some(id) = SharedId::of(instance).filter(|_| !matches!(duty, CopyDuty::Serve(_))) {
+            self.follow_entry(&id);
+        }
+        duty
     }
 
     /// Whether [`take_unsaved`](Self::take_unsaved) returns something.

@@ -148,6 +148,17 @@ fn a_start_doubts_a_lease_or_what_0_1_3_has_saved_only_if_a_removal_was_forgotte
     }
 }
 
+#[test]
+fn an_entry_that_was_removed_before_its_holder_restored_it_is_not_counted() {
+    let mut all = [agent(1), agent(2)];
+    let copy = registered(&mut all[0], "web/1", 0);
+    see(&mut all[1], NodeId(1), &copy);
+    remove(&mut all[1], "web/1", Retention::Lasting);
+    all[0] = agent(1);
+    run(&mut all, Duration::from_secs(1));
+    assert_eq!((all[0].restore(&copy), all[0].entries_len()), (CopyDuty::Withdraw, 0));
+}
+
 /// Lets periods pass in which the ledgers are in touch. Only short steps count for that.
 fn catch_up(ledgers: &mut [AgentLedger]) {
     (0..4).for_each(|_| run(ledgers, LedgerBounds::default().caught_up_after));

@@ -47,7 +47,7 @@ pub(super) fn about_restart(report: &mut DoctorReport, stats: &StatsJson) {
     let found: Vec<_> = causes.into_iter().filter(|(name, ..)| is_so(name)).collect();
     if found.is_empty() {
         let kept = match report.has_data_dir {
-            true => "this agent saves what is registered at it, but not the instances of other members and sources",
+            true => "this agent saves what is registered at it, and all shared instances without a lease",
             false => "no --data-dir: a restart keeps only the configured instances, without an operator's changes",
         };
         report.ok("restart", kept);
