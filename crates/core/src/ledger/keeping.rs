@@ -52,7 +52,7 @@ impl dyn LedgerRole + '_ {
             let ledger = &*self.ledger();
             let is_ended = |one: &&RankedStatement| match one.claim {
                 Claim::HolderAway => ledger.history(id).ends_rank(one.rank),
-                _ => !one.claim.is_end_of_change() && ledger.is_ended_change(one),
+                _ => is_ended_by(one, &statement) && ledger.is_ended_change(one),
             };
             let ended: Vec<_> = ledger.store.about(id.clone()).filter(is_ended).map(RankedStatement::slot).collect();
             ended.iter().for_each(|change| self.forget(change));
@@ -118,6 +118,11 @@ impl dyn LedgerRole + '_ {
         let ledger = self.ledger();
         ledger.keeping.evict_above[class.index()] = ledger.store.units(class) + limit / 16;
     }
+}
+
+/// Whether an ending can be the one that has ended a change. Another ending may be news that is not complete yet.
+fn is_ended_by(change: &RankedStatement, ending: &RankedStatement) -> bool {
+    !change.claim.is_end_of_change() && change.rank <= ending.rank && ending.claim != Claim::Superseded
 }
 
 impl Ledger {

@@ -249,6 +249,19 @@ fn a_change_behind_a_partition_outlasts_its_session_if_the_successor_has_registe
     assert!(all.iter().all(|ledger| ledger.changes_for(&copy).weight.is_some()));
 }
 
+/// After a cut, a closing can arrive before the news that another session had the id by then.
+#[test]
+fn an_old_ending_that_is_dropped_does_not_end_a_later_change_for_good() {
+    let mut ledger = agent(1);
+    let old = RankedStatement::new(&id("web/1"), ledger.next_rank().unwrap(), Retention::Brief, Claim::Superseded);
+    ledger.role().learn(old.clone(), LearnedFrom::OtherAgent, Duration::ZERO);
+    registered(&mut ledger, "web/1", 7);
+    ledger.change(&id("web/1"), FieldChange::Weight(5), false).unwrap();
+    ledger.close_session(SessionKey { space: IdSpace::Etcd, id: 7 }, false).unwrap();
+    ledger.role().forget(&old.slot());
+    assert!(!ledger.store.about(id("web/1")).any(|one| one.claim.is_end_of_change()));
+}
+
 #[test]
 fn repeated_registrations_make_few_statements() {
     let mut ledger = agent(1);
