@@ -105,10 +105,22 @@ impl HistoryPlan {
     /// One clock is a year ahead when the agents meet, and then is right like all others.
     fn draw_faults_after_a_jump(&mut self, rng: &mut Xoshiro256PlusPlus) {
         let (host, year_s) = (rng.random_range(0..self.agents), 365 * 24 * 3_600);
-        self.draw_overlapping_faults(rng);
+        if rng.random_bool(0.5) {
+            self.draw_overlapping_faults(rng);
+        } else {
+            self.draw_start_behind_a_cut(rng);
+        }
         self.steps.push((Time::ZERO, AgentFault::StepClock(host, year_s)));
         self.steps.push((RETIRING.into(), AgentFault::StepClock(host, -year_s)));
         (self.clock_errors, self.loss) = (Vec::new(), 0.0);
+    }
+
+    /// The agent takes writes before it has heard the clock of another one.
+    fn draw_start_behind_a_cut(&mut self, rng: &mut Xoshiro256PlusPlus) {
+        let (host, at) = (rng.random_range(0..self.agents), Time::from(BUSY_FOR / 6));
+        let starts = self.draw_restart(host, at, BUSY_FOR / 6, rng);
+        self.steps.extend([(starts, AgentFault::CutOff(vec![host])), (BUSY_FOR.into(), AgentFault::Heal)]);
+        self.faults += 1;
     }
 
     /// Agents without a data directory are replaced one by one.
