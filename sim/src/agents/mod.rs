@@ -94,6 +94,9 @@ fn draw_client(number: usize, plan: &HistoryPlan, rng: &mut Xoshiro256PlusPlus) 
     if plan.has_wrong_clocks() || plan.has_small_bounds() {
         client.is_modelled = rng.random_bool(0.75);
         client.informed = client.is_modelled.then(|| (0..plan.agents).collect());
+    } else if plan.has_jump() {
+        // Until the clock jumps back, it is a wrong one.
+        client.informed = Some((0..plan.agents).collect());
     }
     client
 }
@@ -116,6 +119,9 @@ impl HistoryRun {
         for (at, fault) in &plan.steps {
             self.run_until(*at)?;
             self.inject(fault)?;
+            if matches!(fault, AgentFault::StepClock(_, ..0)) {
+                self.clients.iter_mut().for_each(|client| client.informed = None);
+            }
             if plan.may_forget_ends
                 && matches!(fault, AgentFault::Heal | AgentFault::Start(_) | AgentFault::Continue(_))
             {

@@ -91,6 +91,10 @@ impl HistoryPlan {
         self.bounds != LedgerBounds::default()
     }
 
+    pub(super) fn has_jump(&self) -> bool {
+        self.steps.iter().any(|(_, fault)| matches!(fault, AgentFault::StepClock(..)))
+    }
+
     pub(super) fn has_wrong_clocks(&self) -> bool {
         self.clock_errors.iter().any(|error| *error != 0)
     }
