@@ -165,6 +165,13 @@ groups:
         annotations:
           summary: "the authority of the operator who has signed the rules is ending"
           description: "No new member becomes ready without it. Run tidings policy sign with a new certificate."
+      - alert: TidingsLargeRecords
+        expr: max by (job, owner) (tidings_large_owner_bytes)
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "the records of {{ $labels.owner }} have {{ $value | humanize1024 }}B"
+          description: "Every member keeps them in its memory. Find their client, or set --instance-budget there."
       - alert: TidingsSourceNotReached
         expr: max by (job, source) (tidings_source_live_importers) == 0
         for: 1m

@@ -33,7 +33,7 @@ const ENDINGS: [(&[&str], &str); 11] = [
          held_cleared_after held_marked_after returned_after",
     ),
     (&["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms", "_mean_ms"], "detect_last"),
-    (&["_ms"], "avoided_last ejected_last heal joined settled"),
+    (&["_ms"], "avoided_all avoided_last ejected_last heal joined settled"),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
     (&["_min"], "faulty_marked_share"),

@@ -50,6 +50,8 @@ pub mod hosts;
 pub mod html;
 pub mod library;
 pub mod link;
+#[cfg(test)]
+mod mechanisms;
 pub mod missing_members;
 pub mod oracle;
 pub mod playground;

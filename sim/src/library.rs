@@ -111,6 +111,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("slow-waves", include_str!("../scenarios/slow-waves.toml")),
     ("slow-waves-high", include_str!("../scenarios/slow-waves-high.toml")),
     ("slow-waves-then-dead", include_str!("../scenarios/slow-waves-then-dead.toml")),
+    ("small-side", include_str!("../scenarios/small-side.toml")),
     ("sole-instance-blinks", include_str!("../scenarios/sole-instance-blinks.toml")),
     ("sole-instance-pauses", include_str!("../scenarios/sole-instance-pauses.toml")),
     ("split-after-two-silences", include_str!("../scenarios/split-after-two-silences.toml")),
@@ -190,6 +191,17 @@ pub fn scenario(name: &str) -> Result<Scenario, ScenarioError> {
     Scenario::parse(text, name)
 }
 
+/// Limits that show what one mechanism of the detector gains at the default settings. Slower settings exceed them and
+/// are still right, so they do not bind `tune`. Each is a scenario and a metric.
+const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
+    ("half-split", "renewals"),
+    ("isolated-and-returned", "partition_node_s"),
+    ("liar", "wrong_view_node_s"),
+    ("slow-nodes", "avoided_pairs"),
+    ("small-side", "avoided_all_ms"),
+    ("small-side", "detect_last_max_ms"),
+];
+
 /// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The
 /// limits on traffic are removed from the scenarios, because the user of `tune` sets the budget.
 pub fn short() -> Vec<(&'static str, Scenario)> {
@@ -207,8 +219,9 @@ pub fn short() -> Vec<(&'static str, Scenario)> {
             && scenario.known_to_fail.is_none()
     };
     let mut short: Vec<_> = all.filter(|(_, scenario)| is_short(scenario)).collect();
-    for (_, scenario) in &mut short {
-        scenario.expect.retain(|expect| !expect.figure.contains("_per_s_"));
+    for (name, scenario) in &mut short {
+        let binds_tune = |figure: &str| !figure.contains("_per_s_") && !FOR_DEFAULT_SETTINGS.contains(&(name, figure));
+        scenario.expect.retain(|expect| binds_tune(&expect.figure));
     }
     short
 }

@@ -27,6 +27,13 @@ pub(crate) fn unpack(service: &Arc<Service>, is_such: impl Fn(&PackedEntry) -> b
     all.iter().map(EntryInPart::unpack).collect()
 }
 
+/// Copies of all instances, one at a time, sorted by the name of their member and by their id.
+pub(crate) fn unpack_by_member(service: &Arc<Service>) -> impl Iterator<Item = UnpackedCopy<'_>> {
+    let mut all: Vec<_> = in_parts(service).collect();
+    all.sort_by_key(|&EntryInPart { one, .. }| (&one.member.name, one.instance.id(), one.member.peer.id));
+    all.into_iter().map(|placed| placed.unpack())
+}
+
 /// For each of two snapshots, copies of such instances that the other one lacks or lists differently.
 #[cfg_attr(not(any(feature = "etcd", feature = "zookeeper")), allow(dead_code, reason = "only these need it"))]
 pub(crate) fn unpack_differences(

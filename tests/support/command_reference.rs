@@ -34,7 +34,8 @@ pub(crate) fn option_table<'a>(options: impl IntoIterator<Item = &'a Arg>) -> St
 /// The options and arguments that the help of a command lists, without those of all commands.
 pub(crate) fn options(command: &Command) -> impl Iterator<Item = &Arg> {
     let is_asking = |option: &Arg| ["help", "version"].contains(&option.get_id().as_str());
-    command.get_arguments().filter(move |option| !option.is_hide_set() && !option.is_global_set() && !is_asking(option))
+    let is_of_all = |option: &Arg| option.is_global_set() && option.get_id().as_str().starts_with("log_");
+    command.get_arguments().filter(move |option| !option.is_hide_set() && !is_of_all(option) && !is_asking(option))
 }
 
 /// The flag with its value, and the variable, each in a line.

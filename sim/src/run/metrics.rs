@@ -158,6 +158,8 @@ impl RunMetrics {
     pub(super) fn record_avoided(&mut self, world: &World, begin: Time) {
         let times = || world.report_log().reachability_log().last_avoided().filter(|at| *at >= begin);
         self.record("avoided_pairs", times().count() as f64);
+        let all_at = world.report_log().reachability_log().all_avoided_at(begin);
+        self.record_time("avoided_all_ms", all_at.map_or(Duration::ZERO, |at| at.since(begin)));
         self.record_time("avoided_last_ms", times().max().map_or(Duration::ZERO, |at| at.since(begin)));
     }
 

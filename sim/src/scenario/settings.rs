@@ -34,6 +34,12 @@ impl TuningSpec {
         self.resolved.clone()
     }
 
+    /// Turns a mechanism of the detector off at all members.
+    #[cfg(test)]
+    pub(crate) const fn leave_out(&mut self, mechanism: tidings_core::detector::DetectorMechanism) {
+        self.resolved.detector.leave_out(mechanism);
+    }
+
     /// Whether settings are derived from `detect_within`.
     pub(crate) const fn has_detect_within(&self) -> bool {
         self.detect_within.is_some()

@@ -83,6 +83,11 @@ impl ReachabilityLog {
         others.flat_map(|(_, times)| times).filter(|at| (begin..=end).contains(*at)).count()
     }
 
+    /// The time by which each pair (observer, subject) with such a report since `begin` has had its first one.
+    pub(crate) fn all_avoided_at(&self, begin: Time) -> Option<Time> {
+        self.avoided.values().filter_map(|times| times.iter().find(|at| **at >= begin)).max().copied()
+    }
+
     /// For each pair (observer, subject), the last time at which the observer reported the subject as suspect,
     /// unreachable or down.
     pub(crate) fn last_avoided(&self) -> impl Iterator<Item = Time> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Path, State};
 use axum::response::Response;
 
-use super::json::{instance_json, member_json, ok};
+use super::json::{instance_json, member_with_troubles, ok};
 use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, millis};
 use crate::api::state::HttpState;
 use crate::catalog::listing::{listed, services_with};
@@ -20,7 +20,7 @@ pub(super) async fn member(
 ) -> Result<Response, ErrorResponse> {
     let explanation = explain(&http, &*super::member(&http, &asked)?).await?;
     Ok(ok(&ExplanationJson {
-        member: member_json(&http, &explanation.member),
+        member: member_with_troubles(&http, &explanation.member),
         finding: explanation.standing.finding.as_str().to_owned(),
         incarnation: explanation.standing.incarnation,
         by: explanation.standing.by.to_string(),

@@ -51,12 +51,29 @@ pub(super) fn member_json(http: &HttpState, member: &Member) -> MemberJson {
         tags: member.tags.clone(),
         restarting: member.back_within.is_some(),
         stall_figure_ms: None,
+        large_records_bytes: None,
+        heard_from: None,
+        addr_unreached: false,
     }
 }
 
 /// The figure is no part of the view, so events and fingerprints do not have it.
 pub(super) fn member_with_stall_figure(http: &HttpState, member: &Member) -> MemberJson {
-    MemberJson { stall_figure_ms: http.registry.stall_figure(member.peer.id).map(millis), ..member_json(http, member) }
+    MemberJson {
+        stall_figure_ms: http.registry.stall_figure(member.peer.id).map(millis),
+        ..member_with_troubles(http, member)
+    }
+}
+
+/// Nor are the troubles.
+pub(super) fn member_with_troubles(http: &HttpState, member: &Member) -> MemberJson {
+    let (troubles, id) = (http.registry.seam().member_troubles(), member.peer.id);
+    MemberJson {
+        large_records_bytes: troubles.large_owners.get(&id).copied(),
+        heard_from: troubles.heard_elsewhere.get(&id).copied(),
+        addr_unreached: troubles.is_own_address_unreached && id == http.registry.id(),
+        ..member_json(http, member)
+    }
 }
 
 pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {

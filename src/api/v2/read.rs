@@ -11,6 +11,7 @@ use axum::http::{HeaderValue, StatusCode};
 use axum::response::{IntoResponse as _, Response};
 use serde::Serialize;
 use serde_json::Value;
+use tokio::sync::Mutex;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::Xxh3;
 
@@ -27,6 +28,7 @@ use super::{V2Api, member as find};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::packed::unpack_by_member;
 use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
 use crate::http::query::QueryString;
 use tidings_core::membership::MemberState;
@@ -241,9 +243,8 @@ fn fingerprint(http: &HttpState, members: &[MemberJson], mut show: impl FnMut(In
         hash_without(&mut hasher, member, UNHASHED_MEMBER_KEYS);
     }
     for service in http.reader.services() {
-        let mut all: Vec<_> = listed(&service).collect();
-        all.sort_by_key(|&ListedInstance { one, .. }| (&one.member.name, &one.instance.id, one.member.peer.id));
-        for listed in all {
+        for copy in unpack_by_member(&service) {
+            let listed = copy.listed();
             let shown = in_whole_view(http, listed);
             // Private metadata counts too.
             let record = Arc::clone(&listed.instance);
@@ -293,17 +294,8 @@ pub(super) struct SharedView {
 impl SharedView {
     fn of(http: &HttpState) -> Self {
         let (published, decisions) = (http.reader.published(), http.services.decisions());
-        let members = shown_members(http);
-        let mut instances = Vec::new();
-        let fingerprint = fingerprint(http, &members, |instance| instances.push(instance));
-        let view = ViewJson {
-            stale: http.why_outdated().is_some(),
-            fingerprint,
-            decisions: Some(format!("{decisions:016x}")),
-            members,
-            instances,
-        };
-        Self { made_at: Instant::now(), published, decisions, stale: view.stale, body: versioned_text(&view).into() }
+        let stale = http.why_outdated().is_some();
+        Self { made_at: Instant::now(), published, decisions, stale, body: view_text(http, stale, decisions).into() }
     }
 
     fn is_current(&self, http: &HttpState) -> bool {
@@ -314,15 +306,43 @@ impl SharedView {
     }
 }
 
+/// Writes one instance after the other, so that the decoded ones and their text are not in memory together.
+fn view_text(http: &HttpState, stale: bool, decisions: u64) -> Vec<u8> {
+    const INSTANCES: &str = "\"instances\":[";
+    let (decisions, members, unknown) = (Some(format!("{decisions:016x}")), shown_members(http), "?".repeat(16));
+    let empty = ViewJson { stale, fingerprint: unknown.clone(), decisions, members, instances: Vec::new() };
+    let frame = String::from_utf8(versioned_text(&empty)).expect("JSON is UTF-8");
+    let (head, tail) = frame.split_at(frame.rfind(INSTANCES).expect("the view has this key") + INSTANCES.len());
+    let mut text = head.as_bytes().to_vec();
+    let fingerprint = fingerprint(http, &empty.members, |instance| {
+        text.extend((text.len() > head.len()).then_some(b','));
+        serde_json::to_writer(&mut text, &instance).expect("keys are text");
+    });
+    text.extend_from_slice(tail.as_bytes());
+    let at = head.find(&unknown).expect("no text of a user precedes the fingerprint");
+    text[at..at + unknown.len()].copy_from_slice(fingerprint.as_bytes());
+    text
+}
+
 pub(super) async fn view(State(api): State<V2Api>) -> Response {
     // Concurrent requests wait here for one response, without blocking a thread. If each request made its own response,
     // hundreds of concurrent readers would delay all other requests by seconds.
     let mut shared = api.shared_view.lock().await;
     let view = match shared.take().filter(|view| view.is_current(&api.http)) {
         Some(view) => view,
-        None => SharedView::of(&api.http),
+        None => {
+            tokio::spawn(drop_when_outdated(Arc::clone(&api.shared_view)));
+            SharedView::of(&api.http)
+        }
     };
     with_type(StatusCode::OK, "application/json", shared.insert(view).body.clone())
+}
+
+/// The text is larger than all records together.
+async fn drop_when_outdated(shared: Arc<Mutex<Option<SharedView>>>) {
+    drop(shared.lock().await);
+    tokio::time::sleep(VIEW_SHARED_FOR).await;
+    shared.lock().await.take_if(|view| view.made_at.elapsed() >= VIEW_SHARED_FOR);
 }
 
 pub(super) async fn agreement(State(http): State<Arc<HttpState>>) -> Result<Response, ErrorResponse> {

@@ -38,6 +38,7 @@ impl Agent {
         allow_descriptors();
         let MemberPlan { builder, promise } = plan;
         let fixed = args.isolation.fixed_list()?;
+        let builder = args.instance_budget.into_iter().fold(builder, tidings::registry::Builder::instance_budget);
         // The node prints the instances of every namespace and group.
         let registry =
             builder.drain_delay(args.drain_delay).for_agent().start_diagnosed().await?.scoped(LookupScope::all());

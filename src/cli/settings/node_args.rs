@@ -131,6 +131,8 @@ pub(crate) struct NodeArgs {
     join_policy: JoinPolicyOption,
 
     /// How long to wait for the join, such as 500ms, 30s or 2m [default: 30s; with --join-policy warn: 10s]
+    ///
+    /// With --join-policy require, this time starts again whenever records arrive.
     #[arg(long, env = "TIDINGS_JOIN_TIMEOUT", value_name = "TIME", value_parser = parse_span)]
     pub(crate) join_timeout: Option<Duration>,
 
@@ -163,6 +165,13 @@ pub(crate) struct NodeArgs {
     /// This needs --data-dir. With 0s, SIGUSR2 drains as SIGTERM does.
     #[arg(long, env = "TIDINGS_RESTART_TIMEOUT", value_name = "TIME", value_parser = parse_restart_timeout)]
     pub(crate) restart_timeout: Option<Duration>,
+
+    /// Refuse registrations that would make this agent's instances larger than this in all, such as 32MiB [default: no
+    /// limit]
+    ///
+    /// Every member keeps all instances in its memory, so one client with large metadata can exhaust that of others.
+    #[arg(long, env = "TIDINGS_INSTANCE_BUDGET", value_name = "SIZE", value_parser = tidings_core::grammar::parse_size)]
+    pub(crate) instance_budget: Option<u64>,
 
     /// The location of the member, such as a rack or an availability zone
     #[arg(long, env = "TIDINGS_ZONE", value_parser = |name: &str| checked("zone", name))]

@@ -179,6 +179,13 @@ def revoked_holder(cluster: Cluster) -> None:
     cluster.fires("TidingsEntriesWithheld")
 
 
+def large_records(cluster: Cluster) -> None:
+    cluster.agent(1)
+    for number in range(600):
+        cluster.register(1, {"Name": "web", "ID": str(number), "Port": 80, "Meta": {"text": "x" * 30_000}})
+    cluster.fires("TidingsLargeRecords", labels='owner="m1"')
+
+
 def full_disk(cluster: Cluster) -> None:
     sh("mkdir disk && mount -t tmpfs -o size=256k,mode=700 none disk")
     cluster.agent(1, "--data-dir", "disk")
@@ -283,7 +290,8 @@ def idle_agent(cluster: Cluster) -> None:
 
 CASES = [
     lost_service, certificates, full_disk, lost_gateway, forgotten_join, old_key, pauses, partition,
-    blocked_udp, small_mtu, many_dns_connections, steady_changes, new_authority, revoked_holder, idle_agent,
+    blocked_udp, small_mtu, many_dns_connections, steady_changes, new_authority, revoked_holder, large_records,
+    idle_agent,
 ]
 
 

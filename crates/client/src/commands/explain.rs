@@ -8,6 +8,7 @@ use super::http::{AgentClient, percent_encoded};
 use super::outages::outage_name;
 use super::read::{member_result, service_path};
 use super::show::{age, member_state};
+use super::troubles::{address_trouble, size_trouble};
 use super::{Common, Screen};
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
@@ -53,6 +54,9 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     if screen.is_table() {
         if let Some(identity) = &member.identity {
             screen.line(format!("Identity: {}", table::printable(identity))).await;
+        }
+        for trouble in address_trouble(member).into_iter().chain(size_trouble(member)) {
+            screen.line(table::printable(&format!("Trouble: {}; {}", trouble.found, trouble.next)).to_string()).await;
         }
         let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
         if allowed > 0 {

@@ -25,6 +25,7 @@ mod tags;
 #[cfg(unix)]
 mod template;
 mod top;
+mod troubles;
 mod versions;
 mod watch;
 mod withheld;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::DetectorMechanism;
 use super::heartbeats::Heartbeats;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::prober::Prober;
@@ -83,7 +84,8 @@ impl Attempts {
     ) {
         let (peer, state) = (*member.peer, member.state);
         let pause_ends = (!pause.is_zero()).then(|| now + pause);
-        let most = if state == MemberState::Unreachable { 1 } else { PROBE_ATTEMPTS_MAX };
+        let retries = state != MemberState::Unreachable && prober.settings.uses(DetectorMechanism::Retries);
+        let most = if retries { PROBE_ATTEMPTS_MAX } else { 1 };
         let least = u8::try_from(prober.settings.probe_attempts).unwrap_or(PROBE_ATTEMPTS_MAX);
         let probes = prober.answer_ratio.probes_needed(least.min(most), most);
         let heartbeats = Heartbeats::request(peer.id, prober).filter(|_| is_successor);

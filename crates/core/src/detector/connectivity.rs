@@ -36,8 +36,6 @@ pub(crate) struct Connectivity {
     /// When the last break ended.
     answered_since: Time,
     is_cut_off: bool,
-    /// Whether this member was cut off until a message arrived. If so, the next round probes all suspects.
-    was_cut_off: bool,
 }
 
 impl Connectivity {
@@ -52,7 +50,6 @@ impl Connectivity {
             last_answer_at: now,
             answered_since: now,
             is_cut_off: false,
-            was_cut_off: false,
         }
     }
 
@@ -66,20 +63,10 @@ impl Connectivity {
         self.is_cut_off = true;
     }
 
-    /// Whether this member was cut off and is reached again now. Returns `true` only once each time.
-    pub(super) const fn take_was_cut_off(&mut self) -> bool {
-        std::mem::replace(&mut self.was_cut_off, false)
-    }
-
     /// Notes that a message of another member arrived. Returns whether this member was cut off until now.
     pub(super) const fn note_message(&mut self, now: Time) -> bool {
         self.excuse_silence(now);
-        if !self.is_cut_off {
-            return false;
-        }
-        self.is_cut_off = false;
-        self.was_cut_off = true;
-        true
+        std::mem::replace(&mut self.is_cut_off, false)
     }
 
     /// Whether any message arrived at this time or later.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::DetectorAction;
+use super::DetectorMechanism;
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::probe_rotation::ProbeRotation;
 use super::prober::Prober;
@@ -92,7 +93,9 @@ impl CutChecks {
                 return true;
             }
             if check.is_complete {
-                prober.act(DetectorAction::Suspect(id));
+                if prober.settings.uses(DetectorMechanism::CutCheck) {
+                    prober.act(DetectorAction::Suspect(id));
+                }
                 return false;
             }
             check.probe(now, prober);

@@ -11,12 +11,18 @@ const SCORE_MAX: u8 = 8;
 const SCORE_POOR: u8 = 4;
 
 /// The local health score: 0 is best, 8 worst. Signs of trouble at this member raise it, answers in time lower it.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct LocalHealth {
     score: u8,
+    score_max: u8,
 }
 
 impl LocalHealth {
+    /// The best score. It stays so unless it `is_used`.
+    pub(super) const fn new(is_used: bool) -> Self {
+        Self { score: 0, score_max: if is_used { SCORE_MAX } else { 0 } }
+    }
+
     pub(crate) const fn score(self) -> u8 {
         self.score
     }
@@ -34,7 +40,7 @@ impl LocalHealth {
     /// Raises the score after a sign that this member is slow: a stall, late answers, a report that this member is
     /// unreachable, or a suspicion of its own that others did not confirm.
     pub(super) fn worsen(&mut self, by: u8) {
-        self.score = self.score.saturating_add(by).min(SCORE_MAX);
+        self.score = self.score.saturating_add(by).min(self.score_max);
     }
 
     /// Lengthens a timeout by half for each point of the score, to five times at most.
@@ -49,7 +55,7 @@ mod tests {
 
     #[test]
     fn the_score_stays_in_its_bounds_and_stretches_timeouts() {
-        let mut health = LocalHealth::default();
+        let mut health = LocalHealth::new(true);
         health.improve();
         assert_eq!(health.stretch(Duration::from_millis(100)), Duration::from_millis(100));
         health.worsen(200);

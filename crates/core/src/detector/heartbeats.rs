@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use super::DetectorAction;
+use super::DetectorMechanism;
 use super::prober::Prober;
 use super::settings::{DetectorSettings, PROBE_INTERVAL_MIN};
 use crate::membership::history::Observation;
@@ -68,6 +69,7 @@ impl Heartbeats {
     /// What a probe of the successor asks for. An overloaded member asks for nothing, and probes once a round.
     pub(super) fn request(successor: NodeId, prober: &Prober) -> Option<HeartbeatRequest> {
         let count = match prober.health.score() {
+            _ if !prober.settings.uses(DetectorMechanism::Heartbeats) => return None,
             0 if !prober.links.is_unsettled(successor) => {
                 heartbeats_per_probe(&prober.settings, prober.answer_ratio.ratio())
             }

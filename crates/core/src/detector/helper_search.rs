@@ -26,8 +26,8 @@ pub(super) struct HelperSearch<'s> {
     pub(super) roster: &'s Roster,
     /// The members that this one cannot reach. They are not asked.
     pub(super) suspects: &'s ProbeRotation,
-    /// The zone of this member; may be empty.
-    pub(super) own_zone: &'s str,
+    /// The zone of this member, which may be empty. With `None`, zones play no part.
+    pub(super) own_zone: Option<&'s str>,
     /// The helpers that were asked already.
     pub(super) asked: &'s BTreeMap<NodeId, HelpRequest>,
 }
@@ -63,7 +63,7 @@ impl HelperSearch<'_> {
         let zone_of = |id: NodeId| {
             self.roster.get(id)?.reported_record().map(|record| &*record.zone).filter(|zone| !zone.is_empty())
         };
-        let Some(suspect_zone) = zone_of(self.suspect) else { return Vec::new() };
+        let Some((suspect_zone, own_zone)) = zone_of(self.suspect).zip(self.own_zone) else { return Vec::new() };
         let reachable = self.roster.reachable_len();
         let start = if reachable > 0 { rng.random_range(0..reachable) } else { 0 };
         let mut found: Vec<(&str, NodeId)> = Vec::new();
@@ -74,7 +74,7 @@ impl HelperSearch<'_> {
                 found.push((zone, other));
             }
         }
-        let is_further = |zone: &str| zone != suspect_zone && zone != self.own_zone;
+        let is_further = |zone: &str| zone != suspect_zone && zone != own_zone;
         found.sort_by_key(|(zone, _)| is_further(zone));
         let both = found.iter().filter(|(zone, _)| !is_further(zone)).count();
         found.truncate(both + FURTHER_HELPER_ZONES);

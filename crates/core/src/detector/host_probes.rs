@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::DetectorAction;
+use super::DetectorMechanism;
 use super::prober::Prober;
 use crate::membership::{NodeId, Peer};
 use crate::time::Time;
@@ -27,7 +28,7 @@ struct HostProbe {
 
 impl HostProbes {
     pub(super) fn begin(&mut self, now: Time, peer: Peer, prober: &Prober) {
-        if !prober.settings.process_pause.is_zero() {
+        if !prober.settings.process_pause.is_zero() && prober.settings.uses(DetectorMechanism::HostProbe) {
             self.0.insert(peer.id, HostProbe { peer, left: CONNECTS, next_at: now });
         }
     }

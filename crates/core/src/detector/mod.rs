@@ -22,6 +22,8 @@
 //!   like packet loss at first, so all helpers are asked once more before a member is reported as lossy.
 //! - A **cut check** (`cut_check`) runs beside a suspicion, and goes on if the helpers reach the suspect. This member
 //!   avoids the suspect on its own only when that check has found the link cut.
+//! - A **roll call** (`roll_call`) probes all members when the next successors are all silent. On the small side of a
+//!   cut, it has the lost members avoided at once.
 //! - **Recovery probing** (`recovery`) probes an unreachable member that answers again, until it answers as well as
 //!   others.
 //! - A **reach check** (`reach_check`) probes random members while this one waits to refute a report about itself.
@@ -40,12 +42,14 @@ mod helper_search;
 mod host_probes;
 mod indirect_probe;
 mod link;
+mod mechanism;
 mod probe_burst;
 mod probe_rotation;
 mod prober;
 mod quick_check;
 mod reach_check;
 mod recovery;
+mod roll_call;
 mod rounds;
 mod settings;
 mod stalls;
@@ -79,12 +83,15 @@ pub use indirect_probe::INDIRECT_PROBES_MAX;
 use indirect_probe::{IndirectProbeRequest, IndirectProbes};
 pub use link::Rtt;
 use link::{Links, TIMEOUT_MAX};
+pub use mechanism::DetectorMechanism;
 use probe_burst::{ProbeBurst, ProbePurpose};
+use probe_rotation::UNREACHABLE_PROBED_MAX;
 pub use prober::{AWAITED_MAX, FAILURE_DATAGRAMS_AT_ONCE, FAILURE_DATAGRAMS_PER_SECOND};
 use prober::{AwaitedProbe, Prober};
 use quick_check::{QuickCheckStep, QuickChecks};
 use reach_check::ReachCheck;
 use recovery::Recoveries;
+use roll_call::{RollCallCause, RollCalls, SILENT_SUCCESSORS_MIN};
 use rounds::{Rounds, Successors, random_unreachable};
 pub use settings::DetectorSettings;
 pub(crate) use settings::PROBE_INTERVAL_MIN;
@@ -123,6 +130,7 @@ pub(crate) struct Detector {
     host_probes: HostProbes,
     suspicions: Suspicions,
     cut_checks: CutChecks,
+    roll_calls: RollCalls,
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
@@ -137,6 +145,7 @@ pub(crate) struct Detector {
 impl Detector {
     /// Creates the detector of a member in `zone`, which may be empty.
     pub(crate) fn new(settings: DetectorSettings, zone: Arc<str>, now: Time, rng: &mut Xoshiro256PlusPlus) -> Self {
+        let zone = settings.uses(DetectorMechanism::HelpersByZone).then_some(zone);
         Self {
             // Members that start together must not all probe at the same moment.
             rounds: Rounds::new(now + settings.probe_interval.mul_f64(rng.random_range(0.0..1.0))),
@@ -147,6 +156,7 @@ impl Detector {
             quick_checks: QuickChecks::new(now),
             suspicions: Suspicions::new(zone, now),
             cut_checks: CutChecks::default(),
+            roll_calls: RollCalls::new(now),
             recoveries: Recoveries::default(),
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
@@ -230,14 +240,18 @@ impl Detector {
         let own =
             [self.heartbeats.next_at(), self.attempts.next_at(), self.cut_checks.next_at(), self.recoveries.next_at()];
         let with_others = [self.quick_checks.next_at(), self.suspicions.next_at(), self.indirect_probes.next_at()];
-        let rare = [self.reach_check.as_ref().map(|check| check.next_at), self.host_probes.next_at()];
+        let rare = [
+            self.reach_check.as_ref().map(|check| check.next_at),
+            self.host_probes.next_at(),
+            self.roll_calls.next_at(),
+        ];
         own.into_iter().chain(with_others).chain(rare).flatten().fold(self.rounds.next_at, Time::min)
     }
 
     /// Sends the probes that are due, and ends the attempts and suspicions that have timed out.
     pub(crate) fn wake(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         let late = now.since(self.next_wake());
-        if late >= STALL_MIN {
+        if late >= STALL_MIN && self.prober.settings.uses(DetectorMechanism::OwnStalls) {
             self.handle_stall(now, late, roster);
         }
         self.heartbeats.send(now, roster, &mut self.prober);
@@ -252,6 +266,7 @@ impl Detector {
         self.host_probes.step(now, &mut self.prober);
         self.suspicions.step(now, roster, rng, &mut self.prober);
         self.cut_checks.step(now, &self.suspicions.suspects, &mut self.prober);
+        self.step_roll_call(now, roster, rng);
         self.indirect_probes.step(now, &mut self.prober);
         self.recoveries.step(now, &mut self.prober);
         if let Some(check) = &mut self.reach_check {
@@ -276,6 +291,7 @@ impl Detector {
         self.prober.links.remove_outdated(roster, is_present);
         self.prober.waves.remove_outdated(now, is_present);
         self.suspicions.remove_outdated(is_present);
+        self.roll_calls.has_suspects &= self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_some();
         self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
         self.doubt_limit.remove_outdated(now);
@@ -294,6 +310,7 @@ impl Detector {
         self.indirect_probes.clear();
         self.suspicions.handle_stall(now, stall, roster, &mut self.prober);
         self.cut_checks.handle_stall(now);
+        self.roll_calls.handle_stall(now);
         self.recoveries.clear();
         // The next round comes at once. Members that have suspected this one during the stall say so in their answers.
         self.heartbeats.expect_none();
@@ -304,8 +321,11 @@ impl Detector {
     fn probe_round(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         self.rounds.next_at = now + self.prober.health.stretch(self.prober.settings.round_interval());
         let absent = self.probe_successors(now, roster);
+        if !self.prober.settings.uses(DetectorMechanism::RoundsForLost) {
+            return;
+        }
         let absent = self.rounds.next_few(absent);
-        let suspects = self.suspicions.next_to_probe(self.prober.connectivity.take_was_cut_off(), roster);
+        let suspects = self.suspicions.next_to_probe(std::mem::take(&mut self.rounds.probes_all_suspects), roster);
         for id in absent.into_iter().chain(suspects).chain(random_unreachable(roster, rng)) {
             self.begin_attempt(now, id, roster);
         }
@@ -326,7 +346,9 @@ impl Detector {
     /// Brings the next round forward, because a member was found unreachable and other members may be unreachable as
     /// well.
     pub(crate) fn bring_round_forward(&mut self, now: Time, rng: &mut Xoshiro256PlusPlus) {
-        if !self.is_failure_limit_reached(now) && self.rounds.bring_forward(now, rng) {
+        let is_allowed =
+            self.prober.settings.uses(DetectorMechanism::EarlyRounds) && !self.is_failure_limit_reached(now);
+        if is_allowed && self.rounds.bring_forward(now, rng) {
             self.heartbeats.expect_none();
         }
     }
@@ -342,9 +364,9 @@ impl Detector {
     /// Handles a sign that a member may be dead which proves nothing. It causes a probe at most.
     pub(crate) fn doubt(&mut self, now: Time, id: NodeId, roster: &Roster) {
         self.counters.doubts += 1;
-        if !self.doubt_limit.take(now, id) {
+        if !self.prober.settings.uses(DetectorMechanism::Doubts) || !self.doubt_limit.take(now, id) {
             self.counters.doubts_limited += 1;
-        } else if !self.doubt_limit.are_many_doubted(now) {
+        } else if !self.doubt_limit.are_many_doubted(now) || !self.prober.settings.uses(DetectorMechanism::ManyDoubts) {
             self.probe_now(now, id, roster);
         } else if let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) {
             // A single probe leads to a suspicion only if a host refuses it.
@@ -362,6 +384,9 @@ impl Detector {
         roster: &Roster,
         rng: &mut Xoshiro256PlusPlus,
     ) {
+        if !self.prober.settings.uses(DetectorMechanism::ClosedPorts) {
+            return;
+        }
         if self.indirect_probes.on_port_closed(now, addr, &mut self.prober) {
             // Another member suspects it already. If every helper did the same, all of them would ask each other.
             return;
@@ -396,7 +421,13 @@ impl Detector {
 
     /// How long the machine of a member may stand still, if the member is known for this long.
     pub(crate) fn allowed_pause(&self, id: NodeId, known_for: Duration, roster: &Roster) -> Duration {
-        self.stalls.expected_of(id, known_for, roster.present_len() + 1).max(self.prober.settings.machine_pause)
+        let settings = &self.prober.settings;
+        let measured = settings
+            .uses(DetectorMechanism::StallFigures)
+            .then(|| self.stalls.expected_of(id, known_for, roster.present_len() + 1));
+        measured
+            .max(settings.uses(DetectorMechanism::MachinePause).then_some(settings.machine_pause))
+            .unwrap_or_default()
     }
 
     /// Handles the news that the host of a silent member runs. The evidence is still gathered, but the verdict waits.
@@ -413,7 +444,7 @@ impl Detector {
     /// Begins to probe an unreachable member frequently for a while, to see when it answers again.
     pub(crate) fn begin_recovery(&mut self, now: Time, id: NodeId, roster: &Roster) {
         if let Some(entry) = roster.get(id) {
-            self.recoveries.begin(now, *entry.peer);
+            self.recoveries.begin(now, *entry.peer, &self.prober);
         }
     }
 
@@ -469,6 +500,9 @@ impl Detector {
             self.probe_successors(now, roster);
             self.attempts.step_all(now, &mut self.prober);
         }
+        if is_retry && !self.connectivity().is_cut_off() && self.are_successors_silent(roster) {
+            self.begin_roll_call(now, RollCallCause::SilentSuccessors, roster);
+        }
     }
 
     fn step_quick_check(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
@@ -486,6 +520,49 @@ impl Detector {
         }
     }
 
+    /// Whether the next successors are all silent. Those that are reported say nothing about this failure.
+    fn are_successors_silent(&self, roster: &Roster) -> bool {
+        let is_retried = |id| self.attempts.get(id).is_some_and(Attempt::has_lost_probe);
+        let unreported = roster.successors().filter(|(_, state)| *state != MemberState::Unreachable);
+        let silent = unreported.take_while(|(id, _)| self.suspicions.suspects.contains(*id) || is_retried(*id));
+        silent.take(SILENT_SUCCESSORS_MIN).count() == SILENT_SUCCESSORS_MIN
+    }
+
+    fn begin_roll_call(&mut self, now: Time, cause: RollCallCause, roster: &Roster) {
+        if !self.prober.settings.uses(DetectorMechanism::RollCall)
+            || !self.roll_calls.may_begin(now, cause, &self.prober)
+        {
+            return;
+        }
+        let pauses = roster.present().map(|entry| {
+            let of_machine = self.allowed_pause(entry.peer.id, now.since(entry.since), roster);
+            of_machine.max(self.prober.waves.patience(now, entry.peer.id))
+        });
+        let pause = pauses.fold(self.prober.settings.process_pause, Duration::max);
+        self.roll_calls.begin(now, cause, pause, roster, &mut self.prober);
+    }
+
+    /// After a roll call, each member of the small side suspects those up to the next one, with helpers that answer.
+    fn step_roll_call(&mut self, now: Time, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
+        let silent = self.roll_calls.step(now, roster, &mut self.prober);
+        if silent.is_empty() {
+            return;
+        }
+        for id in silent {
+            self.forget(id);
+            self.suspicions.suspects.insert(id);
+            self.prober.act(DetectorAction::Suspect(id));
+        }
+        self.suspicions.backoffs.delay_all(now, self.prober.health);
+        let unreported = roster.successors().filter(|(_, state)| *state != MemberState::Unreachable);
+        let observed = unreported.take_while(|(id, _)| self.suspicions.suspects.contains(*id));
+        for peer in observed.filter_map(|(id, _)| Some(*roster.get(id)?.peer)).collect::<Vec<_>>() {
+            if !self.suspicions.is_open(peer.id) {
+                self.begin_suspicion(now, ProbeBurst::new(peer, now), false, roster, rng);
+            }
+        }
+    }
+
     /// Handles an attempt in which no probe was answered.
     fn handle_failed_attempt(&mut self, now: Time, attempt: Attempt, roster: &Roster, rng: &mut Xoshiro256PlusPlus) {
         let id = attempt.burst.peer.id;
@@ -496,8 +573,9 @@ impl Detector {
         }
         self.counters.probes_failed += 1;
         // A link that is known to be cut says nothing about the packet loss on the others.
-        if !self.suspicions.backoffs.is_reached_by_others(id) {
-            self.prober.answer_ratio.note(false);
+        let is_beyond_cut = self.roll_calls.has_suspects && self.suspicions.suspects.contains(id);
+        if !self.suspicions.backoffs.is_reached_by_others(id) && !is_beyond_cut {
+            self.prober.note_probe(false);
         }
         let timeout = self.prober.timeout(id);
         if self.connectivity().is_cut_off() {
@@ -545,7 +623,13 @@ impl Detector {
         roster: &Roster,
         rng: &mut Xoshiro256PlusPlus,
     ) {
-        if !is_final && !self.suspicions.backoffs.may_suspect(now, burst.peer.id) {
+        if !self.prober.settings.uses(if is_final { DetectorMechanism::FinalCheck } else { DetectorMechanism::Helpers })
+        {
+            let finding = if is_final { Finding::Down } else { Finding::Silent };
+            return self.suspicions.report(burst.peer, finding, u8::MAX, &mut self.prober);
+        }
+        let is_backed_off = !is_final && !self.suspicions.backoffs.may_suspect(now, burst.peer.id);
+        if is_backed_off && self.prober.settings.uses(DetectorMechanism::Backoff) {
             self.counters.suspicions_withheld += 1;
             return;
         }
@@ -598,7 +682,7 @@ impl Detector {
         if self.prober.connectivity.note_message(now) {
             // Their probes were lost in the cut, and they would keep the next round from sending new ones.
             self.attempts.clear();
-            self.rounds.next_at = now;
+            self.rounds.probe_all_suspects(now);
             self.prober.act(DetectorAction::CutOff(false));
         }
     }
@@ -626,6 +710,7 @@ impl Detector {
             }
             Probe::Heartbeat { is_last } => self.heartbeats.on_heartbeat(now, from.id, is_last, &mut self.prober),
             Probe::Pong { number, .. } => self.on_pong(now, from.id, number, roster),
+            Probe::Ask { probes: 0, .. } => self.begin_roll_call(now, RollCallCause::Request, roster),
             Probe::Ask { suspicion_number: suspicion, suspect, probes, wait_ms, is_quick } => {
                 let is_known = roster.get(suspect.id).is_some_and(|entry| *entry.peer == suspect);
                 let timeout = Duration::from_millis(wait_ms.into()).min(TIMEOUT_MAX);
@@ -685,18 +770,22 @@ impl Detector {
         if self.suspicions.clear_suspect(now, from) {
             self.prober.add_to_history(from, Observation::Answered { rtt });
             self.prober.act(DetectorAction::Clear(from));
+            // The cut may be over. Rounds would probe only a few of the others at a time.
+            if std::mem::take(&mut self.roll_calls.has_suspects) {
+                self.rounds.probe_all_suspects(now);
+            }
         }
     }
 
     fn on_attempt_answer(&mut self, now: Time, id: NodeId, number: u32, roster: &Roster) {
         let Some(attempt) = self.attempts.remove(id) else { return };
         for probe in attempt.burst.probes.iter().filter(|probe| probe.number <= number) {
-            self.prober.answer_ratio.note(probe.number == number);
+            self.prober.note_probe(probe.number == number);
         }
         // The probe told the unreachable member that it is reported as unreachable. The member refutes that if it may.
         // If it may not, recovery probing decides when it is reachable again.
         if let Some(entry) = roster.get(id).filter(|entry| entry.state == MemberState::Unreachable) {
-            self.recoveries.begin(now, *entry.peer);
+            self.recoveries.begin(now, *entry.peer, &self.prober);
         }
     }
 

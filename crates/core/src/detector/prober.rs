@@ -9,7 +9,7 @@ use super::health::LocalHealth;
 use super::link::{AnswerRatio, FIRST_TIMEOUT, Links};
 use super::probe_burst::{ProbePurpose, SentProbe};
 use super::waves::Waves;
-use super::{DetectorAction, DetectorSettings};
+use super::{DetectorAction, DetectorMechanism, DetectorSettings};
 use crate::membership::history::Observation;
 use crate::membership::roster::Roster;
 use crate::membership::{MemberState, NodeId, Peer};
@@ -73,7 +73,7 @@ impl Prober {
             links: Links::new(settings.probe_timeout, now),
             waves: Waves::default(),
             answer_ratio: AnswerRatio::new(),
-            health: LocalHealth::default(),
+            health: LocalHealth::new(settings.uses(DetectorMechanism::HealthScore)),
             connectivity: Connectivity::new(&settings, now),
             last_number: 0,
             awaited: BTreeMap::new(),
@@ -121,6 +121,17 @@ impl Prober {
         };
         self.act(DetectorAction::SendProbe { to, probe: Probe::Ping { number, suspicion: None, heartbeats } });
         SentProbe { number, sent_at: now, was_answered: false }
+    }
+
+    /// Sends a probe whose answer only shows that its sender is heard. The caller must limit the number of these.
+    pub(super) fn send_unawaited_ping(&mut self, to: Peer) {
+        let probe = Probe::Ping { number: self.next_number(), suspicion: None, heartbeats: None };
+        self.act(DetectorAction::SendProbe { to, probe });
+    }
+
+    /// Counts a probe for the measured packet loss.
+    pub(super) fn note_probe(&mut self, was_answered: bool) {
+        self.answer_ratio.note(was_answered || !self.settings.uses(DetectorMechanism::MeasuredLoss));
     }
 
     /// The number of probes that wait for their answers.
@@ -179,7 +190,7 @@ impl Prober {
             true if is_late_again => {}
             true => self.health.worsen(1),
         }
-        if self.links.has_run_since(sent_at) {
+        if self.links.has_run_since(sent_at) && self.settings.uses(DetectorMechanism::Waves) {
             self.waves.note_answer(now, from, rtt, rtt > self.links.timeout(from));
         }
         if (is_late || !was_unreachable) && self.links.has_run_since(sent_at) {
@@ -197,9 +208,17 @@ impl Prober {
         self.connectivity.note_stall(now, stall);
     }
 
+    /// Notes that the remaining members answer this share of the probes. So the silence of the lost ones was neither
+    /// packet loss nor overload, and the brakes that it has set are released.
+    pub(super) fn note_working_links(&mut self, now: Time, answered: f64) {
+        self.answer_ratio = AnswerRatio::with_ratio(answered);
+        self.health = LocalHealth::new(self.settings.uses(DetectorMechanism::HealthScore));
+        self.failure_limit = TokenBucket::new(FAILURE_DATAGRAMS_PER_SECOND, FAILURE_DATAGRAMS_AT_ONCE, now);
+    }
+
     /// Notes that no other member answers this one, and tells the node if that is new.
     pub(super) fn cut_off(&mut self) {
-        if !self.connectivity.is_cut_off() {
+        if !self.connectivity.is_cut_off() && self.settings.uses(DetectorMechanism::Isolation) {
             self.connectivity.cut_off();
             self.act(DetectorAction::CutOff(true));
         }
@@ -211,13 +230,13 @@ impl Prober {
     }
 
     /// Whether so few probes are answered that this member, or most of the cluster, must be cut off.
-    pub(super) const fn is_mostly_unanswered(&self) -> bool {
-        self.answer_ratio.ratio() < CUT_OFF_RATIO
+    pub(super) fn is_mostly_unanswered(&self) -> bool {
+        self.answer_ratio.ratio() < CUT_OFF_RATIO && self.settings.uses(DetectorMechanism::FewSuspicions)
     }
 
     /// Whether the rate limit on failure traffic is used up for now (see [`FAILURE_DATAGRAMS_PER_SECOND`]).
     pub(super) fn is_failure_limit_reached(&self, now: Time) -> bool {
-        !self.failure_limit.has_token(now)
+        !self.failure_limit.has_token(now) && self.settings.uses(DetectorMechanism::FailureLimit)
     }
 
     /// Counts a datagram that a failure caused. It counts for more while the local health score is poor: lack of

@@ -11,7 +11,7 @@ use std::time::Duration;
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
 use super::probe_burst::ProbePurpose;
 use super::prober::Prober;
-use super::{DetectorAction, ProbeCount};
+use super::{DetectorAction, DetectorMechanism, ProbeCount};
 use crate::membership::history::Observation;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId, Peer};
@@ -74,7 +74,8 @@ impl QuickChecks {
     /// `pause_ends` counts.
     pub(super) fn begin(&mut self, now: Time, peer: Peer, pause_ends: Time, prober: &mut Prober) {
         let is_well = prober.health.score() == 0 && prober.has_clean_links() && !prober.is_failure_limit_reached(now);
-        if is_well && now >= self.not_before && self.near == Some(peer.id) {
+        let may_begin = now >= self.not_before && prober.settings.uses(DetectorMechanism::QuickCheck);
+        if is_well && may_begin && self.near == Some(peer.id) {
             let (number, next_at) = (prober.next_number(), pause_ends + prober.settings.quick_timeout());
             self.open = Some(QuickCheck {
                 peer,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::probe_burst::{ProbeBurst, ProbePurpose};
 use super::prober::Prober;
-use super::{DetectorAction, ProbeCount};
+use super::{DetectorAction, DetectorMechanism, ProbeCount};
 use crate::membership::{NodeId, Peer};
 use crate::time::Time;
 
@@ -24,8 +24,10 @@ pub(super) struct Recoveries(BTreeMap<NodeId, ProbeBurst>);
 
 impl Recoveries {
     /// Begins to probe a member, unless that is under way.
-    pub(super) fn begin(&mut self, now: Time, peer: Peer) {
-        self.0.entry(peer.id).or_insert_with(|| ProbeBurst::new(peer, now + RECOVERY_PROBE_EVERY));
+    pub(super) fn begin(&mut self, now: Time, peer: Peer, prober: &Prober) {
+        if prober.settings.uses(DetectorMechanism::Recovery) {
+            self.0.entry(peer.id).or_insert_with(|| ProbeBurst::new(peer, now + RECOVERY_PROBE_EVERY));
+        }
     }
 
     pub(super) fn contains(&self, id: NodeId) -> bool {

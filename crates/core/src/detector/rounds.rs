@@ -5,6 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
+use super::DetectorMechanism;
 use super::attempts::{Attempt, Attempts};
 use super::probe_rotation::UNREACHABLE_PROBED_MAX;
 use super::prober::Prober;
@@ -29,6 +30,8 @@ const EARLY_ROUND_WITHIN: Duration = Duration::from_millis(20);
 pub(super) struct Rounds {
     /// When the next round begins.
     pub(super) next_at: Time,
+    /// Whether it probes all suspects, and not only a few.
+    pub(super) probes_all_suspects: bool,
     last_early: Option<Time>,
     /// Where the next round continues in the list of unreachable members that precede the successor on the ring.
     next_unreachable: usize,
@@ -36,7 +39,12 @@ pub(super) struct Rounds {
 
 impl Rounds {
     pub(super) const fn new(first_at: Time) -> Self {
-        Self { next_at: first_at, last_early: None, next_unreachable: 0 }
+        Self { next_at: first_at, probes_all_suspects: false, last_early: None, next_unreachable: 0 }
+    }
+
+    /// Lets the next round begin at once, and probe all suspects, because a cut seems to be over.
+    pub(super) const fn probe_all_suspects(&mut self, now: Time) {
+        (self.next_at, self.probes_all_suspects) = (now, true);
     }
 
     /// Lets the next round begin at once, unless that was done a moment ago. Returns whether it did.
@@ -86,7 +94,8 @@ impl Successors {
             // count only on clean links.
             let has_lost_probe = is_retried && prober.has_clean_links() && !suspicions.suspects.contains(id);
             let may_pause = attempts.get(id).is_some_and(Attempt::only_waits_for_pause);
-            if !run.note(is_suspected || has_lost_probe || may_pause, is_suspected) {
+            let goes_on = run.note(is_suspected || has_lost_probe || may_pause, is_suspected);
+            if !goes_on || !prober.settings.uses(DetectorMechanism::FurtherSuccessors) {
                 break;
             }
         }

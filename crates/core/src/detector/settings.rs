@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::Rtt;
+use super::mechanism::LeftOutMechanism;
+use super::{DetectorMechanism, Rtt};
 
 /// The shortest allowed [`DetectorSettings::probe_interval`].
 pub(crate) const PROBE_INTERVAL_MIN: Duration = Duration::from_millis(10);
@@ -30,9 +31,21 @@ pub struct DetectorSettings {
     /// How long a whole machine may stand still. Every silent host is found this much later. Members also allow for
     /// the stalls that they measure, so only rare or long pauses need this setting.
     pub machine_pause: Duration,
+    pub(crate) left_out: LeftOutMechanism,
 }
 
 impl DetectorSettings {
+    /// Turns a mechanism off, so that a test can show that it is needed.
+    #[cfg(feature = "hostile")]
+    #[doc(hidden)]
+    pub const fn leave_out(&mut self, mechanism: DetectorMechanism) {
+        self.left_out.which = Some(mechanism);
+    }
+
+    pub(crate) fn uses(&self, mechanism: DetectorMechanism) -> bool {
+        !self.left_out.is(mechanism)
+    }
+
     /// Time between two probe rounds. A probe and its answer take as many datagrams as two heartbeats.
     pub(super) fn round_interval(&self) -> Duration {
         self.probe_interval * 2
@@ -67,6 +80,7 @@ impl Default for DetectorSettings {
             // With one heartbeat interval before it, a hung process is reported within 1.5 s.
             process_pause: Duration::from_millis(900),
             machine_pause: Duration::ZERO,
+            left_out: LeftOutMechanism::default(),
         }
     }
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use super::DetectorAction;
+use super::DetectorMechanism;
 use super::evidence::{self, ProbeReport, QUORUM, SuspicionState};
 use super::help_request::{HelpRequest, REPLACEMENTS};
 use super::helper_search::HelperSearch;
@@ -131,8 +132,8 @@ impl Suspicion {
 /// The members that this one does not reach, and its open suspicions.
 #[derive(Debug)]
 pub(super) struct Suspicions {
-    /// The zone of this member; may be empty.
-    zone: Arc<str>,
+    /// See [`HelperSearch::own_zone`].
+    zone: Option<Arc<str>>,
     open: BTreeMap<NodeId, Suspicion>,
     /// Members that this one cannot reach itself.
     pub(super) suspects: ProbeRotation,
@@ -151,7 +152,7 @@ pub(super) struct Suspicions {
 }
 
 impl Suspicions {
-    pub(super) fn new(zone: Arc<str>, now: Time) -> Self {
+    pub(super) fn new(zone: Option<Arc<str>>, now: Time) -> Self {
         Self {
             zone,
             open: BTreeMap::new(),
@@ -235,7 +236,7 @@ impl Suspicions {
             slowest_answer: Duration::ZERO,
         };
         self.open.insert(id, suspicion);
-        let known = self.backoffs.known_helper(id);
+        let known = self.backoffs.known_helper(id).filter(|_| prober.settings.uses(DetectorMechanism::KnownHelper));
         let known = known.filter(|by| !is_final && roster.is_reachable(*by) && !self.suspects.contains(*by));
         if let Some(by) = known {
             // If only the link between this member and the suspect is cut, the report of this one helper is enough to
@@ -385,7 +386,7 @@ impl Suspicions {
             suspect: id,
             roster,
             suspects: &self.suspects,
-            own_zone: &self.zone,
+            own_zone: self.zone.as_deref(),
             asked: &BTreeMap::new(),
         };
         search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| *entry.peer).collect()
@@ -401,7 +402,7 @@ impl Suspicions {
         rng: &mut Xoshiro256PlusPlus,
         prober: &mut Prober,
     ) {
-        let (suspects, own_zone, asked) = (&self.suspects, &*self.zone, &self.open[&id].helpers);
+        let (suspects, own_zone, asked) = (&self.suspects, self.zone.as_deref(), &self.open[&id].helpers);
         let search = HelperSearch { suspect: id, roster, suspects, own_zone, asked };
         for other in search.find(count, rng) {
             self.ask_helper(now, id, other, roster, prober);
@@ -437,7 +438,7 @@ impl Suspicions {
             // A helper probes this member as soon as it is asked, so its silence shows long before a report is due.
             let is_silent = asked.waited(now) >= timeout && !is_heard_since(*other, suspicion.opened, roster);
             if (is_silent || (is_late && asked.has_ignored_reminder())) && asked.note_lost() {
-                lost += REPLACEMENTS;
+                lost += if prober.settings.uses(DetectorMechanism::FurtherHelpers) { REPLACEMENTS } else { 0 };
             }
             late.extend(is_late.then_some(*other));
         }
@@ -468,7 +469,8 @@ impl Suspicions {
             _ => false,
         };
         let is_silent = matches!(result, SuspicionState::Confirmed { is_lossy: false, .. });
-        if is_early || (is_silent && self.look_beyond_cut(now, id, roster, rng, prober)) {
+        let looks_beyond = is_silent && prober.settings.uses(DetectorMechanism::LookBeyondCut);
+        if is_early || (looks_beyond && self.look_beyond_cut(now, id, roster, rng, prober)) {
             return;
         }
         self.apply_result(now, id, result, prober);
@@ -513,7 +515,9 @@ impl Suspicions {
                 }
                 prober.add_to_history(id, Observation::Cleared { by });
             }
-            SuspicionState::Confirmed { is_lossy: true, .. } if self.may_restart(id) => self.restart(now, id, prober),
+            SuspicionState::Confirmed { is_lossy: true, .. } if self.may_restart(id, prober) => {
+                self.restart(now, id, prober);
+            }
             SuspicionState::Confirmed { witnesses, is_lossy } => {
                 let Some(suspicion) = self.open.remove(&id) else { return };
                 // A member that answered some probes and is silent again counts as lossy. A lossy member may not refute
@@ -546,8 +550,9 @@ impl Suspicions {
         prober.act(DetectorAction::PublishFailure { peer, finding, witnesses });
     }
 
-    fn may_restart(&self, id: NodeId) -> bool {
-        self.open.get(&id).is_some_and(|suspicion| !suspicion.is_final && !suspicion.is_restarted)
+    fn may_restart(&self, id: NodeId, prober: &Prober) -> bool {
+        let is_first = self.open.get(&id).is_some_and(|suspicion| !suspicion.is_final && !suspicion.is_restarted);
+        is_first && prober.settings.uses(DetectorMechanism::SecondSuspicion)
     }
 
     /// Starts a suspicion again without its evidence. If a silence has just ended, the earlier missing answers and the

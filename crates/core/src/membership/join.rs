@@ -64,6 +64,8 @@ pub(crate) struct Contacts {
     seeds: Vec<SocketAddr>,
     /// Addresses that turned out to be those of this member itself.
     own_addrs: BTreeSet<SocketAddr>,
+    /// The seeds at which a member has answered that advertises another address.
+    aliases: BTreeSet<SocketAddr>,
     remembered: VecDeque<SocketAddr>,
     /// Like `remembered`, for members that are known to have ended.
     ended: VecDeque<SocketAddr>,
@@ -101,6 +103,7 @@ impl Contacts {
         Self {
             seeds: Vec::new(),
             own_addrs: BTreeSet::from([own]),
+            aliases: BTreeSet::new(),
             remembered: VecDeque::new(),
             ended: VecDeque::new(),
             remembered_revision: None,
@@ -118,6 +121,7 @@ impl Contacts {
 
     /// Replaces the seeds. They are tried at once if no other member is present.
     pub(crate) fn set_seeds(&mut self, seeds: Vec<SocketAddr>, now: Time) {
+        self.aliases.retain(|alias| seeds.contains(alias));
         self.seeds = seeds;
         self.seeds_at = now;
         self.seeds_again_after = SEEDS_AGAIN_AFTER_MIN;
@@ -126,6 +130,17 @@ impl Contacts {
     /// The seeds, without addresses of this member itself.
     pub(crate) fn seeds(&self) -> impl Iterator<Item = SocketAddr> {
         self.seeds.iter().copied().filter(|addr| !self.own_addrs.contains(addr))
+    }
+
+    /// Notes that the member which has answered at an address advertises another one.
+    pub(crate) fn note_alias(&mut self, addr: SocketAddr) {
+        if self.seeds.contains(&addr) {
+            self.aliases.insert(addr);
+        }
+    }
+
+    pub(crate) fn aliases(&self) -> impl Iterator<Item = SocketAddr> {
+        self.aliases.iter().copied()
     }
 
     /// Whether members are remembered that this one should look for before it takes itself to be the first of its

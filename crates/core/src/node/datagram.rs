@@ -98,6 +98,7 @@ impl Node {
             return Err(InputError::NotAccepted("a member that left"));
         }
         known.note_heard(now);
+        self.address_signs.note_gossip(now, known, from);
         let sender = *known.peer;
         self.detector.note_message(now);
         self.check_namesake(now, &sender, out);
@@ -305,6 +306,9 @@ impl Node {
             return Err(InputError::NotAccepted("an answer without a question"));
         };
         self.counters.hellos_answered += 1;
+        if hello.addr != from {
+            self.contacts.note_alias(from);
+        }
         if header.is_from(&self.peer()) {
             self.contacts.add_own_addr(from);
             return Ok(());
@@ -317,6 +321,7 @@ impl Node {
             self.on_own_id(now, &Peer { addr: from, ..peer }, out);
             return Err(InputError::NotAccepted("another process with our id"));
         }
+        self.address_signs.note_hello_answer(now);
         self.send_later_start(now, from, &peer, out);
         let others = Sections::new(body).find_map(|section| match section {
             Ok(Section::Members(members)) if !self.is_strict() => Some(members),

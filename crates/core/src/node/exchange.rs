@@ -150,7 +150,9 @@ impl Node {
         from: Option<Peer>,
         out: &mut Outbox,
     ) {
-        if self.requests.is_fetching(record, until) {
+        // A repeated rumor is about a record that the pages of a join bring too.
+        let is_in_pages = !self.is_ready() && self.requests.is_pulling() && until.is_none_or(|until| until == 0);
+        if self.requests.is_fetching(record, until) || is_in_pages {
             return;
         }
         let Some(from) = from.or_else(|| self.present(record.owner.id)) else { return };
@@ -296,6 +298,9 @@ impl Node {
         if self.has_left {
             return Err(InputError::HasLeft);
         }
+        if matches!(request, OpenRequest::Pull { .. }) {
+            self.joining.note_page(now, &result);
+        }
         let answer = result.ok().map(|bytes| decode_answer(&bytes, self.config.tuning.wire_newest));
         let is_malformed = matches!(answer, Some(Err(_)));
         self.counters.stream_malformed += u64::from(is_malformed);
@@ -321,7 +326,26 @@ impl Node {
                 let brought = self.take_page(now, with, deltas, out);
                 self.pull_rest(now, with, rest, next_round(rounds, brought), out);
             }
-            (OpenRequest::Pull { with, .. } | OpenRequest::PullRest { with, .. }, _) => self.on_pull_failure(now, with),
+            (
+                OpenRequest::PullOwners { with, after, mut rest, is_ready },
+                Some(FrameResponse::Differs { digests, members, .. }),
+            ) => {
+                self.handle_member_list(now, &members.unwrap_or_default(), with, out);
+                let owners = digests.iter().map(|digest| digest.owner).filter(|owner| Some(owner.id) > after);
+                rest.extend(owners.map(|owner| DeltaRequest {
+                    id: owner.id,
+                    epoch: owner.epoch,
+                    since: 0,
+                    whole: true,
+                }));
+                self.pull_listed_owners(now, with, is_ready, rest, out);
+            }
+            (
+                OpenRequest::Pull { with, .. }
+                | OpenRequest::PullOwners { with, .. }
+                | OpenRequest::PullRest { with, .. },
+                _,
+            ) => self.on_pull_failure(now, with),
             (OpenRequest::Compare { with, salt }, Some(FrameResponse::Differs { buckets, digests, members })) => {
                 self.on_differences(now, with, salt, buckets, &digests, members, out);
             }

@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use bytes::Bytes;
 use rand::RngExt;
 
 use super::Node;
 use super::open_requests::OpenRequest;
-use crate::effect::{Event, Fatal, Outbox, Warning};
+use crate::effect::{Event, Fatal, Outbox, StreamFailure, Warning};
 use crate::membership::join::PresentMembers;
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId, Peer};
-use crate::records::anti_entropy::DELTA_BYTES_MAX;
+use crate::records::anti_entropy::{DELTA_BYTES_MAX, PAGE_BYTES_MAX};
+use crate::records::table::BUCKETS;
 use crate::time::Time;
 use crate::wire::{Delta, DeltaRequest, FrameRequest};
 
@@ -34,6 +36,9 @@ const PAGE_ATTEMPTS_MAX: u32 = 32;
 
 /// No owner is behind this id, so the page that begins there only tells whether its sender is ready.
 const BEHIND_ALL_OWNERS: NodeId = NodeId(u64::MAX);
+
+/// If a large page takes longer, the link is slow. The other records then come in requests of an eighth of that size.
+const SLOW_PAGE_AFTER: Duration = Duration::from_secs(2);
 
 /// How long a member without seeds looks for the members that it remembers, before it takes itself to be the first of
 /// its cluster.
@@ -67,6 +72,11 @@ pub(super) struct Joining {
     /// have to ask who it is.
     pull_candidates: Vec<Peer>,
     progress: Option<PullProgress>,
+    /// When the last page was requested.
+    asked_at: Time,
+    is_link_slow: bool,
+    /// Where the pages begin that the last request has left out, because the link is slow.
+    skipped_pages: Option<Option<NodeId>>,
     /// How often records were fetched from a member that was itself still joining.
     pulls_from_joining: u32,
     /// The first member that has failed to answer a pull, and has not said since that it is joining.
@@ -93,6 +103,9 @@ impl Joining {
             pull_at: now,
             pull_candidates: Vec::new(),
             progress: None,
+            asked_at: now,
+            is_link_slow: false,
+            skipped_pages: None,
             pulls_from_joining: 0,
             busy_source: None,
             lacks_records: true,
@@ -136,7 +149,17 @@ impl Joining {
             .then_some(self.lacks_records)
     }
 
+    /// Notes how long a page has taken. A member of 0.1.3 refuses a request whose answer it has not sent within 5 s.
+    pub(super) fn note_page(&mut self, now: Time, result: &Result<Bytes, StreamFailure>) {
+        let may_be_large = match result {
+            Ok(page) => page.len() > 2 * PAGE_BYTES_MAX,
+            Err(failure) => *failure == StreamFailure::Refused,
+        };
+        self.is_link_slow |= may_be_large && now.since(self.asked_at) > SLOW_PAGE_AFTER;
+    }
+
     fn end_pull(&mut self) {
+        self.is_link_slow = false;
         (self.needs_pull, self.lacks_records, self.busy_source) = (false, false, None);
         self.pull_candidates.clear();
         self.progress = None;
@@ -240,11 +263,32 @@ impl Node {
     }
 
     fn ask_for_page(&mut self, with: Peer, after: Option<NodeId>, rest: Vec<DeltaRequest>, out: &mut Outbox) {
+        self.joining.asked_at = self.clock.now();
+        // On a slow link, an empty page tells whether its sender is ready, and the owners of the others are then
+        // listed.
+        self.joining.skipped_pages = (self.joining.is_link_slow && after != Some(BEHIND_ALL_OWNERS)).then_some(after);
+        let after = self.joining.skipped_pages.map_or(after, |_| Some(BEHIND_ALL_OWNERS));
         let owner = self.owner();
         let is_first = after.is_none();
-        let own = is_first.then(|| self.table.delta(owner.id, owner.epoch, 0, true, DELTA_BYTES_MAX)).flatten();
+        // A member that was alone asks its first joiner, which is already fetching these records.
+        let own_bytes_max = if self.is_ready() { PAGE_BYTES_MAX } else { DELTA_BYTES_MAX };
+        let own = is_first.then(|| self.table.delta(owner.id, owner.epoch, 0, true, own_bytes_max)).flatten();
         let ask = FrameRequest::Pull { asker: self.peer(), after, own: own.into_iter().collect() };
         self.send_request(with, &ask, OpenRequest::Pull { with, rest }, out);
+    }
+
+    /// Requests the records that `rest` lists in place of pages. If `with` is ready, others can go on from there.
+    pub(super) fn pull_listed_owners(
+        &mut self,
+        now: Time,
+        with: Peer,
+        is_ready: bool,
+        rest: Vec<DeltaRequest>,
+        out: &mut Outbox,
+    ) {
+        let progress = || PullProgress { after: BEHIND_ALL_OWNERS, rest: rest.clone(), source: with, attempts: 0 };
+        self.joining.progress = is_ready.then(progress);
+        self.pull_rest(now, with, rest, Some(0), out);
     }
 
     /// Stores the records of a page, or some that did not fit into one. They are not passed on, because the other
@@ -297,7 +341,15 @@ impl Node {
             self.pull_later(now);
             return;
         }
-        self.pull_rest(now, with, rest, Some(0), out);
+        if let Some(after) = self.joining.skipped_pages {
+            // A comparison with nothing lists all members and owners.
+            let ask = FrameRequest::Compare { asker: self.peer(), salt: 0, sums: vec![0; BUCKETS], members: 0 };
+            self.send_request(with, &ask, OpenRequest::PullOwners { with, after, rest, is_ready }, out);
+        } else if self.joining.is_link_slow {
+            self.pull_listed_owners(now, with, is_ready, rest, out);
+        } else {
+            self.pull_rest(now, with, rest, Some(0), out);
+        }
     }
 
     /// Requests the records that did not fit into the pages. Ends the pull if there are none, or `rounds` is `None`.

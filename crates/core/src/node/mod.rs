@@ -10,7 +10,7 @@
 //! - `successors`: members that take the name of a lost one; `restart`: members that have left to restart
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `guard`: signing and checking, for a member with an identity
-//! - `pauses`: how long members may stand still
+//! - `pauses`: how long members may stand still; `address_signs`: signs that an advertised address is not reached
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive; `backlog`: fetching many changes of one owner
@@ -21,6 +21,7 @@
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
 //! - `measurement`: round trips and loss, measured on request
 
+mod address_signs;
 mod backlog;
 mod canary;
 mod clock;
@@ -76,7 +77,7 @@ use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::counters::Counters;
-use crate::detector::{Detector, OwnStalls};
+use crate::detector::{Detector, DetectorMechanism, OwnStalls};
 use crate::effect::{Event, Fatal, Input, InputError, Outbox, Report, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
@@ -92,6 +93,7 @@ use crate::swim::Swim;
 use crate::time::Time;
 use crate::wire::WIRE_OLDEST;
 
+use address_signs::AddressSigns;
 use backlog::Backlogs;
 pub use canary::CANARIES_MAX;
 use canary::Canaries;
@@ -191,6 +193,7 @@ pub struct Node {
     roster: Roster,
     detector: Detector,
     hosts_to_probe: Vec<Peer>,
+    address_signs: AddressSigns,
     swim: Swim,
     partition: SuspectedPartition,
     forgetting: Forgetting,
@@ -250,6 +253,7 @@ impl Node {
             roster: Roster::new(me.id),
             detector,
             hosts_to_probe: Vec::new(),
+            address_signs: AddressSigns::default(),
             swim,
             partition: SuspectedPartition::default(),
             forgetting: Forgetting::default(),
@@ -513,6 +517,28 @@ impl Node {
         self.contacts.remembered()
     }
 
+    /// The seeds at which a member has answered that advertises another address, as behind a balancer. That member may
+    /// be this one.
+    pub fn seed_aliases(&self) -> impl Iterator<Item = SocketAddr> {
+        self.contacts.aliases()
+    }
+
+    /// Whether this member knows no other, and each of its seeds has led back to it.
+    pub fn has_met_only_itself(&self) -> bool {
+        self.roster.present_len() == 0 && self.contacts.seeds().next().is_none()
+    }
+
+    /// The size of all live records of present members, in bytes.
+    pub const fn record_bytes(&self) -> u64 {
+        self.table.live_bytes()
+    }
+
+    /// The present members whose live records have more than this many bytes, each with their size.
+    pub fn owners_larger_than(&self, bytes: u64) -> impl Iterator<Item = (NodeId, u64)> {
+        let owners = (self.table.live_bytes() > bytes).then(|| self.table.sizes());
+        owners.into_iter().flatten().filter(move |(_, size)| *size > bytes)
+    }
+
     /// The name of the cluster.
     pub const fn cluster(&self) -> &Arc<str> {
         &self.config.cluster
@@ -532,6 +558,10 @@ impl Node {
             conversations: self.requests.len(),
             ..self.gossip.queue_lengths()
         }
+    }
+
+    fn uses(&self, mechanism: DetectorMechanism) -> bool {
+        self.config.tuning.detector.uses(mechanism)
     }
 
     fn owner(&self) -> Owner {
@@ -618,6 +648,7 @@ impl Node {
         self.roster.remove_old_tombstones(now, MEMBER_TOMBSTONE_KEPT / faster);
         self.gossip.forget_leave_messages(now);
         self.orphans.remove_old(now);
+        self.address_signs.remove_old(now);
         self.limits.remove_unused(now, &self.roster);
         self.forget_gone_members(now, out);
         self.replace_silent_rival(now, out);

@@ -14,6 +14,8 @@ pub const CONVERSATIONS_MAX: usize = 256;
 pub(super) enum OpenRequest {
     /// Fetches all records, page by page. `rest` lists those that did not fit into the pages.
     Pull { with: Peer, rest: Vec<DeltaRequest> },
+    /// Takes the place of the pages behind the owner `after`, on a slow link: it only lists their owners.
+    PullOwners { with: Peer, after: Option<NodeId>, rest: Vec<DeltaRequest>, is_ready: bool },
     /// Fetches the records that did not fit into the pages of a [`OpenRequest::Pull`].
     PullRest { with: Peer, want: Vec<DeltaRequest>, rounds: u16 },
     /// Compares the records of both members by their checksums, which depend on `salt`.
@@ -61,7 +63,8 @@ impl OpenRequests {
 
     /// Whether this member is fetching all records from another one.
     pub(super) fn is_pulling(&self) -> bool {
-        self.by_token.values().any(|open| matches!(open, OpenRequest::Pull { .. } | OpenRequest::PullRest { .. }))
+        use OpenRequest::{Pull, PullOwners, PullRest};
+        self.by_token.values().any(|open| matches!(open, Pull { .. } | PullOwners { .. } | PullRest { .. }))
     }
 
     /// The addresses with which an introduction is under way.

@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use super::Node;
+use crate::detector::DetectorMechanism;
 use crate::effect::Outbox;
 use crate::membership::history::Observation;
 use crate::membership::status_update::{Finding, INCARNATION_MAX, MemberStatus, StatusUpdate};
@@ -112,6 +113,7 @@ impl Node {
         match finding {
             Finding::Clear => self.detector.end_reach_check(),
             Finding::Down | Finding::Forgotten => self.begin_next_generation(now, self.peer().generation, out),
+            _ if !self.uses(DetectorMechanism::SteadyReturn) => self.refute(now, out),
             Finding::Silent | Finding::Refused if !is_relapse || self.has_last_instance(now) => self.refute(now, out),
             Finding::Silent | Finding::Refused | Finding::Lossy => self.wait_for_steady_answers(now),
         }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use super::Node;
 use super::overdue::OverdueMembers;
+use crate::detector::DetectorMechanism;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId};
@@ -96,7 +97,8 @@ impl Node {
     pub(super) fn may_declare_down(&self, now: Time, id: NodeId) -> bool {
         let tuning = &self.config.tuning;
         let hold = self.partition.hold(id, tuning.detector.partition_hold) / tuning.forget_faster;
-        let is_held = self.roster.get(id).is_some_and(|entry| now.since(entry.status.since) < hold);
+        let is_recent = self.roster.get(id).is_some_and(|entry| now.since(entry.status.since) < hold);
+        let is_held = is_recent && self.uses(DetectorMechanism::PartitionHold);
         !self.has_left && !self.is_cut_off() && !is_held
     }
 
@@ -118,7 +120,9 @@ impl Node {
     pub(super) fn review_partition(&mut self, now: Time, out: &mut Outbox) {
         let is_alone = self.is_cut_off() || self.roster.reachable_len() == 0;
         self.partition.overdue.note_own_state(now, self.detector.counters.stalls, is_alone);
-        self.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
+        if self.uses(DetectorMechanism::LateReports) {
+            self.partition.overdue.update(now, &self.roster, self.config.tuning.detector.evict_after);
+        }
         self.check_partition(now, out);
         if self.reports.next_states().is_none() {
             self.report_partition(out);

@@ -9,7 +9,7 @@ use rand::RngExt;
 use super::Node;
 use super::forget::ALIVE_WITHIN;
 use super::gossip::STATUS_UPDATES_MAX;
-use crate::detector::{DetectorAction, Rtt, refutation_wait};
+use crate::detector::{DetectorAction, DetectorMechanism, Rtt, refutation_wait};
 use crate::effect::{Event, Outbox};
 use crate::histogram::Histogram;
 use crate::identity::IdentityCheck;
@@ -366,7 +366,7 @@ impl Node {
             // An operator can only shorten the wait for a member that is unreachable already.
             Finding::Forgotten => !is_accused || is_heard(ALIVE_WITHIN),
             Finding::Silent | Finding::Refused | Finding::Lossy => {
-                !is_accused && (is_hearsay || (is_weak && self.is_ready()))
+                !is_accused && (is_hearsay || (is_weak && self.is_ready())) && self.uses(DetectorMechanism::Disputes)
             }
         };
         // If this member cannot reach the subject either, that confirms the report.
@@ -455,6 +455,7 @@ impl Node {
                 // If the host has refused a quorum of members, no refutation is to be expected.
                 let wait = match update.finding {
                     Finding::Refused => Duration::ZERO,
+                    _ if !self.uses(DetectorMechanism::RefutationWait) => Duration::ZERO,
                     _ => refutation_wait(self.detector.links().overall),
                 };
                 self.reports.schedule_state(now, id, now + wait);

@@ -30,6 +30,8 @@ pub(super) struct TestNodes {
     newer: Vec<SocketAddr>,
     /// Nodes that take datagrams, but no requests.
     busy: Vec<SocketAddr>,
+    /// With this, the link is slow: a larger answer is refused after 5 s, as a member of 0.1.3 does.
+    answer_bytes_max: usize,
 }
 
 pub(super) fn addr(n: u16) -> SocketAddr {
@@ -69,6 +71,7 @@ impl TestNodes {
             errors: Vec::new(),
             newer: Vec::new(),
             busy: Vec::new(),
+            answer_bytes_max: usize::MAX,
         }
     }
 
@@ -125,6 +128,11 @@ impl TestNodes {
                     None => (None, Err(StreamFailure::Connection)),
                 };
                 todo.extend(asked);
+                let is_too_slow = reply.as_ref().is_ok_and(|bytes| bytes.len() > self.answer_bytes_max);
+                if is_too_slow {
+                    self.now = self.now + Duration::from_secs(5);
+                }
+                let reply = if is_too_slow { Err(StreamFailure::Refused) } else { reply };
                 todo.extend(self.deliver(from, Input::Response { token: request.token, result: reply }));
             }
         }
@@ -744,4 +752,20 @@ fn a_late_joiner_believes_the_members_that_it_found_but_not_one_that_returns() {
     nodes.run(Duration::from_secs(10));
     assert_eq!(nodes.node(6).live_members().len(), 6);
     assert!(was_away(&nodes, 3));
+}
+
+#[test]
+fn a_join_over_a_slow_link_asks_for_less_and_gets_all_records() {
+    let mut nodes = TestNodes::joined(3);
+    for number in 0..150 {
+        let register = Input::Register(instance(&format!("web-{number}"), 10_000));
+        nodes.handle_input(addr(1 + number % 3), register).expect("it fits");
+    }
+    nodes.run(Duration::from_secs(5));
+    nodes.answer_bytes_max = 200_000;
+    nodes.start(config(4, 1, &[1]));
+    nodes.run(Duration::from_millis(300));
+    assert!(nodes.node(4).is_ready());
+    assert!(nodes.node(4).record_bytes() > 1_500_000);
+    assert_eq!(nodes.node(4).owners_larger_than(500_000).count(), 3);
 }

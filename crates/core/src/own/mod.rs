@@ -5,9 +5,10 @@
 //! taken its record.
 //!
 //! - `instance`: what is stated, set and found of one instance; `changes`: what an operator can ask for
-//! - `published`: the record that follows from that
+//! - `published`: the record that follows from that; `budget`: the limit on the size of all
 //! - `publishing`: which records the node gets next; `queue`: their wait for its rate limit
 
+mod budget;
 mod changes;
 mod deadlines;
 mod errors;
@@ -22,6 +23,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+pub use budget::OverBudget;
 pub use changes::{CopyWithdrawal, FieldChange, InstanceChange, InstanceEdit, Maintenance, OperatorChanges};
 pub use deadlines::DeadlineIndex;
 pub use errors::{OwnerRefusalKind, RegisterError, UpdateError};
@@ -30,6 +32,7 @@ pub use published::RuntimeProgress;
 pub use publishing::{CHANGES_PER_TURN, QueueMark};
 pub(crate) use queue::PublicationQueue;
 
+use self::budget::InstanceBudget;
 use self::published::MemberCondition;
 use crate::membership::{NodeId, Peer};
 use crate::records::{Instance, Key};
@@ -50,6 +53,7 @@ pub struct OwnInstances {
     /// When each maintenance ends by itself. [`Key::MEMBER`] stands for that of the member.
     maintenance_ends: DeadlineIndex<Key, Time>,
     publishing: publishing::Publishing,
+    budget: Option<InstanceBudget>,
 }
 
 impl OwnInstances {
@@ -62,6 +66,7 @@ impl OwnInstances {
             unused_changes: BTreeMap::new(),
             maintenance_ends: DeadlineIndex::default(),
             publishing: publishing::Publishing::default(),
+            budget: None,
         }
     }
 
@@ -110,6 +115,18 @@ impl OwnInstances {
         published::published(instance, &self.member)
     }
 
+    /// Limits the size of all instances together, in bytes. Only [`check_budget`](Self::check_budget) applies it.
+    pub fn set_budget(&mut self, bytes: u64) {
+        self.budget = Some(InstanceBudget::new(bytes, self.table.values().map(|own| &*own.stated)));
+    }
+
+    /// Checks that the budget has room for this instance, and for `planned` bytes of earlier ones in its request.
+    /// Returns the bytes that it adds.
+    pub fn check_budget(&self, stated: &Instance, planned: u64) -> Result<u64, OverBudget> {
+        let before = || self.table.get(&stated.id).map(|own| &*own.stated);
+        self.budget.as_ref().map_or(Ok(0), |budget| budget.check(before(), stated, planned))
+    }
+
     /// Adds or replaces an instance, and queues it for publication.
     pub fn put(&mut self, mut next: OwnInstance) {
         let id = next.stated.id.clone();
@@ -119,6 +136,9 @@ impl OwnInstances {
         (next.at_node, next.is_held) =
             self.table.get(&id).map_or((None, false), |before| (before.at_node.clone(), before.is_held));
         self.publishing.touch(&id);
+        if let Some(budget) = &mut self.budget {
+            budget.replace(self.table.get(&id).map(|before| &*before.stated), Some(&next.stated));
+        }
         self.table.insert(id, next);
     }
 
@@ -126,6 +146,9 @@ impl OwnInstances {
     pub fn remove(&mut self, id: &Key) {
         let Some(removed) = self.table.remove(id) else { return };
         self.publishing.note_removed(id, &removed);
+        if let Some(budget) = &mut self.budget {
+            budget.replace(Some(&removed.stated), None);
+        }
         let changes = removed.owner.changes_after_withdrawal(removed.changes);
         if changes != OperatorChanges::default() && self.unused_changes.len() < UNUSED_CHANGES_MAX {
             self.unused_changes.insert(id.clone(), changes);

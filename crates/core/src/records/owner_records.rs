@@ -36,6 +36,8 @@ pub(super) struct OwnerRecords {
     sum: u64,
     /// The number of live records.
     live: u32,
+    /// The size of their contents. The limits keep it below 2 GiB.
+    bytes: u32,
     /// Whether the table's fingerprint includes this owner: only if it is neither down nor left.
     pub(super) is_counted: bool,
 }
@@ -45,6 +47,8 @@ pub(super) struct OwnerRecords {
 pub(super) struct LiveTotals {
     /// The number of the records.
     pub(super) len: usize,
+    /// The size of their contents.
+    pub(super) bytes: u64,
     /// The sum of the fingerprints of the records, whatever their order.
     pub(super) sum: u64,
 }
@@ -61,7 +65,7 @@ pub(crate) fn record_bytes(record: &Record) -> usize {
 impl OwnerRecords {
     pub(super) fn new(epoch: Epoch) -> Self {
         let versions = KnownVersions::default();
-        Self { epoch, versions, floor: 0, entries: RecordList::default(), sum: 0, live: 0, is_counted: false }
+        Self { epoch, versions, floor: 0, entries: RecordList::default(), sum: 0, live: 0, bytes: 0, is_counted: false }
     }
 
     pub(super) const fn epoch(&self) -> Epoch {
@@ -84,7 +88,7 @@ impl OwnerRecords {
 
     /// Whether the sets are equal, and share all their records.
     pub(super) fn is_same_as(&self, other: &Self) -> bool {
-        let Self { epoch, versions, floor, entries, sum: _, live: _, is_counted } = self;
+        let Self { epoch, versions, floor, entries, sum: _, live: _, bytes: _, is_counted } = self;
         (*epoch, versions, *floor, *is_counted) == (other.epoch, &other.versions, other.floor, other.is_counted)
             && entries.iter().map(Arc::as_ptr).eq(other.entries.iter().map(Arc::as_ptr))
     }
@@ -94,7 +98,7 @@ impl OwnerRecords {
     }
 
     pub(super) const fn totals(&self) -> LiveTotals {
-        LiveTotals { len: self.live as usize, sum: self.sum }
+        LiveTotals { len: self.live as usize, bytes: self.bytes as u64, sum: self.sum }
     }
 
     pub(super) const fn floor(&self) -> Version {
@@ -129,13 +133,15 @@ impl OwnerRecords {
 
     /// Inserts a record; returns the previous version of its key.
     pub(super) fn put(&mut self, held: Arc<StoredRecord>) -> Option<Arc<StoredRecord>> {
-        if let StoredBody::Live { share, .. } = &held.body {
+        if let StoredBody::Live { share, bytes, .. } = &held.body {
             self.live += 1;
+            self.bytes += bytes.len() as u32;
             self.sum = self.sum.wrapping_add(*share);
         }
         let before = self.entries.replace(held)?;
-        if let StoredBody::Live { share, .. } = &before.body {
+        if let StoredBody::Live { share, bytes, .. } = &before.body {
             self.live -= 1;
+            self.bytes -= bytes.len() as u32;
             self.sum = self.sum.wrapping_sub(*share);
         }
         Some(before)
@@ -170,14 +176,15 @@ impl OwnerRecords {
             same_version.is_ok_and(|index| whole.records[index].key == held.key) || keys.contains(&held.key)
         };
         let mut dropped = Vec::new();
-        let (sum, live) = (&mut self.sum, &mut self.live);
+        let (sum, live, size) = (&mut self.sum, &mut self.live, &mut self.bytes);
         self.entries.retain(|held| {
             let is_meant = whole.since < held.version && held.version <= whole.watermark;
             if !is_meant || is_listed(held) {
                 return true;
             }
-            if let StoredBody::Live { share, .. } = &held.body {
+            if let StoredBody::Live { share, bytes, .. } = &held.body {
                 *live -= 1;
+                *size -= bytes.len() as u32;
                 *sum = sum.wrapping_sub(*share);
                 dropped.push(Arc::clone(held));
             }

@@ -123,6 +123,16 @@ impl RecordTable {
         self.counted.len
     }
 
+    /// The size of the contents of those records.
+    pub(crate) const fn live_bytes(&self) -> u64 {
+        self.counted.bytes
+    }
+
+    /// The same for each owner.
+    pub(crate) fn sizes(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        self.owners.iter().filter(|(_, owned)| owned.is_counted).map(|(id, owned)| (id, owned.totals().bytes))
+    }
+
     /// The epoch of the start of `id` whose records are stored.
     pub(crate) fn epoch(&self, id: NodeId) -> Option<Epoch> {
         self.owners.get(id).map(OwnerRecords::epoch)
@@ -468,6 +478,7 @@ impl RecordTable {
     fn replace_totals(&mut self, id: NodeId, before: LiveTotals, after: LiveTotals) {
         let change = after.sum.wrapping_sub(before.sum);
         self.counted.len = self.counted.len + after.len - before.len;
+        self.counted.bytes = self.counted.bytes + after.bytes - before.bytes;
         self.counted.sum = self.counted.sum.wrapping_add(change);
         let bucket = &mut self.buckets[bucket(id)];
         *bucket = bucket.wrapping_add(change);

@@ -4,7 +4,7 @@ use super::{
     DatagramBuilder, DatagramKind, DatagramRefusal, Header, Hello, RefusalReason, Section, Sections, WIRE_NEWEST,
     WIRE_OLDEST, cluster_tag,
 };
-use crate::membership::{NodeId, Peer};
+use crate::membership::Peer;
 
 /// Encodes a datagram that asks the receiver for its identity. The answer contains the same `cookie`.
 pub fn encode_hello(cluster: &str, me: &Peer, number: u64, cookie: u64) -> Vec<u8> {
@@ -15,10 +15,10 @@ pub fn encode_hello(cluster: &str, me: &Peer, number: u64, cookie: u64) -> Vec<u
 }
 
 /// The sender and the cookie of an answer to a hello. `None` for any other datagram.
-pub fn decode_hello_answer(datagram: &[u8]) -> Option<(NodeId, u64)> {
+pub fn decode_hello_answer(datagram: &[u8]) -> Option<(Peer, u64)> {
     let (header, body) = Header::read(datagram).ok().filter(|(header, _)| header.kind == DatagramKind::HelloBack)?;
     match Sections::new(body).next() {
-        Some(Ok(Section::Hello(hello))) => Some((header.sender, hello.cookie)),
+        Some(Ok(Section::Hello(hello))) => Some((hello.peer(&header), hello.cookie)),
         _ => None,
     }
 }

@@ -27,6 +27,7 @@ use crate::identity::renewal::Renewal;
 use crate::identity::{IdentityError, not_accepted};
 use crate::net::icmp::DatagramError;
 use crate::net::seeds::ResolvedSeeds;
+use crate::net::send_rationing::SendRationing;
 use crate::net::sent_datagrams::SentDatagrams;
 use crate::net::socket::Socket;
 use crate::net::streams::{InboundRequest, Streams};
@@ -97,6 +98,7 @@ pub(super) struct EffectRunner {
     identity: Option<IdentityKeeper>,
     seal: Seal,
     sent: SentDatagrams,
+    rationing: SendRationing,
     hosts: Option<HostConnects>,
     answers: mpsc::UnboundedSender<StreamResponse>,
     requests_open: usize,
@@ -128,6 +130,7 @@ impl EffectRunner {
             shared,
             seal,
             sent: SentDatagrams::default(),
+            rationing: SendRationing::default(),
             hosts,
             answers,
             requests_open: 0,
@@ -261,6 +264,7 @@ impl EffectRunner {
     /// together.
     pub(super) fn receive(&mut self, from: SocketAddr, bytes: &mut [u8]) {
         let now = self.shared.clock.now();
+        self.rationing.note_heard(from);
         match self.old_members.inspect(now, from, bytes, &self.node.peer(), self.keys.ring()) {
             Some(OldMemberAction::Warn(warning)) => return self.warn(now, from, warning),
             Some(OldMemberAction::Ask(hello)) => return self.send_as_is(from, &hello),
@@ -353,11 +357,16 @@ impl EffectRunner {
         // One salt serves all datagrams of an input: their counters differ, and their content is already fixed.
         let salt = std::cell::LazyCell::new(salt);
         for datagram in &mut outbox.datagrams {
+            let now = self.shared.clock.now();
+            if !self.rationing.allows(now, datagram.to, || self.socket.is_send_buffer_half_full()) {
+                self.stats.sends_rationed += 1;
+                continue;
+            }
             if let Err(error) = self.seal.seal(datagram.nonce, *salt, &mut datagram.bytes) {
                 tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
                 continue;
             }
-            self.sent.note(self.shared.clock.now(), datagram.to, datagram.nonce, &datagram.bytes);
+            self.sent.note(now, datagram.to, datagram.nonce, &datagram.bytes);
             if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
                 self.stats.sends_failed += 1;
                 tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");

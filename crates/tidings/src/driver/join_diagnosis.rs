@@ -1,7 +1,7 @@
 //! Finds out why a member cannot join. It tries a small datagram, a large one and a TCP connection at its seeds.
 
 use std::io::ErrorKind;
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,12 +12,15 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::SharedDriverState;
+use super::seed_list::may_be_balancer;
 use crate::NODE_LOG;
 use crate::net::hello_probe::{HelloProbe, HelloSize};
+use crate::net::own_address::is_foreign;
 use crate::net::streams::{HandshakeRefusal, Streams};
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::rotate::Trust;
 use tidings_core::effect::Warning;
+use tidings_core::grammar::size_in_words;
 use tidings_core::view::Status;
 
 /// How long a member is joining before its seeds are first examined. The wait doubles for each further time.
@@ -25,6 +28,9 @@ const EXAMINE_AFTER_MIN: Duration = Duration::from_secs(2);
 
 /// Longest time between two examinations.
 const EXAMINE_AFTER_MAX: Duration = Duration::from_secs(60);
+
+/// How often a join that makes progress logs how much has arrived.
+const PROGRESS_LOGGED_EVERY: Duration = Duration::from_secs(5);
 
 /// Limit on seeds that are examined.
 const EXAMINED_MAX: usize = 8;
@@ -53,6 +59,15 @@ impl JoinDiagnosis {
              (TIDINGS_ALLOW_DEFAULT_POLICY) starts it without their policy and revocations"
         );
         Some(Self { text, is_about_identity: true })
+    }
+
+    /// What a start that fails reports: how much had arrived, and what the seeds were found to do since.
+    pub(crate) fn at_timeout(shared: &SharedDriverState) -> Option<Arc<Self>> {
+        let found = shared.join_diagnosis.load_full();
+        let Some(progress) = shared.join_progress.load_full() else { return found };
+        let arrived = format!("{} of records had arrived, and then nothing new", size_in_words(progress.received));
+        let text = found.as_ref().map_or(arrived.clone(), |found| format!("{arrived}. {}", found.text));
+        Some(Arc::new(Self { text, is_about_identity: found.is_some_and(|found| found.is_about_identity) }))
     }
 
     fn of(obstacles: &[(SocketAddr, Obstacle)]) -> Option<Self> {
@@ -94,6 +109,10 @@ enum Obstacle {
          (MTU, firewall), and that the certificates match"
     )]
     NoRecords,
+    #[error("answers over UDP, but the transfer of records has stopped; check the link, and the load of that member")]
+    TransferStopped,
+    #[error("leads back to this member, as a balancer can; this member asks again from other ports")]
+    LeadsBack,
 }
 
 /// Examines the seeds for as long as the member is joining. Logs the result whenever it changes, and stores it for the
@@ -115,7 +134,13 @@ pub(super) async fn diagnose_while_joining(
         if !is_joining() {
             return;
         }
-
+        let is_recent = shared.since_join_progress().is_some_and(|since| since < PROGRESS_LOGGED_EVERY);
+        if let Some(progress) = shared.join_progress.load_full().filter(|_| is_recent) {
+            tracing::warn!(target: NODE_LOG, "not joined yet: {} of records have arrived", size_in_words(progress.received));
+            publish(&shared, None);
+            wait = PROGRESS_LOGGED_EVERY;
+            continue;
+        }
         let addrs = seeds.borrow().clone();
         publish(&shared, diagnose(&shared, &trust, &streams, addrs).await.filter(|_| is_joining()));
     }
@@ -175,7 +200,10 @@ async fn examine(
     }
     let mut probe = HelloProbe::new(&shared.cluster, trust, shared.clock.now(), seed).ok()?;
     Some(match probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await {
-        Ok(id) if id == shared.peer().id => return None,
+        Ok(member) if member.id == shared.peer().id => {
+            return may_be_balancer(seed, member.addr.ip()).then_some(Obstacle::LeadsBack);
+        }
+        Ok(_) if shared.since_join_progress().is_some() => Obstacle::TransferStopped,
         Ok(_) if probe.ask(HelloSize::Largest, ANSWERS_WITHIN).await.is_ok() => Obstacle::NoRecords,
         Ok(_) => Obstacle::SmallMtu,
         Err(_) if accepts_tcp(seed).await => Obstacle::UdpBlocked,
@@ -194,12 +222,9 @@ async fn examine_key_refusal(streams: &Streams, seed: SocketAddr) -> Option<Obst
 
 /// Whether `local` is on loopback and `seed` on another machine. Loopback does reach the other addresses of its own
 /// machine, which are those that can be bound.
-fn is_beyond_loopback(local: SocketAddr, mut seed: SocketAddr) -> bool {
+fn is_beyond_loopback(local: SocketAddr, seed: SocketAddr) -> bool {
     let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
-    seed.set_port(0);
-    is_loopback(local)
-        && !is_loopback(seed)
-        && UdpSocket::bind(seed).is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
+    is_loopback(local) && !is_loopback(seed) && is_foreign(seed.ip())
 }
 
 /// Members listen for their [neighbours](super::neighbours) at the port number of their gossip.

@@ -15,14 +15,17 @@ mod host_connects;
 pub(crate) mod hub;
 mod identity_keeper;
 pub(crate) mod join_diagnosis;
+mod join_progress;
 mod key_exchange;
 mod measurer;
+mod member_troubles;
 pub mod name_counters;
 mod neighbours;
 pub mod operator;
 mod program_instances;
 mod pulse;
 mod saved_members;
+mod seed_list;
 mod shared_state;
 mod shared_writes;
 mod stall_figures;
@@ -32,7 +35,6 @@ pub mod stats;
 mod tampering;
 mod watchdog;
 
-use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -50,12 +52,17 @@ use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
 use self::host_connects::HostConnects;
+use self::join_progress::JoinProgress;
 pub(crate) use self::measurer::MeasureRequest;
 use self::measurer::Measurer;
 pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
+#[doc(hidden)]
+pub use self::member_troubles::MemberTroubles;
+use self::member_troubles::TroubleWatch;
 use self::program_instances::ProgramInstances;
 #[doc(hidden)]
 pub use self::pulse::LoopPulse;
+use self::seed_list::SeedList;
 pub(crate) use self::shared_state::SharedDriverState;
 use self::shared_writes::SharedWrites;
 use self::stall_figures::StallFigureCopier;
@@ -76,7 +83,8 @@ use crate::host::random::{NoRandomBytes, random};
 use crate::host::ticks::TickSchedule;
 use crate::host::timer::LoopTimer;
 use crate::identity::IdentityError;
-use crate::net::advertise::{ADDRESS_GONE_CHECK_EVERY, Advertise, AdvertiseError};
+use crate::net::advertise::{Advertise, AdvertiseError};
+use crate::net::own_address::{ADDRESS_GONE_CHECK_EVERY, OwnAddress};
 use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
 use crate::net::streams::{InboundRequest, StreamLimits, Streams, StreamsStartError};
@@ -89,7 +97,7 @@ use crate::trust::rotate::{Rotation, Trust, TrustError};
 use tidings_core::effect::{DeliveryResult, Input};
 use tidings_core::member_writes::ProgramWrites;
 use tidings_core::membership::{NodeId, Peer};
-use tidings_core::node::{Config, Node, Tuning};
+use tidings_core::node::{Config, Node, PARTIAL_SET_BYTES_MAX, Tuning};
 use tidings_core::own::CHANGES_PER_TURN;
 use tidings_core::records::MemberTags;
 use tidings_core::time::Time;
@@ -132,6 +140,8 @@ pub(crate) struct DriverConfig {
     pub(crate) join: Vec<Target>,
     /// Whether the user has named join targets. The default target of `Builder::from_env` does not count.
     pub(crate) has_named_targets: bool,
+    /// How long a member whose join targets lead back to it waits for others.
+    pub(crate) founds_after: Duration,
     pub(crate) data_dir: Option<PathBuf>,
     pub(crate) trust: Trust,
     pub(crate) tuning: Tuning,
@@ -141,6 +151,8 @@ pub(crate) struct DriverConfig {
     /// Whether other members may ask for changes of this member's instances.
     pub(crate) remote_changes: bool,
     pub(crate) drain_delay: Duration,
+    /// The most bytes in the instances of this member.
+    pub(crate) instance_budget: Option<u64>,
     /// Whether the program is an agent, which registers its saved instances after the start.
     pub(crate) is_agent: bool,
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
@@ -203,6 +215,7 @@ enum DriverEvent {
     RequestReceived(InboundRequest),
     ResponseReceived(StreamResponse),
     Seeds(ResolvedSeeds),
+    FoundBehindBalancer(SocketAddr),
     AddressChanged(SocketAddr),
     Doubt(NodeId),
     Command(Option<DriverCommand>),
@@ -219,10 +232,8 @@ struct Driver {
     inbound: mpsc::Receiver<InboundRequest>,
     answers: mpsc::UnboundedReceiver<StreamResponse>,
     seeds: mpsc::Receiver<ResolvedSeeds>,
-    /// The addresses to which the configured join targets resolved last.
-    seeds_found: ResolvedSeeds,
-    /// Addresses to join through that the program added since the start.
-    seeds_added: BTreeSet<SocketAddr>,
+    seed_list: SeedList,
+    behind_balancers: mpsc::Receiver<SocketAddr>,
     address_changes: mpsc::Receiver<SocketAddr>,
     /// The members to which this one should hold an idle connection.
     neighbours: watch::Sender<Vec<Peer>>,
@@ -236,6 +247,7 @@ struct Driver {
     measurer: Measurer,
     stalls: StallLog,
     stall_figures: StallFigureCopier,
+    troubles: TroubleWatch,
     data_dir: Option<DataDirWriter>,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
@@ -291,7 +303,10 @@ impl Driver {
         let streams = Arc::new(streams);
 
         let seeds_found = seeds::resolve_first(&plan.join).await;
-        (config.seeds, config.must_join) = (seeds_found.addrs.clone(), !seeds_found.are_all);
+        let founds_at = (!plan.join.is_empty()).then(|| clock.now() + plan.founds_after);
+        let seed_list = SeedList::new(seeds_found.clone(), founds_at);
+        let ResolvedSeeds { addrs, are_all } = seed_list.for_node(config.addr.ip());
+        (config.seeds, config.must_join) = (addrs, !are_all);
         let (tell_seeds, seeds) = mpsc::channel(1);
 
         let now = clock.now();
@@ -311,6 +326,8 @@ impl Driver {
         let trust = &plan.trust;
         let seal = trust.seal(&config.cluster, &node.peer(), now);
         let rotation = Rotation::new(trust.clone(), tag, now);
+        let mut writes = ProgramWrites::new(&node.peer(), view.reader());
+        plan.instance_budget.into_iter().for_each(|bytes| writes.own.set_budget(bytes));
         let shared = Arc::new(SharedDriverState {
             saved: saved.flatten(),
             had_members: !config.remembered.is_empty(),
@@ -322,7 +339,7 @@ impl Driver {
             reader: view.reader(),
             pulse: LoopPulse::new(clock),
             hub: Hub::new(),
-            writes: SharedWrites::new(ProgramWrites::new(&node.peer(), view.reader()), clock),
+            writes: SharedWrites::new(writes, clock),
             stories: Stories::new(),
             desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
             gate: Gate::new(),
@@ -339,6 +356,7 @@ impl Driver {
             peer: ArcSwap::from_pointee(node.peer()),
             refusal: ArcSwapOption::empty(),
             join_diagnosis: ArcSwapOption::empty(),
+            join_progress: ArcSwapOption::empty(),
             certificate_end,
             identity: plan.trust.identity.clone(),
             status: watch::Sender::new(Status::Joining),
@@ -347,9 +365,13 @@ impl Driver {
             panics: panics.clone(),
             neighbours: NeighbourCounts::default(),
             stall_figures: ArcSwap::default(),
+            troubles: ArcSwap::default(),
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
         });
+        let (tell_found, behind_balancers) = mpsc::channel(1);
+        let search = seed_list.search(Arc::clone(&shared), plan.trust.clone(), tell_found);
+        tokio::spawn(panics.clone().contained("asks balancers for members", search));
         let mut ticks = TickSchedule::default();
         if !plan.join.is_empty() {
             let (tell_addrs, addrs) = watch::channel(seeds_found.addrs.clone());
@@ -357,7 +379,7 @@ impl Driver {
             tokio::spawn(panics.clone().contained("examines the seeds", diagnose));
             let searches = ticks.add(now, seeds::SEARCH_EVERY);
             let resolve =
-                seeds::keep_resolving(plan.join, seeds_found.clone(), view.reader(), tell_seeds, tell_addrs, searches);
+                seeds::keep_resolving(plan.join, seeds_found, view.reader(), tell_seeds, tell_addrs, searches);
             tokio::spawn(panics.clone().fatal("resolves the join targets", resolve));
         }
         let (neighbours, to_connect) = watch::channel(Vec::new());
@@ -378,8 +400,8 @@ impl Driver {
         }
         let (tell_address, address_changes) = mpsc::channel(1);
         if plan.advertise.can_change(local) {
-            let follow =
-                plan.advertise.follow(local, config.addr, tell_address, ticks.add(now, ADDRESS_GONE_CHECK_EVERY));
+            let own = OwnAddress::new(plan.advertise, local, config.addr.ip());
+            let follow = own.follow(tell_address, ticks.add(now, ADDRESS_GONE_CHECK_EVERY));
             tokio::spawn(panics.fatal("follows the advertised address", follow));
         }
         let (tell_answers, answers) = mpsc::unbounded_channel();
@@ -406,6 +428,7 @@ impl Driver {
             measurer: Measurer::default(),
             stalls: StallLog::new(clock.now()),
             stall_figures: StallFigureCopier::new(now),
+            troubles: TroubleWatch::default(),
             shared,
             socket,
             timer: LoopTimer::new(clock),
@@ -413,8 +436,8 @@ impl Driver {
             inbound,
             answers,
             seeds,
-            seeds_found,
-            seeds_added: BTreeSet::new(),
+            seed_list,
+            behind_balancers,
             address_changes,
             neighbours,
             neighbours_at: plan.neighbour_connections.then_some(now),
@@ -471,6 +494,7 @@ impl Driver {
             Some(inbound) = self.inbound.recv() => DriverEvent::RequestReceived(inbound),
             Some(answer) = self.answers.recv() => DriverEvent::ResponseReceived(answer),
             Some(seeds) = self.seeds.recv() => DriverEvent::Seeds(seeds),
+            Some(addr) = self.behind_balancers.recv() => DriverEvent::FoundBehindBalancer(addr),
             Some(addr) = self.address_changes.recv() => DriverEvent::AddressChanged(addr),
             Some(id) = self.doubts.recv() => DriverEvent::Doubt(id),
             command = self.commands.recv(), if has_handles => DriverEvent::Command(command),
@@ -479,14 +503,31 @@ impl Driver {
     }
 
     fn update_seeds(&mut self) {
-        let mut seeds = self.seeds_found.clone();
-        seeds.addrs.extend(self.seeds_added.iter().filter(|addr| !self.seeds_found.addrs.contains(addr)));
-        self.effects.seeds(seeds);
+        self.effects.seeds(self.seed_list.for_node(self.shared.peer().addr.ip()));
+    }
+
+    fn follow_join(&mut self, now: Time) {
+        if self.seed_list.follow(now, self.effects.node()) {
+            self.update_seeds();
+            self.seed_list.warn_if_founding(self.effects.node());
+            let _ = self.effects.handle_input(Input::Wake);
+        }
+        if self.effects.node().is_ready() {
+            return;
+        }
+        let (received, stored) = (self.socket.stats().quic_received.bytes, self.effects.node().record_bytes());
+        // With identities, the parts of a set are stored only when the last one has come.
+        let stored = stored + self.shared.identity.as_ref().map_or(0, |_| PARTIAL_SET_BYTES_MAX as u64 / 4);
+        let before = self.shared.join_progress.load().as_deref().copied();
+        if let Some(progress) = JoinProgress::since(before, now, received, stored) {
+            self.shared.join_progress.store(Some(Arc::new(progress)));
+        }
     }
 
     fn next_due(&self) -> Option<Time> {
         let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
-        let working = [self.effects.next_wake(), self.effects.writes_wake(), self.leaves_at];
+        let working =
+            [self.effects.next_wake(), self.effects.writes_wake(), self.seed_list.next_wake(), self.leaves_at];
         working.into_iter().chain(measuring).flatten().chain(self.ticks.next_due()).min()
     }
 
@@ -524,7 +565,11 @@ impl Driver {
             DriverEvent::RequestReceived(inbound) => self.effects.receive_request(inbound),
             DriverEvent::ResponseReceived(answer) => self.effects.receive_response(answer),
             DriverEvent::Seeds(seeds) => {
-                self.seeds_found = seeds;
+                self.seed_list.resolved = seeds;
+                self.update_seeds();
+            }
+            DriverEvent::FoundBehindBalancer(addr) => {
+                self.seed_list.behind_balancer = Some(addr);
                 self.update_seeds();
             }
             DriverEvent::AddressChanged(addr) => {
@@ -546,6 +591,7 @@ impl Driver {
             self.effects.stats.note_wake(now.since(waited_for.map_or(due, |at| at.max(due))));
             let _ = self.effects.handle_input(Input::Wake);
         }
+        self.follow_join(now);
         self.ticks.tick(now);
         if self.effects.writes_wake().is_some_and(|at| at <= self.shared.clock.now()) {
             self.effects.run_writes();
@@ -553,6 +599,7 @@ impl Driver {
         self.instances.catch_up(&mut self.effects);
         self.measurer.end_if_due(now, &self.stalls, &mut self.effects);
         self.stall_figures.copy_if_due(now, self.effects.node(), &self.shared);
+        self.troubles.look_if_due(now, self.effects.node(), &self.shared);
         if self.neighbours_at.is_some_and(|at| at <= now) {
             self.neighbours_at = Some(now + NEIGHBOURS_EVERY);
             let neighbours = self.effects.neighbours();
@@ -644,10 +691,7 @@ impl Driver {
                 self.effects.handle_until_confirmed(Input::Confirm(key, within), done);
             }
             DriverCommand::Join(seeds) => {
-                self.seeds_added.extend(seeds);
-                while self.seeds_added.len() > seeds::SEED_ADDRS_MAX {
-                    self.seeds_added.pop_first();
-                }
+                self.seed_list.add(seeds);
                 self.update_seeds();
             }
             DriverCommand::Leave => {

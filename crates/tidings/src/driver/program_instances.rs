@@ -19,7 +19,8 @@ use crate::driver::operator::{ChangedInstance, OwnerRefusal, OwnerRefusalKind};
 use crate::driver::stats::DriverStats;
 use tidings_core::effect::{Input, InputError};
 use tidings_core::own::{
-    InstanceChange, InstanceHealth, OperatorChanges, OwnInstance, OwnInstances, OwnerKind, QueueMark, RuntimeProgress,
+    InstanceChange, InstanceHealth, OperatorChanges, OverBudget, OwnInstance, OwnInstances, OwnerKind, QueueMark,
+    RuntimeProgress,
 };
 use tidings_core::records::{Instance, InstanceStatus, Key};
 
@@ -69,6 +70,7 @@ impl ProgramInstances {
     }
 
     pub(super) fn register(&mut self, serial: u64, stated: Arc<Instance>, effects: &mut EffectRunner) -> ChangeResult {
+        self.check_budget(&stated)?;
         let id = stated.id.clone();
         let is_free = |own: &OwnInstances| own.get(&id).is_none_or(|before| !before.is_claimed);
         let next = self.with_own(|own| is_free(own).then(|| own.successor(stated, OwnerKind::Program, serial)));
@@ -80,6 +82,7 @@ impl ProgramInstances {
     pub(super) fn update(&mut self, serial: u64, stated: Arc<Instance>, effects: &mut EffectRunner) -> ChangeResult {
         let mut next =
             self.claimed_by(serial, &stated.id).ok_or_else(|| InputError::UnknownInstance(stated.id.clone()))?;
+        self.check_budget(&stated)?;
         next.restate(stated);
         Ok(self.put(next, effects).map(drop)?)
     }
@@ -238,6 +241,14 @@ impl ProgramInstances {
             own.note_published(&id, record.clone());
         });
         Ok(record)
+    }
+
+    /// The error has no room for figures, so the log has them.
+    fn check_budget(&self, stated: &Instance) -> Result<(), InputError> {
+        self.with_own(|own| own.check_budget(stated, 0)).map(drop).map_err(|OverBudget { bytes, budget }| {
+            tracing::warn!(target: crate::NODE_LOG, id = %stated.id, bytes, budget, "an instance is beyond the budget");
+            InputError::NotAccepted("an instance beyond the budget in bytes; withdraw others, or raise instance_budget")
+        })
     }
 
     /// A copy of the instance, if it still belongs to this registration.

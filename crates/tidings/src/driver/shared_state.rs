@@ -11,6 +11,8 @@ use tokio::sync::{Notify, watch};
 
 use super::drain_delay::DrainDelay;
 use super::join_diagnosis::JoinDiagnosis;
+use super::join_progress::JoinProgress;
+use super::member_troubles::MemberTroubles;
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
 use super::shared_writes::SharedWrites;
@@ -68,10 +70,13 @@ pub(crate) struct SharedDriverState {
     pub(crate) neighbours: NeighbourCounts,
     /// The stall figures that are not zero; see [`stall_figures`](super::stall_figures).
     pub(crate) stall_figures: ArcSwap<BTreeMap<NodeId, Duration>>,
+    pub(crate) troubles: ArcSwap<MemberTroubles>,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
     pub(crate) join_diagnosis: ArcSwapOption<JoinDiagnosis>,
+    /// `None` until more than a handshake has arrived.
+    pub(super) join_progress: ArcSwapOption<JoinProgress>,
     /// When this member's certificate expires; `None` unless it is from files.
     pub(crate) certificate_end: Option<CertificateEnd>,
     pub(crate) identity: Option<Arc<MemberIdentity>>,
@@ -95,6 +100,11 @@ impl SharedDriverState {
         if matches!(warning, Warning::OtherCluster { .. } | Warning::WireVersion { .. } | Warning::Key { .. }) {
             self.refusal.store(Some(Arc::new(warning.clone())));
         }
+    }
+
+    /// How long ago the last part of the records has arrived; `None` if none has.
+    pub(crate) fn since_join_progress(&self) -> Option<Duration> {
+        self.join_progress.load().as_ref().map(|progress| self.clock.now().since(progress.at))
     }
 
     pub(crate) fn peer(&self) -> Peer {

@@ -31,6 +31,8 @@ pub struct DriverStats {
     pub stall_longest_ms: u64,
     /// Datagrams that were not sent because they can never be sent to their address.
     pub sends_failed: u64,
+    /// Datagrams to silent addresses that were not sent, because half of the send buffer was in use.
+    pub sends_rationed: u64,
     /// Outgoing requests that were refused because too many were open.
     pub requests_refused: u64,
     /// Incoming requests that were refused because too many were open.
@@ -329,6 +331,7 @@ impl Stats {
             ("driver_stalls", driver.stalls),
             ("driver_stall_longest_ms", driver.stall_longest_ms),
             ("driver_sends_failed", driver.sends_failed),
+            ("driver_sends_rationed", driver.sends_rationed),
             ("driver_outbound_requests_refused", driver.requests_refused),
             ("driver_inbound_requests_refused", driver.inbound_refused),
             ("driver_keyrings_refused", driver.keyrings_refused),

@@ -32,6 +32,11 @@ const EVIDENCE: MetricFamily = MetricFamily::new(
     "tidings_evidence_age_max_seconds",
     "Longest time since a reachable member was last heard from.",
 );
+const LARGE_OWNERS: MetricFamily = MetricFamily::new(
+    MetricKind::Gauge,
+    "tidings_large_owner_bytes",
+    "The size of the records of each member that has more than 16 MiB.",
+);
 const RTT: MetricFamily =
     MetricFamily::new(MetricKind::Histogram, "tidings_rtt_seconds", "Round-trip times of answered probes.");
 const PROPAGATION: MetricFamily = MetricFamily::new(
@@ -107,6 +112,13 @@ fn members(page: &mut MetricsPage, registry: &Registry) {
     let oldest = others.filter_map(|member| registry.age(&member.last_heard)).max().unwrap_or(Duration::ZERO);
     page.family(EVIDENCE);
     page.series(&[], oldest.as_secs_f64());
+    page.family(LARGE_OWNERS);
+    let troubles = registry.seam().member_troubles();
+    for member in members.iter() {
+        if let Some(bytes) = troubles.large_owners.get(&member.peer.id) {
+            page.series(&[("owner", &member.name), ("owner_id", &member.peer.id.to_string())], *bytes as f64);
+        }
+    }
 }
 
 fn limits(page: &mut MetricsPage) {

@@ -257,6 +257,10 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_driver_stalls", "Timers that fired more than 250 ms late, because the process stalled."),
     gauge("tidings_driver_stall_longest_seconds", "Longest delay of a timer.").of("driver_stall_longest_ms", 1e-3),
     counter("tidings_driver_sends_failed", "Datagrams that can never be sent to their address."),
+    counter(
+        "tidings_driver_sends_rationed",
+        "Datagrams to silent addresses that were not sent, because half of the send buffer was in use.",
+    ),
     counter("tidings_task_panics", "Panics of this member's tasks: each is a bug."),
     counter("tidings_recording_inputs", "Inputs that were recorded."),
     counter("tidings_recording_bytes", "Bytes that were recorded."),

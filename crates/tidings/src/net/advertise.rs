@@ -3,19 +3,6 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
-use std::time::Duration;
-
-use tokio::sync::mpsc;
-
-use crate::NODE_LOG;
-use crate::host::ticks::Ticks;
-
-/// How often the machine's addresses are listed, to check whether the advertised one has changed.
-const ADDRESS_CHANGED_CHECK_EVERY: Duration = Duration::from_secs(3);
-
-/// How often it is checked that the advertised address still exists on this machine. The check is cheap, and the other
-/// members should learn a new address before they find the old one unreachable.
-pub(crate) const ADDRESS_GONE_CHECK_EVERY: Duration = Duration::from_millis(300);
 
 /// How the advertised address is determined.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -194,47 +181,6 @@ impl Advertise {
             _ => Err(AdvertiseError::Ambiguous { candidates: list(best.iter().copied()) }),
         }
     }
-
-    /// Sends the advertised address to `tell` whenever it has changed. If the address cannot be determined, the old
-    /// address stays, and the error is logged once.
-    pub(crate) async fn follow(
-        self,
-        bound: SocketAddr,
-        mut known: SocketAddr,
-        tell: mpsc::Sender<SocketAddr>,
-        mut ticks: Ticks,
-    ) {
-        let mut said = None;
-        loop {
-            let listed_at = tokio::time::Instant::now();
-            while listed_at.elapsed() + ADDRESS_GONE_CHECK_EVERY <= ADDRESS_CHANGED_CHECK_EVERY {
-                ticks.next().await;
-                if said.is_none() && is_gone(known.ip()) {
-                    break;
-                }
-            }
-            match self.resolve(bound, Some(known.ip())) {
-                Ok(addr) if addr == known => said = None,
-                Ok(addr) => {
-                    (known, said) = (addr, None);
-                    if tell.send(addr).await.is_err() {
-                        return;
-                    }
-                }
-                Err(error) if said.as_ref() != Some(&error) => {
-                    tracing::warn!(target: NODE_LOG,
-                        "cannot determine the address to advertise, {known} stays: {error}");
-                    said = Some(error);
-                }
-                Err(_) => {}
-            }
-        }
-    }
-}
-
-/// Whether this machine no longer has the address.
-fn is_gone(ip: IpAddr) -> bool {
-    std::net::UdpSocket::bind((ip, 0)).is_err_and(|error| error.kind() == std::io::ErrorKind::AddrNotAvailable)
 }
 
 /// Parses an address with or without a port. Without one, the port is 0.
@@ -274,7 +220,7 @@ fn is_within(ip: IpAddr, network: IpAddr, bits: u8) -> bool {
     (ip ^ network).checked_shr(width - u32::from(bits)).unwrap_or(0) == 0
 }
 
-fn candidates() -> Result<Vec<LocalAddress>, AdvertiseError> {
+pub(crate) fn candidates() -> Result<Vec<LocalAddress>, AdvertiseError> {
     let interfaces = if_addrs::get_if_addrs().map_err(|error| AdvertiseError::Interfaces(error.to_string()))?;
     Ok(interfaces.into_iter().map(|one| LocalAddress { ip: one.ip(), interface: one.name }).collect())
 }

@@ -45,11 +45,11 @@ impl<'a> HelloProbe<'a> {
         Ok(Self { cluster, me, to, seal, sent: 0 })
     }
 
-    /// Returns the id of the member that answers. Waits up to `each_max` for each of the [`TRIES`].
+    /// Returns the member that answers. Waits up to `each_max` for each of the [`TRIES`].
     ///
     /// # Errors
     /// `TimedOut` if no member of this cluster answers, or what the system reports about the datagram.
-    pub(crate) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<NodeId> {
+    pub(crate) async fn ask(&mut self, size: HelloSize, each_max: Duration) -> io::Result<Peer> {
         let socket = connect(self.to).await?;
         let cookie = self.me.nonce.wrapping_add(self.sent);
         for _ in 0..TRIES {
@@ -73,13 +73,13 @@ impl<'a> HelloProbe<'a> {
     }
 
     /// Waits for the answer that repeats the cookie. All other datagrams are ignored.
-    async fn answer(&mut self, socket: &UdpSocket, cookie: u64) -> io::Result<NodeId> {
+    async fn answer(&mut self, socket: &UdpSocket, cookie: u64) -> io::Result<Peer> {
         let mut buffer = [0; DATAGRAM_BYTES_MAX + 1];
         loop {
             let len = socket.recv(&mut buffer).await?;
             let opened = self.seal.open(&mut buffer[..len], |_| None).ok();
             match opened.and_then(|opened| decode_hello_answer(opened.bytes)) {
-                Some((id, repeated)) if repeated == cookie => return Ok(id),
+                Some((member, repeated)) if repeated == cookie => return Ok(member),
                 _ => {}
             }
         }

@@ -8,8 +8,10 @@ pub(crate) mod hello_probe;
 pub(crate) mod icmp;
 #[cfg(feature = "test-cluster")]
 pub(crate) mod link_faults;
+pub(crate) mod own_address;
 pub(crate) mod places;
 pub(crate) mod seeds;
+pub(crate) mod send_rationing;
 pub(crate) mod sent_datagrams;
 pub mod socket;
 mod source_address;

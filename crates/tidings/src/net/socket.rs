@@ -36,9 +36,9 @@ pub const QUIC_DATAGRAM_BYTES_MAX: u16 = 1200;
 /// socket until it is empty before the endpoint runs. The queue takes 600 KiB at most.
 pub const QUIC_QUEUE_DATAGRAMS_MAX: usize = 512;
 
-/// Size of the receive buffer that is requested from the kernel, in bytes. The kernel may grant less. The buffer does
-/// not count as memory of this process.
-const KERNEL_RECEIVE_BYTES: usize = 4 << 20;
+/// Size of the receive buffer and of the send buffer that are requested from the kernel, in bytes. The kernel may grant
+/// less. The buffers do not count as memory of this process.
+const KERNEL_BUFFER_BYTES: usize = 4 << 20;
 
 /// How many buffers one system call fills. Each can hold several datagrams that the kernel has merged.
 const RECEIVE_BUFFERS: usize = 8;
@@ -263,6 +263,20 @@ impl Socket {
         retry_after_echo(|| SockRef::from(&self.io).send_to(bytes, &to.into()).map(drop))
     }
 
+    /// Whether half of the kernel's send buffer is in use. Linux calls a UDP socket writable only below that.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn is_send_buffer_half_full(&self) -> bool {
+        use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+        let mut polled = [PollFd::new(std::os::fd::AsFd::as_fd(&self.io), PollFlags::POLLOUT)];
+        let is_known = poll(&mut polled, PollTimeout::ZERO).is_ok();
+        is_known && polled[0].revents().is_some_and(|events| !events.contains(PollFlags::POLLOUT))
+    }
+
+    #[cfg(not(target_os = "linux"))]
+    pub(crate) fn is_send_buffer_half_full(&self) -> bool {
+        false
+    }
+
     /// Returns the counters since the port was opened.
     pub fn stats(&self) -> SocketStats {
         self.counters.snapshot()
@@ -281,9 +295,10 @@ impl Socket {
             // The result is ignored: on a system without dual stack, the port still works for IPv6.
             let _ = socket.set_only_v6(!addr.ip().is_unspecified());
         }
-        // The result is ignored: the system reduces the size to its limit, and a small buffer only loses more datagrams
+        // The results are ignored: the system reduces a size to its limit, and a small buffer only loses more datagrams
         // in bursts.
-        let _ = socket.set_recv_buffer_size(KERNEL_RECEIVE_BYTES);
+        let _ = socket.set_recv_buffer_size(KERNEL_BUFFER_BYTES);
+        let _ = socket.set_send_buffer_size(KERNEL_BUFFER_BYTES);
         socket.set_nonblocking(true)?;
         icmp::enable(&socket, addr.is_ipv6());
         socket.bind(&addr.into())?;

@@ -43,7 +43,8 @@ const JOIN_UNDER_WAY_WAIT: Duration = Duration::from_secs(5);
 /// What a start does while no join target answers. Without join targets, every start completes at once.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum JoinPolicy {
-    /// Wait until the member has joined. After this time the start fails, and the member is stopped.
+    /// Wait until the member has joined. If no records arrive for this time, the start fails, and the member is
+    /// stopped.
     Require(Duration),
     /// Do not wait. Joining continues in the background, and the member is [joining](super::Status::Joining) until
     /// another member answers.
@@ -90,6 +91,7 @@ impl Builder {
             advertise: Advertise::Auto,
             join: Vec::new(),
             has_named_targets: false,
+            founds_after: JOIN_WAIT,
             data_dir: None,
             trust: Trust::default(),
             tuning: Tuning::default(),
@@ -98,6 +100,7 @@ impl Builder {
             neighbour_connections: true,
             remote_changes: true,
             drain_delay: Duration::ZERO,
+            instance_budget: None,
             is_agent: false,
             watched: None,
             tags: Default::default(),
@@ -141,7 +144,8 @@ impl Builder {
     /// Adds members to join through: `HOST:PORT`, `dns:NAME:PORT`, `srv:NAME`, `file:PATH` or `exec:CMD`, see
     /// [`Target`]. One target that answers is enough. Every attempt resolves all targets again; a target that fails
     /// causes a warning and does not affect the others. The member ignores its own address, so all members may have the
-    /// same list.
+    /// same list. A target may be a balancer in front of members. If that leads only back to this member, it founds the
+    /// cluster when the time of its [`JoinPolicy`] is over.
     pub fn join(mut self, targets: impl IntoIterator<Item: Into<String>>) -> Self {
         self.join.extend(targets.into_iter().map(Into::into));
         self
@@ -211,6 +215,13 @@ impl Builder {
         self
     }
 
+    /// Refuses registrations that would make the instances of this member larger than this many bytes in all. Every
+    /// member keeps all instances in its memory. By default there is no budget, and members warn from 16 MiB on.
+    pub const fn instance_budget(mut self, bytes: u64) -> Self {
+        self.plan.instance_budget = Some(bytes);
+        self
+    }
+
     /// What the start does while no join target answers; default [`JoinPolicy::Require`] with [`JOIN_WAIT`].
     pub fn join_policy(mut self, policy: JoinPolicy) -> Self {
         self.policy = Some(policy);
@@ -275,13 +286,17 @@ impl Builder {
         self.complete_plan(&join)?;
         warn_if_insecure(&self.plan);
         self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
+        let policy = default_wait.map(JoinPolicy::Warn).or(self.policy).unwrap_or_default();
+        if let JoinPolicy::Require(wait) | JoinPolicy::Warn(wait) = policy {
+            self.plan.founds_after = wait;
+        }
         let registry = Registry::new(DriverHandle::start(self.plan).await?);
-        let (wait, is_required) = match default_wait.map(JoinPolicy::Warn).or(self.policy).unwrap_or_default() {
+        let (wait, is_required) = match policy {
             JoinPolicy::Background => return Ok(registry),
             JoinPolicy::Require(wait) => (wait, true),
             JoinPolicy::Warn(wait) => (wait, false),
         };
-        let is_over = registry.driver().sleep(wait);
+        let is_over = wait_for_join(registry.driver(), wait, is_required);
         tokio::select! {
             biased;
             ready = registry.ready() => Ok(ready.map(|()| registry).map_err(StartError::Stopped)?),
@@ -294,7 +309,7 @@ impl Builder {
                     drop(registry);
                     shared.stop_reason().await;
                     let refusal = shared.refusal().map(|warning| Warning::clone(&warning));
-                    let found = of_rules.or_else(|| shared.join_diagnosis.load_full());
+                    let found = of_rules.or_else(|| JoinDiagnosis::at_timeout(&shared));
                     let found = found.filter(|found| refusal.is_none() || found.is_about_identity);
                     let error = StartError::NotJoined { join, waited: wait, refusal };
                     return Err(DiagnosedStartError::new(error, found.as_deref()));
@@ -352,6 +367,18 @@ impl Builder {
         self.plan.join = validate(&self.plan, join, self.is_insecure)?;
         Ok(())
     }
+}
+
+/// Waits for the time `wait`. With `follows_progress`, it starts again whenever records arrive.
+async fn wait_for_join(driver: &DriverHandle, wait: Duration, follows_progress: bool) -> Result<(), StopReason> {
+    let mut left = wait;
+    while !left.is_zero() {
+        driver.sleep(left).await?;
+        let since_progress = driver.shared().since_join_progress().filter(|_| follows_progress);
+        left = since_progress.map_or(Duration::ZERO, |since| wait.saturating_sub(since));
+    }
+    // A member that has met only itself founds its cluster at this moment. This waits for that turn of the driver.
+    driver.sleep(Duration::ZERO).await
 }
 
 /// Validates all settings before the start uses any resource, and returns the parsed join targets.
@@ -489,6 +516,18 @@ mod tests {
         assert_eq!(joining.status(), Status::Joining);
         assert_eq!(joining.lookup("web").unwrap_err(), LookupError::NotReady);
         soon(joining.leave()).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_budget_refuses_more_bytes_until_others_are_withdrawn() {
+        let a = soon(Registry::builder(cluster(), "a").instance_budget(25_000).start()).await.unwrap();
+        let large = |port| web(port).with_meta("text", "x".repeat(10_000));
+        let first = soon(a.register(large(1))).await.unwrap();
+        let _second = soon(a.register(large(2))).await.unwrap();
+        let refused = soon(a.register(large(3))).await.unwrap_err();
+        assert!(refused.to_string().contains("instance_budget"), "{refused}");
+        soon(first.withdraw()).await.unwrap();
+        soon(a.register(large(3))).await.unwrap().keep();
     }
 
     #[tokio::test]

@@ -19,7 +19,7 @@ use crate::host::machine::{DEFAULT_CLUSTER, DEFAULT_GOSSIP, host_name, variable}
 use crate::host::random::salt;
 use crate::trust::key_file::{read_key_file, shown_path};
 use tidings_core::collect::CollectTree as _;
-use tidings_core::grammar::{parse_bool, parse_socket_addr, parse_span, parse_word, split_list};
+use tidings_core::grammar::{parse_bool, parse_size, parse_socket_addr, parse_span, parse_word, split_list};
 use tidings_core::records::check_name;
 use tidings_core::sources::parse_failover_order;
 
@@ -50,7 +50,7 @@ impl Builder {
     /// These variables, each with `TIDINGS_` before it, have the agent's defaults: `ADVERTISE`, `ZONE`, `DATA_DIR`,
     /// `JOIN_POLICY`, `JOIN_TIMEOUT`, `PROFILE`, `DETECT_WITHIN`, `TUNING`, `CANARY_EVERY`, `NEIGHBOUR_CONNECTIONS`,
     /// `TLS_CA`, `TLS_CERT`, `TLS_KEY`, `ACCEPT_PLAINTEXT`, `INSECURE`, `ALLOW_READABLE_KEY_FILE`, `RECORD`,
-    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `TAGS`, `FAILOVER`, `IDENTITY_MODE`,
+    /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `INSTANCE_BUDGET`, `TAGS`, `FAILOVER`, `IDENTITY_MODE`,
     /// `IDENTITY_OPERATORS` and `ALLOW_DEFAULT_POLICY`.
     ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read. A misspelt variable gets a warning.
@@ -107,6 +107,7 @@ impl Variables<'_> {
         };
         builder = options.apply(builder).insecure(self.switch("TIDINGS_INSECURE")?);
         builder = builder.drain_delay(self.read("TIDINGS_DRAIN_DELAY", parse_span)?.unwrap_or_default());
+        builder.plan.instance_budget = self.read("TIDINGS_INSTANCE_BUDGET", parse_size)?;
         self.with_security(builder, self.keys()?)
     }
 

@@ -11,7 +11,7 @@ use tokio::sync::broadcast;
 
 use super::{DrainedInstance, RegisterError, Registration, Registry, StopReason, Story, drain};
 use crate::driver::name_counters::ServiceCounters;
-use crate::driver::{DriverCommand, LoopPulse, MeasureRequest, Measured, MemberClock};
+use crate::driver::{DriverCommand, LoopPulse, MeasureRequest, Measured, MemberClock, MemberTroubles};
 use crate::host::panics::Panics;
 use crate::trust::expiry::CertificateEnd;
 use tidings_core::effect::{Input, InputError};
@@ -43,6 +43,11 @@ impl Deref for AgentSeam<'_> {
 
 /// # What the member knows of itself
 impl<'a> AgentSeam<'a> {
+    /// The members with large records, and those whose address is not reached. This is at most a second old.
+    pub fn member_troubles(self) -> Arc<MemberTroubles> {
+        self.driver().shared().troubles.load_full()
+    }
+
     /// The clock from which the driver gives the node its time.
     pub fn clock(self) -> MemberClock {
         self.driver().shared().clock

@@ -28,7 +28,7 @@ pub(crate) async fn replace_copied_id(
 ) -> Result<(), NoRandomBytes> {
     let mut probe = HelloProbe::new(&config.cluster, trust, clock.now(), last)?;
     let copied = trust.member_id(config.id);
-    if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok_and(|id| id == copied) {
+    if probe.ask(HelloSize::Smallest, ANSWERS_WITHIN).await.is_ok_and(|member| member.id == copied) {
         config.id = NodeId(random()?);
         config.epoch = unix_ms() / 1_000;
         tracing::warn!(target: NODE_LOG, "the member {copied} of this data directory still runs at {last}: the \

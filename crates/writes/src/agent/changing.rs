@@ -163,6 +163,7 @@ impl AgentWrites {
     ) -> Result<WriteTicket, LocalServiceError> {
         let before = Arc::clone(next.stated());
         self.check_restatement(&next, &after, admission)?;
+        self.check_budget(&after, 0)?;
         after.registered_at = before.registered_at;
         let set_weight = next.changes.weight.map(|_| std::mem::replace(&mut after.weight, before.weight));
         let new_weight = set_weight.filter(|weight| *weight != next.weight()).map(FieldChange::Weight);

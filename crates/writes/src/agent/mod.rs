@@ -232,6 +232,15 @@ impl AgentWrites {
         self.check_member_publishes().or_else(|error| if is_unchanged() { Ok(()) } else { Err(error) })
     }
 
+    /// See [`OwnInstances::check_budget`].
+    fn check_budget(&self, stated: &Instance, planned: u64) -> Result<u64, LocalServiceError> {
+        self.own.check_budget(stated, planned).map_err(|over| LocalServiceError::TooMany {
+            what: "bytes of instances (deregister some, or raise --instance-budget)",
+            count: over.bytes as usize,
+            limit: over.budget as usize,
+        })
+    }
+
     fn check_member_publishes(&self) -> Result<(), LocalServiceError> {
         match (&self.stopped, self.ledger.phase) {
             (Some(reason), _) => Err(LocalServiceError::MemberStopped(reason.clone())),

@@ -78,6 +78,9 @@ struct RequestPlan {
     /// The ids of checks that are taken, or with `false` given up.
     check_ids: BTreeMap<Arc<str>, bool>,
     added_checks: isize,
+    added_bytes: u64,
+    /// Whether the instance moves here from another agent. That adds nothing to what members keep.
+    is_move: bool,
 }
 
 /// Checks that an agent without registrations, and with the name `member`, would take all of these.
@@ -237,7 +240,8 @@ impl AgentWrites {
         definition.instance.registered_at = u64::MAX;
         Rank { time_us: u64::MAX, writer: NodeId(u64::MAX), edits: 0 }.write(&mut definition.instance);
         check_size(&definition.instance)?;
-        let mut planned = self.plan(definition, existing, &mut RequestPlan::default())?;
+        let mut request = RequestPlan { is_move: cause != CopyCause::Registration, ..RequestPlan::default() };
+        let mut planned = self.plan(definition, existing, &mut request)?;
         // This is the last check, because the ledger may state something once the copy has passed it.
         self.rank(&mut copy, cause)?;
         let changes = self.ledger.changes_for(&copy);
@@ -267,6 +271,10 @@ impl AgentWrites {
         request: &mut RequestPlan,
     ) -> Result<PlannedRegistration, LocalServiceError> {
         self.plan_id(&definition.instance.id, existing, request)?;
+        if !request.is_move {
+            let growth = self.check_budget(&definition.instance, request.added_bytes);
+            request.added_bytes += growth.inspect_err(|_| self.counts.limited += 1)?;
+        }
         let checks = self.plan_checks(&definition, existing, request)?;
         let ServiceDefinition { instance, origin, external, warning_weight, reports, .. } = definition;
         let (entry, serial) = (RegisteredInstance { origin, external, warning_weight, checks }, self.next_serial());

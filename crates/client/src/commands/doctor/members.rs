@@ -9,6 +9,7 @@ use super::{DoctorReport, Grade, NAMED_MAX, named};
 use crate::commands::keys::missing_keys_notice;
 use crate::commands::settings::ProtocolValues;
 use crate::commands::show::member_state;
+use crate::commands::troubles::{address_trouble, size_trouble};
 use crate::commands::versions;
 use crate::v2::{AgreementJson, KeysJson, MembersJson, RttsJson};
 
@@ -38,6 +39,16 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };
         report.say(result, "members", format!("{} {state}: {}", names.len(), named(&names)), next);
+    }
+}
+
+pub(super) fn about_troubles(report: &mut DoctorReport, members: &MembersJson) {
+    for trouble in members.members.iter().filter_map(address_trouble).take(NAMED_MAX) {
+        report.say(Grade::Wrong, "advertise", trouble.found, trouble.next);
+    }
+    for trouble in members.members.iter().filter_map(size_trouble).take(NAMED_MAX) {
+        report.has_large_records = true;
+        report.say(Grade::Warn, "memory", trouble.found, trouble.next);
     }
 }
 

@@ -23,7 +23,7 @@ use self::counters::{about_certificates, about_stats};
 use self::decisions::{DecisionComparison, compare_decisions};
 use self::identities::{RULES_COMPARED_WITHIN, about_identities, about_spread_of_rules};
 use self::members::{
-    about_agreement, about_keys, about_members, about_names, about_rtt, about_settings, about_versions,
+    about_agreement, about_keys, about_members, about_names, about_rtt, about_settings, about_troubles, about_versions,
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
@@ -89,6 +89,7 @@ pub(super) struct DoctorReport {
     /// Whether the agent is the only reachable member.
     is_only_member: bool,
     has_data_dir: bool,
+    has_large_records: bool,
     /// Whether the agent is in the mode `refuse`, in which cluster keys do not matter.
     needs_identities: bool,
     decisions: DecisionComparison,
@@ -183,7 +184,8 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
         }
     }
     examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
-    examine(&mut report, api, "members", "/v2/members", &[about_members, about_names, about_versions]).await?;
+    examine(&mut report, api, "members", "/v2/members", &[about_members, about_troubles, about_names, about_versions])
+        .await?;
     if let Ok(members) = api.read("/v2/members").await {
         report.decisions = compare_decisions(api, &members).await;
     }
@@ -194,7 +196,11 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     if let Ok(sources) = api.read("/v2/sources").await {
         about_sources(&mut report, &sources);
     }
-    examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
+    if report.has_large_records {
+        report.say(Grade::Skipped, "addresses", "to read all instances would double the agent's memory", "");
+    } else {
+        examine(&mut report, api, "addresses", "/v2/view", &[about_addresses, about_weights, about_marks]).await?;
+    }
     examine(&mut report, api, "round trips", "/v2/rtt", &[about_rtt]).await?;
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
     examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart, about_shared])

@@ -68,10 +68,12 @@ pub struct StreamLimits {
     /// Size limit of a response in bytes. A larger one fails with
     /// [`TooLong`](tidings_core::effect::StreamFailure::TooLong).
     pub answer_bytes_max: usize,
-    /// Time limit of an outgoing request with its handshake, both attempts and the response. After that it fails with
+    /// Time limit of an outgoing request with its handshake, both attempts and the response. It starts again whenever
+    /// the connection has moved 16 KiB. After that time the request fails with
     /// [`Timeout`](tidings_core::effect::StreamFailure::Timeout).
     pub ask_timeout: Duration,
-    /// Time limit of an incoming request: to receive it, to answer it, and to have the response acknowledged.
+    /// Time limit of an incoming request: to receive it, to answer it, and to have the response acknowledged. It
+    /// starts again in the same way.
     pub request_timeout: Duration,
     /// Time limit of a handshake.
     pub handshake_timeout: Duration,

@@ -12,6 +12,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::{Instant, timeout};
 
 use super::config::StreamLimits;
+use super::progress::{moved_bytes, while_progressing};
 use super::proved_connection::ProvedConnection;
 use super::send_stream::ResetOnDropStream;
 use super::tasks::StreamTasks;
@@ -338,6 +339,7 @@ struct InboundRequestHandler {
     owner: Arc<InboundConnections>,
     from: SocketAddr,
     identity: Option<Certified>,
+    connection: Connection,
     connection_id: u64,
 }
 
@@ -345,15 +347,17 @@ impl InboundRequestHandler {
     fn begin(owner: &Arc<InboundConnections>, connection: &ProvedConnection, connection_id: u64) -> Self {
         owner.note_use(connection_id, |busy| busy + 1);
         let from = canonical(connection.quic.remote_address());
-        Self { owner: Arc::clone(owner), from, identity: connection.peer().cloned(), connection_id }
+        let (identity, connection) = (connection.peer().cloned(), connection.quic.clone());
+        Self { owner: Arc::clone(owner), from, identity, connection, connection_id }
     }
 
     async fn serve(self, mut send: ResetOnDropStream, mut receive: RecvStream) {
-        let served = timeout(self.owner.limits.request_timeout, self.answer(&mut send, &mut receive)).await;
+        let (limit, moved) = (self.owner.limits.request_timeout, || moved_bytes(&self.connection));
+        let served = while_progressing(limit, moved, self.answer(&mut send, &mut receive)).await;
         let refusal = match served {
-            Ok(Ok(())) => return,
-            Ok(Err(refusal)) => refusal,
-            Err(_) => code::TIMEOUT,
+            Some(Ok(())) => return,
+            Some(Err(refusal)) => refusal,
+            None => code::TIMEOUT,
         };
         self.owner.counters.requests_refused.add(1);
         // Stopping fails if the whole request was read already. Then there is nothing to stop.
@@ -375,7 +379,10 @@ impl InboundRequestHandler {
         queue.try_send(request).map_err(|_| code::REFUSED)?;
         counters.requests.add(1);
         let answer = tokio::select! {
-            answer = answered => answer.ok().flatten().ok_or(code::REFUSED)?,
+            // The progress of other requests on this connection must not prolong this wait.
+            answer = timeout(limits.request_timeout, answered) => {
+                answer.map_err(|_| code::TIMEOUT)?.ok().flatten().ok_or(code::REFUSED)?
+            }
             // The requester has given up, so another request can have its place.
             () = send.stopped() => return Err(code::CANCELLED),
         };

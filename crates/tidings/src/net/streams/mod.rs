@@ -19,6 +19,7 @@ mod code;
 mod config;
 mod inbound;
 mod outbound;
+pub(crate) mod progress;
 mod proved_connection;
 mod refused_handshakes;
 mod request_attempt;

@@ -10,6 +10,7 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::timeout;
 
 use super::config::{HandshakeConfig, StreamLimits};
+use super::progress::{moved_bytes, while_progressing};
 use super::proved_connection::ProvedConnection;
 use super::refused_handshakes::{HandshakeRefusal, RefusedHandshakes};
 use super::request_attempt::{RequestAttemptError, exchange, failure_of};
@@ -76,10 +77,11 @@ impl OutboundConnections {
         is_entitled: &Entitlement,
     ) -> Result<ProvedAnswer, StreamFailure> {
         self.counters.asks.add(1);
+        let asking = self.ask_with_retry(to, request, is_entitled);
         let answer = tokio::select! {
             biased;
             () = self.tasks.stopped() => Err(StreamFailure::Connection),
-            answer = timeout(self.limits.ask_timeout, self.ask_with_retry(to, request, is_entitled)) => {
+            answer = while_progressing(self.limits.ask_timeout, || self.moved_bytes(to), asking) => {
                 answer.unwrap_or(Err(StreamFailure::Timeout))
             }
         };
@@ -87,6 +89,11 @@ impl OutboundConnections {
             self.counters.asks_failed.add(1);
         }
         answer
+    }
+
+    fn moved_bytes(&self, to: SocketAddr) -> u64 {
+        let open = self.table().connections.get(&to).and_then(|open| open.handshake.borrow().clone()?.ok());
+        open.map_or(0, |connection| moved_bytes(&connection.quic))
     }
 
     async fn ask_with_retry(

@@ -1,0 +1,104 @@
+//! The mechanisms of failure detection, which the simulator leaves out one at a time. `sim/mechanisms.md` says what
+//! each does, and which scenario fails without it.
+
+/// A sign that begins the detection, a procedure that probes or confirms, or a brake that delays a verdict or a return.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[expect(missing_docs, reason = "sim/mechanisms.md describes them")]
+pub enum DetectorMechanism {
+    Heartbeats,
+    FurtherSuccessors,
+    EarlyRounds,
+    RoundsForLost,
+    Doubts,
+    ClosedPorts,
+    Retries,
+    QuickCheck,
+    Helpers,
+    HelpersByZone,
+    KnownHelper,
+    FurtherHelpers,
+    LookBeyondCut,
+    SecondSuspicion,
+    CutCheck,
+    RollCall,
+    HostProbe,
+    FinalCheck,
+    Recovery,
+    SteadyReturn,
+    HealthScore,
+    OwnStalls,
+    StallFigures,
+    MachinePause,
+    Waves,
+    Backoff,
+    MeasuredLoss,
+    RefutationWait,
+    Disputes,
+    Isolation,
+    FewSuspicions,
+    FailureLimit,
+    ManyDoubts,
+    PartitionHold,
+    LateReports,
+}
+
+#[cfg(feature = "hostile")]
+impl DetectorMechanism {
+    /// All mechanisms.
+    pub const ALL: &[Self] = &[
+        Self::Heartbeats,
+        Self::FurtherSuccessors,
+        Self::EarlyRounds,
+        Self::RoundsForLost,
+        Self::Doubts,
+        Self::ClosedPorts,
+        Self::Retries,
+        Self::QuickCheck,
+        Self::Helpers,
+        Self::HelpersByZone,
+        Self::KnownHelper,
+        Self::FurtherHelpers,
+        Self::LookBeyondCut,
+        Self::SecondSuspicion,
+        Self::CutCheck,
+        Self::RollCall,
+        Self::HostProbe,
+        Self::FinalCheck,
+        Self::Recovery,
+        Self::SteadyReturn,
+        Self::HealthScore,
+        Self::OwnStalls,
+        Self::StallFigures,
+        Self::MachinePause,
+        Self::Waves,
+        Self::Backoff,
+        Self::MeasuredLoss,
+        Self::RefutationWait,
+        Self::Disputes,
+        Self::Isolation,
+        Self::FewSuspicions,
+        Self::FailureLimit,
+        Self::ManyDoubts,
+        Self::PartitionHold,
+        Self::LateReports,
+    ];
+}
+
+/// The mechanism that is left out. Without the feature `hostile` there is none, and the compiler removes the switches.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub(crate) struct LeftOutMechanism {
+    #[cfg(feature = "hostile")]
+    pub(super) which: Option<DetectorMechanism>,
+}
+
+impl LeftOutMechanism {
+    #[cfg(feature = "hostile")]
+    pub(super) fn is(self, mechanism: DetectorMechanism) -> bool {
+        self.which == Some(mechanism)
+    }
+
+    #[cfg(not(feature = "hostile"))]
+    pub(super) const fn is(self, _: DetectorMechanism) -> bool {
+        false
+    }
+}
