@@ -19,7 +19,6 @@ pub(crate) mod listing;
 pub(crate) mod metadata;
 pub(crate) mod outages;
 pub(crate) mod pace;
-#[cfg(any(feature = "etcd", feature = "eureka", feature = "zookeeper"))]
 pub(crate) mod packed;
 pub(crate) mod regions;
 pub(crate) mod spellings;

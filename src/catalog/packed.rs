@@ -21,6 +21,10 @@ impl UnpackedCopy<'_> {
 }
 
 /// Copies of such instances, in the order of [`listed`](super::listing::listed).
+#[cfg_attr(
+    not(any(feature = "etcd", feature = "eureka", feature = "zookeeper")),
+    allow(dead_code, reason = "only these need it")
+)]
 pub(crate) fn unpack(service: &Arc<Service>, is_such: impl Fn(&PackedEntry) -> bool) -> Vec<UnpackedCopy<'_>> {
     let mut all: Vec<_> = in_parts(service).filter(|placed| is_such(placed.one)).collect();
     all.sort_by_key(|placed| (!placed.one.is_healthy(), placed.one.instance.id(), placed.one.member.peer.id));

@@ -240,7 +240,8 @@ mod tests {
     #[test]
     fn the_table_names_every_field_once_and_the_shipped_value_is_in_range() {
         let shipped = Tuning::default();
-        let debug = format!("{shipped:?}");
+        // The switch with which tests leave out a mechanism is no setting.
+        let debug = format!("{shipped:?}").replace(&format!("left_out: {:?}", shipped.detector.left_out), "");
         // `Tuning` has three more fields: the struct with the detector's settings, and two settings for experiments.
         assert_eq!(debug.matches(": ").count(), SETTINGS.len() + 3, "{debug}");
         for setting in SETTINGS {

@@ -647,6 +647,10 @@ impl EffectRunner {
         self.node.rtts().collect_tree()
     }
 
+    pub(super) fn has_outbound_connection(&self) -> bool {
+        self.streams.has_outbound_connection()
+    }
+
     pub(super) fn stats(&self) -> Stats {
         let (neighbours_connected, neighbours) = self.shared.neighbours.read();
         Stats {

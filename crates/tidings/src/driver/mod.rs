@@ -512,7 +512,8 @@ impl Driver {
             self.seed_list.warn_if_founding(self.effects.node());
             let _ = self.effects.handle_input(Input::Wake);
         }
-        if self.effects.node().is_ready() {
+        // Handshakes that fail bring bytes too, but no records.
+        if self.effects.node().is_ready() || !self.effects.has_outbound_connection() {
             return;
         }
         let (received, stored) = (self.socket.stats().quic_received.bytes, self.effects.node().record_bytes());

@@ -183,6 +183,11 @@ impl Streams {
         self.outbound.refusal_of(canonical(peer))
     }
 
+    /// Whether this member has an open connection on which it can request records.
+    pub(crate) fn has_outbound_connection(&self) -> bool {
+        self.outbound.has_connection()
+    }
+
     /// Returns the counters and the number of open connections.
     pub fn stats(&self) -> StreamStats {
         let mut stats = StreamStats::default();

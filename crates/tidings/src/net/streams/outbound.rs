@@ -91,6 +91,11 @@ impl OutboundConnections {
         answer
     }
 
+    /// Whether any connection has finished its handshake.
+    pub(super) fn has_connection(&self) -> bool {
+        self.table().connections.values().any(|open| matches!(*open.handshake.borrow(), Some(Ok(_))))
+    }
+
     fn moved_bytes(&self, to: SocketAddr) -> u64 {
         let open = self.table().connections.get(&to).and_then(|open| open.handshake.borrow().clone()?.ok());
         open.map_or(0, |connection| moved_bytes(&connection.quic))
