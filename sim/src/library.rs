@@ -128,6 +128,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("ten-crashes-of-1000", include_str!("../scenarios/ten-crashes-of-1000.toml")),
     ("third-lossy", include_str!("../scenarios/third-lossy.toml")),
     ("thirds-apart", include_str!("../scenarios/thirds-apart.toml")),
+    ("three-left", include_str!("../scenarios/three-left.toml")),
     ("three-of-five-frozen", include_str!("../scenarios/three-of-five-frozen.toml")),
     ("three-two-split", include_str!("../scenarios/three-two-split.toml")),
     ("three-way-split", include_str!("../scenarios/three-way-split.toml")),
@@ -202,10 +203,15 @@ const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
     ("small-side", "detect_last_max_ms"),
 ];
 
+/// Scenarios that show what one mechanism of the detector does. They say nothing about other settings than their own.
+const FOR_ONE_MECHANISM: &[&str] =
+    &["all-frozen", "frozen-a-little-longer", "loss-eases-signed", "mute-member", "three-left"];
+
 /// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The
 /// limits on traffic are removed from the scenarios, because the user of `tune` sets the budget.
 pub fn short() -> Vec<(&'static str, Scenario)> {
-    let all = LIBRARY.iter().map(|(name, _)| (*name, scenario(name).expect("a test reads the whole library")));
+    let names = LIBRARY.iter().map(|(name, _)| *name).filter(|name| !FOR_ONE_MECHANISM.contains(name));
+    let all = names.map(|name| (name, scenario(name).expect("a test reads the whole library")));
     let registered = |scenario: &Scenario| {
         let counts = scenario.timeline.iter().filter_map(|step| Some(step.get_ref().register.as_ref()?.count));
         counts.max().unwrap_or(0)

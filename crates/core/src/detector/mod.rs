@@ -291,7 +291,7 @@ impl Detector {
         self.prober.links.remove_outdated(roster, is_present);
         self.prober.waves.remove_outdated(now, is_present);
         self.suspicions.remove_outdated(is_present);
-        self.roll_calls.has_suspects &= self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_some();
+        self.suspicions.is_on_small_side &= self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_some();
         self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
         self.doubt_limit.remove_outdated(now);
@@ -530,6 +530,7 @@ impl Detector {
 
     fn begin_roll_call(&mut self, now: Time, cause: RollCallCause, roster: &Roster) {
         if !self.prober.settings.uses(DetectorMechanism::RollCall)
+            || self.suspicions.is_on_small_side
             || !self.roll_calls.may_begin(now, cause, &self.prober)
         {
             return;
@@ -548,6 +549,7 @@ impl Detector {
         if silent.is_empty() {
             return;
         }
+        self.suspicions.is_on_small_side = true;
         for id in silent {
             self.forget(id);
             self.suspicions.suspects.insert(id);
@@ -573,7 +575,7 @@ impl Detector {
         }
         self.counters.probes_failed += 1;
         // A link that is known to be cut says nothing about the packet loss on the others.
-        let is_beyond_cut = self.roll_calls.has_suspects && self.suspicions.suspects.contains(id);
+        let is_beyond_cut = self.suspicions.is_on_small_side && self.suspicions.suspects.contains(id);
         if !self.suspicions.backoffs.is_reached_by_others(id) && !is_beyond_cut {
             self.prober.note_probe(false);
         }
@@ -771,7 +773,7 @@ impl Detector {
             self.prober.add_to_history(from, Observation::Answered { rtt });
             self.prober.act(DetectorAction::Clear(from));
             // The cut may be over. Rounds would probe only a few of the others at a time.
-            if std::mem::take(&mut self.roll_calls.has_suspects) {
+            if std::mem::take(&mut self.suspicions.is_on_small_side) {
                 self.rounds.probe_all_suspects(now);
             }
         }

@@ -51,8 +51,6 @@ pub(super) enum RollCallCause {
 pub(super) struct RollCalls {
     open: Option<RollCall>,
     not_before: [Time; 2],
-    /// Whether a roll call has left more suspects than a round probes.
-    pub(super) has_suspects: bool,
 }
 
 #[derive(Debug)]
@@ -75,11 +73,11 @@ struct RollCall {
 
 impl RollCalls {
     pub(super) const fn new(now: Time) -> Self {
-        Self { open: None, not_before: [now; 2], has_suspects: false }
+        Self { open: None, not_before: [now; 2] }
     }
 
     pub(super) fn may_begin(&self, now: Time, cause: RollCallCause, prober: &Prober) -> bool {
-        self.open.is_none() && now >= self.not_before[cause as usize] && !self.has_suspects && !prober.health.is_poor()
+        self.open.is_none() && now >= self.not_before[cause as usize] && !prober.health.is_poor()
     }
 
     /// Probes the sample. The roll call outlasts `pause`, for which any of the members may stand still.
@@ -136,11 +134,11 @@ impl RollCalls {
             return Vec::new();
         }
         let answered = call.control_answered as f64 / call.control_sent.max(1) as f64;
-        self.has_suspects = answered >= CONTROL_ANSWERED_MIN;
-        if self.has_suspects {
-            prober.note_working_links(now, answered);
+        if answered < CONTROL_ANSWERED_MIN {
+            return Vec::new();
         }
-        call.silent.iter().filter(|_| self.has_suspects).map(|peer| peer.id).collect()
+        prober.note_working_links(now, answered);
+        call.silent.iter().map(|peer| peer.id).collect()
     }
 }
 

@@ -149,6 +149,8 @@ pub(super) struct Suspicions {
     /// When the latest evidence about any suspect came in.
     last_evidence_at: Time,
     pub(super) backoffs: SuspicionBackoffs,
+    /// Whether a roll call has left more suspects than a round probes.
+    pub(super) is_on_small_side: bool,
 }
 
 impl Suspicions {
@@ -163,6 +165,7 @@ impl Suspicions {
             last_cleared_at: None,
             last_evidence_at: now,
             backoffs: SuspicionBackoffs::new(now),
+            is_on_small_side: false,
         }
     }
 
@@ -455,8 +458,20 @@ impl Suspicions {
         burst.next_at = now + timeout;
     }
 
+    /// How many helpers must confirm a suspicion. On the small side of a cut, only those on that side can.
+    fn quorum(&self, id: NodeId, roster: &Roster) -> usize {
+        let others = possible_helpers(id, roster);
+        let lost = if self.is_on_small_side { self.lost_beside(id, roster) } else { 0 };
+        QUORUM.min(others).min(others.saturating_sub(lost).max(1))
+    }
+
+    /// The number of further suspects that are not reported yet.
+    fn lost_beside(&self, id: NodeId, roster: &Roster) -> usize {
+        self.suspects.iter().filter(|other| *other != id && roster.is_reachable(*other)).count()
+    }
+
     fn evaluate(&mut self, now: Time, id: NodeId, roster: &Roster, rng: &mut Xoshiro256PlusPlus, prober: &mut Prober) {
-        let quorum = QUORUM.min(possible_helpers(id, roster));
+        let quorum = self.quorum(id, roster);
         let Some(suspicion) = self.open.get_mut(&id) else { return };
         suspicion.has_new_evidence = false;
         let result = suspicion.assess(now, suspicion.answer_timeout(prober), prober.answer_ratio, quorum);
@@ -595,8 +610,7 @@ impl Suspicions {
         let opened = suspicion.opened;
         // If all other members were asked, those that sent no report are taken to be unreachable themselves. The
         // members that this one cannot reach are never asked, and are taken to be unreachable as well.
-        let lost = self.suspects.iter().filter(|other| *other != id && roster.is_reachable(*other)).count();
-        let is_all = suspicion.helpers.len() + lost >= others;
+        let is_all = suspicion.helpers.len() + self.lost_beside(id, roster) >= others;
         // If a suspect has answered again since this suspicion began, cut links are being restored. Members that sent
         // no report may then be reachable.
         let is_mending = self.last_cleared_at.is_some_and(|at| at >= opened);
