@@ -59,7 +59,6 @@ mod suspicion_backoff;
 mod waves;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt;
@@ -143,9 +142,7 @@ pub(crate) struct Detector {
 }
 
 impl Detector {
-    /// Creates the detector of a member in `zone`, which may be empty.
-    pub(crate) fn new(settings: DetectorSettings, zone: Arc<str>, now: Time, rng: &mut Xoshiro256PlusPlus) -> Self {
-        let zone = settings.uses(DetectorMechanism::HelpersByZone).then_some(zone);
+    pub(crate) fn new(settings: DetectorSettings, now: Time, rng: &mut Xoshiro256PlusPlus) -> Self {
         Self {
             // Members that start together must not all probe at the same moment.
             rounds: Rounds::new(now + settings.probe_interval.mul_f64(rng.random_range(0.0..1.0))),
@@ -154,7 +151,7 @@ impl Detector {
             heartbeats: Heartbeats::default(),
             attempts: Attempts::default(),
             quick_checks: QuickChecks::new(now),
-            suspicions: Suspicions::new(zone, now),
+            suspicions: Suspicions::new(now),
             cut_checks: CutChecks::default(),
             roll_calls: RollCalls::new(now),
             recoveries: Recoveries::default(),

@@ -3,7 +3,6 @@
 //! are suspected.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Duration;
 
 use rand::rngs::Xoshiro256PlusPlus;
@@ -132,8 +131,6 @@ impl Suspicion {
 /// The members that this one does not reach, and its open suspicions.
 #[derive(Debug)]
 pub(super) struct Suspicions {
-    /// See [`HelperSearch::own_zone`].
-    zone: Option<Arc<str>>,
     open: BTreeMap<NodeId, Suspicion>,
     /// Members that this one cannot reach itself.
     pub(super) suspects: ProbeRotation,
@@ -154,9 +151,8 @@ pub(super) struct Suspicions {
 }
 
 impl Suspicions {
-    pub(super) fn new(zone: Option<Arc<str>>, now: Time) -> Self {
+    pub(super) fn new(now: Time) -> Self {
         Self {
-            zone,
             open: BTreeMap::new(),
             suspects: ProbeRotation::default(),
             refusing: BTreeSet::new(),
@@ -385,13 +381,7 @@ impl Suspicions {
         roster: &Roster,
         rng: &mut Xoshiro256PlusPlus,
     ) -> Vec<Peer> {
-        let search = HelperSearch {
-            suspect: id,
-            roster,
-            suspects: &self.suspects,
-            own_zone: self.zone.as_deref(),
-            asked: &BTreeMap::new(),
-        };
+        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &BTreeMap::new() };
         search.find(count, rng).into_iter().filter_map(|id| roster.get(id)).map(|entry| *entry.peer).collect()
     }
 
@@ -405,8 +395,7 @@ impl Suspicions {
         rng: &mut Xoshiro256PlusPlus,
         prober: &mut Prober,
     ) {
-        let (suspects, own_zone, asked) = (&self.suspects, self.zone.as_deref(), &self.open[&id].helpers);
-        let search = HelperSearch { suspect: id, roster, suspects, own_zone, asked };
+        let search = HelperSearch { suspect: id, roster, suspects: &self.suspects, asked: &self.open[&id].helpers };
         for other in search.find(count, rng) {
             self.ask_helper(now, id, other, roster, prober);
         }

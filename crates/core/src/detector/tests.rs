@@ -1,6 +1,5 @@
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use rand::SeedableRng;
 
@@ -9,7 +8,6 @@ use super::link::{AnswerRatio, FIRST_TIMEOUT};
 use super::*;
 use crate::membership::Generation;
 use crate::membership::status_update::{Finding, StatusUpdate};
-use crate::records::MemberRecord;
 
 fn peer(id: u64) -> Peer {
     let addr = SocketAddr::from(([10, 0, (id >> 8) as u8, id as u8], 7900));
@@ -31,31 +29,10 @@ impl DetectorBench {
         for id in 1..=others {
             roster.insert(peer(id), MemberState::Reachable, Time::ZERO);
         }
-        let mut detector = Detector::new(DetectorSettings::default(), Arc::from("b"), Time::ZERO, &mut rng);
+        let mut detector = Detector::new(DetectorSettings::default(), Time::ZERO, &mut rng);
         // The detector starts as if it had already measured fast links.
         detector.prober.links.overall = Some(Rtt::from_sample(Duration::from_millis(1)));
         Self { detector, roster, rng, now: Time::ZERO }
-    }
-
-    /// Puts members into a zone.
-    fn zone(&mut self, ids: impl IntoIterator<Item = u64>, zone: &str) {
-        for id in ids {
-            let Peer { addr, generation, nonce, .. } = peer(id);
-            let said = MemberRecord {
-                addr,
-                generation,
-                nonce,
-                name: format!("n{id}").into(),
-                zone: zone.into(),
-                addresses: Vec::new(),
-                wire: (0, 0),
-                software: "".into(),
-                has_left: false,
-                tags: Default::default(),
-                restart: Default::default(),
-            };
-            self.roster.set_reported(NodeId(id), Arc::new(said));
-        }
     }
 
     fn receive(&mut self, from: u64, probe: Probe) {
@@ -362,34 +339,6 @@ fn an_unexpected_answer_changes_nothing() {
         .receive(1, Probe::Report { suspicion_number: 9, suspect: (255, 255), requester: (0, 255), is_refused: false });
     assert!(!bench.detector.has_actions());
     assert_eq!(bench.detector.counters.probes_answered, 0);
-}
-
-#[test]
-fn one_helper_is_in_the_zone_of_the_suspect_and_one_in_the_own_zone() {
-    // Two of the three zones have only a few members: a purely random choice would seldom ask one of each.
-    for seed in 0..20 {
-        let mut bench = DetectorBench::new(200);
-        bench.rng = Xoshiro256PlusPlus::seed_from_u64(seed);
-        bench.zone(1..=200, "far");
-        let accused = bench.roster.successors().next().expect("there are others").0;
-        let others: Vec<u64> = (1..=200).filter(|id| *id != accused.0).collect();
-        bench.zone([accused.0, others[7], others[90]], "a");
-        bench.zone([others[8], others[91]], "b");
-        let acts = bench.run(after(1_500), |id| id != accused, |_, _| None);
-        let asked: Vec<u64> = acts
-            .iter()
-            .filter_map(|act| match act {
-                DetectorAction::SendProbe { to, probe: Probe::Ask { .. } } => Some(to.id.0),
-                _ => None,
-            })
-            .collect();
-        let first = &asked[..bench.detector.prober.settings.indirect_probes];
-        for pair in [[others[7], others[90]], [others[8], others[91]]] {
-            assert!(pair.iter().any(|id| first.contains(id)), "seed {seed}: none of {pair:?} among {first:?}");
-        }
-        let different: BTreeSet<_> = first.iter().collect();
-        assert_eq!(different.len(), first.len(), "no member twice");
-    }
 }
 
 fn asked(acts: &[DetectorAction]) -> Vec<u64> {

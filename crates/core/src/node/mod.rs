@@ -232,7 +232,7 @@ impl Node {
             contacts.remember(*addr);
         }
         // Do not swap the next two lines. Both draw from `rng`, so another order would change what follows from a seed.
-        let detector = Detector::new(config.tuning.detector.clone(), config.zone.clone(), now, &mut rng);
+        let detector = Detector::new(config.tuning.detector.clone(), now, &mut rng);
         let sync = AntiEntropy::new(now, &mut rng);
         let swim = Swim::new(&me, config.seed, now);
         Self {
