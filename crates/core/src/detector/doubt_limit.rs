@@ -17,11 +17,6 @@ pub const DOUBTS_PER_SECOND: u32 = 50;
 /// Burst size of the rate limit [`DOUBTS_PER_SECOND`].
 pub const DOUBTS_AT_ONCE: u32 = 100;
 
-/// If this many members are doubted within [`MANY_WITHIN`], the cause is probably on this member's side, such as a
-/// firewall that has closed all its connections.
-const MANY: usize = 3;
-const MANY_WITHIN: Duration = Duration::from_secs(1);
-
 /// The rate limits on probes that only follow from doubts.
 #[derive(Debug)]
 pub(super) struct DoubtLimit {
@@ -45,11 +40,7 @@ impl DoubtLimit {
         true
     }
 
-    pub(super) fn are_many_doubted(&self, now: Time) -> bool {
-        self.probed_at.values().filter(|at| now.since(**at) < MANY_WITHIN).count() >= MANY
-    }
-
     pub(super) fn remove_outdated(&mut self, now: Time) {
-        self.probed_at.retain(|_, at| now.since(*at) < MANY_WITHIN);
+        self.probed_at.retain(|_, at| now.since(*at) < DOUBT_EVERY);
     }
 }

@@ -36,7 +36,6 @@ pub enum DetectorMechanism {
     Isolation,
     FewSuspicions,
     FailureLimit,
-    ManyDoubts,
     PartitionHold,
     LateReports,
 }
@@ -76,7 +75,6 @@ impl DetectorMechanism {
         Self::Isolation,
         Self::FewSuspicions,
         Self::FailureLimit,
-        Self::ManyDoubts,
         Self::PartitionHold,
         Self::LateReports,
     ];

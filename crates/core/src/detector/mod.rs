@@ -363,11 +363,8 @@ impl Detector {
         self.counters.doubts += 1;
         if !self.prober.settings.uses(DetectorMechanism::Doubts) || !self.doubt_limit.take(now, id) {
             self.counters.doubts_limited += 1;
-        } else if !self.doubt_limit.are_many_doubted(now) || !self.prober.settings.uses(DetectorMechanism::ManyDoubts) {
+        } else {
             self.probe_now(now, id, roster);
-        } else if let Some(entry) = roster.get(id).filter(|entry| entry.state.is_present()) {
-            // A single probe leads to a suspicion only if a host refuses it.
-            self.prober.send_ping(now, *entry.peer, ProbePurpose::Suspicion);
         }
     }
 
