@@ -8,7 +8,6 @@ minutes, prints a line for each case, and exits with 0 if all pass and with 1 ot
 """
 
 import re
-import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -18,17 +17,13 @@ sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
 from harness.agents import Process
-from harness.hosts import Host, Network, inside, isolate, with_port
+from harness.host_cases import expect, run_cases
+from harness.hosts import Host, Network, inside, with_port
 from harness.waiting import until
 
 MANIFESTS = Path(__file__).resolve().parents[3] / "contrib/kubernetes"
 WEB = ["--service", "name=web,addr=:8080"]
 VIEWS_COMPLETE_WITHIN_S = 3
-
-
-def expect(is_so: object, otherwise: str) -> None:
-    if not is_so:
-        raise AssertionError(otherwise)
 
 
 def first_member(network: Network) -> Host:
@@ -184,25 +179,5 @@ CASES = [
 ]
 
 
-def passes(binary: str, case: Callable[[Network], str]) -> bool:
-    try:
-        with Network(binary) as network:
-            print(f"ok      {case.__name__}: {case(network)}")
-    except (AssertionError, OSError, subprocess.SubprocessError) as error:
-        print(f"FAILED  {case.__name__}: {error}")
-        return False
-    return True
-
-
-def main() -> int:
-    cases = {case.__name__: case for case in CASES}
-    if len(sys.argv) < 2 or not cases.keys() >= set(sys.argv[2:]):
-        sys.exit(f"{__doc__}\nCases: {', '.join(cases)}")
-    isolate()
-    verdicts = [passes(sys.argv[1], cases[name]) for name in sys.argv[2:] or cases]
-    print(f"{verdicts.count(True)} passed, {verdicts.count(False)} failed")
-    return 0 if all(verdicts) else 1
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(CASES, __doc__))

@@ -12,14 +12,14 @@ import secrets
 import subprocess
 import sys
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 
-from harness.agents import GOSSIP_PORT, HTTP_PORT, NO_ANSWER, Answer, ask
-from harness.hosts import Host, Network, inside, isolate, with_port
+from harness.agents import GOSSIP_PORT, HTTP_PORT, Answer, ask
+from harness.host_cases import expect, run_cases
+from harness.hosts import Host, Network, inside, with_port
 from harness.waiting import until
 
 WEB = ["--service", "name=web,addr=:8080"]
@@ -28,11 +28,6 @@ JOIN = ["--join", with_port(SEED)]
 GOSSIP = f"meta l4proto {{ tcp, udp }} th dport {GOSSIP_PORT}"
 LOST_AVOIDED_WITHIN_S = 5
 ARP_WAITS_S = 3
-
-
-def expect(is_so: object, otherwise: str) -> None:
-    if not is_so:
-        raise AssertionError(otherwise)
 
 
 def request(host: Host, path: str, method: str = "GET", body: object = None) -> Answer:
@@ -245,25 +240,5 @@ CASES = [
 ]
 
 
-def passes(binary: str, case: Callable[[Network], str]) -> bool:
-    try:
-        with Network(binary) as network:
-            print(f"ok      {case.__name__}: {case(network)}")
-    except (AssertionError, *NO_ANSWER, subprocess.SubprocessError) as error:
-        print(f"FAILED  {case.__name__}: {error}")
-        return False
-    return True
-
-
-def main() -> int:
-    cases = {case.__name__: case for case in CASES}
-    if len(sys.argv) < 2 or not cases.keys() >= set(sys.argv[2:]):
-        sys.exit(f"{__doc__}\nCases: {', '.join(cases)}")
-    isolate()
-    verdicts = [passes(sys.argv[1], cases[name]) for name in sys.argv[2:] or cases]
-    print(f"{verdicts.count(True)} passed, {verdicts.count(False)} failed")
-    return 0 if all(verdicts) else 1
-
-
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(run_cases(CASES, __doc__))

@@ -269,8 +269,9 @@ impl Node {
         self.joining.skipped_pages = (self.joining.is_link_slow && after != Some(BEHIND_ALL_OWNERS)).then_some(after);
         let after = self.joining.skipped_pages.map_or(after, |_| Some(BEHIND_ALL_OWNERS));
         let owner = self.owner();
-        let is_first = after.is_none();
         // A member that was alone asks its first joiner, which is already fetching these records.
+        let is_repeated = self.is_ready() && self.joining.pulls_from_joining > 0;
+        let is_first = after.is_none() && !is_repeated;
         let own_bytes_max = if self.is_ready() { PAGE_BYTES_MAX } else { DELTA_BYTES_MAX };
         let own = is_first.then(|| self.table.delta(owner.id, owner.epoch, 0, true, own_bytes_max)).flatten();
         let ask = FrameRequest::Pull { asker: self.peer(), after, own: own.into_iter().collect() };
