@@ -24,6 +24,7 @@ tests:
       - {series: 'tidings_http_certificate_readings_total{job="tidings", instance="b", result="loaded"}', values: "0x11 1x28"}
       - {series: 'tidings_source_live_importers{job="tidings", instance="a", source="us"}', values: "2x9 0x30"}
       - {series: 'tidings_source_live_importers{job="tidings", instance="a", source="asia"}', values: "1x40"}
+      - {series: 'tidings_large_owner_bytes{job="tidings", instance="a", owner="big"}', values: "20971520x40"}
     alert_rule_test:
       - {eval_time: 1m, alertname: TidingsIsolated, exp_alerts: []}
       - eval_time: 5m
@@ -33,6 +34,13 @@ tests:
             exp_annotations:
               summary: "no importer reaches the source us"
               description: "Its instances stay in use, but do not change. tidings sources says why."
+      - eval_time: 5m
+        alertname: TidingsLargeRecords
+        exp_alerts:
+          - exp_labels: {severity: warning, job: tidings, owner: big}
+            exp_annotations:
+              summary: "the records of big have 20MiB"
+              description: "Every member keeps them in its memory. Find their client, or set --instance-budget there."
       - eval_time: 8m
         alertname: TidingsCertificateRefused
         exp_alerts:
