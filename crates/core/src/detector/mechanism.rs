@@ -23,6 +23,7 @@ pub enum DetectorMechanism {
     HostProbe,
     FinalCheck,
     Recovery,
+    LossRefutation,
     SteadyReturn,
     HealthScore,
     OwnStalls,
@@ -62,6 +63,7 @@ impl DetectorMechanism {
         Self::HostProbe,
         Self::FinalCheck,
         Self::Recovery,
+        Self::LossRefutation,
         Self::SteadyReturn,
         Self::HealthScore,
         Self::OwnStalls,
@@ -80,17 +82,18 @@ impl DetectorMechanism {
     ];
 }
 
-/// The mechanism that is left out. Without the feature `hostile` there is none, and the compiler removes the switches.
+/// The mechanisms that are left out. Without the feature `hostile` there are none, and the compiler removes the switches.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub(crate) struct LeftOutMechanism {
+pub(crate) struct LeftOutMechanisms {
+    /// A bit for each mechanism.
     #[cfg(feature = "hostile")]
-    pub(super) which: Option<DetectorMechanism>,
+    pub(super) which: u64,
 }
 
-impl LeftOutMechanism {
+impl LeftOutMechanisms {
     #[cfg(feature = "hostile")]
-    pub(super) fn is(self, mechanism: DetectorMechanism) -> bool {
-        self.which == Some(mechanism)
+    pub(super) const fn is(self, mechanism: DetectorMechanism) -> bool {
+        self.which & (1 << mechanism as u8) != 0
     }
 
     #[cfg(not(feature = "hostile"))]

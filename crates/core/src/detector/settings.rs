@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::mechanism::LeftOutMechanism;
+use super::mechanism::LeftOutMechanisms;
 use super::{DetectorMechanism, Rtt};
 
 /// The shortest allowed [`DetectorSettings::probe_interval`].
@@ -31,7 +31,7 @@ pub struct DetectorSettings {
     /// How long a whole machine may stand still. Every silent host is found this much later. Members also allow for
     /// the stalls that they measure, so only rare or long pauses need this setting.
     pub machine_pause: Duration,
-    pub(crate) left_out: LeftOutMechanism,
+    pub(crate) left_out: LeftOutMechanisms,
 }
 
 impl DetectorSettings {
@@ -39,7 +39,7 @@ impl DetectorSettings {
     #[cfg(feature = "hostile")]
     #[doc(hidden)]
     pub const fn leave_out(&mut self, mechanism: DetectorMechanism) {
-        self.left_out.which = Some(mechanism);
+        self.left_out.which |= 1 << mechanism as u8;
     }
 
     pub(crate) fn uses(&self, mechanism: DetectorMechanism) -> bool {
@@ -80,7 +80,7 @@ impl Default for DetectorSettings {
             // With one heartbeat interval before it, a hung process is reported within 1.5 s.
             process_pause: Duration::from_millis(900),
             machine_pause: Duration::ZERO,
-            left_out: LeftOutMechanism::default(),
+            left_out: LeftOutMechanisms::default(),
         }
     }
 }

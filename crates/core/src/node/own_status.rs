@@ -124,7 +124,7 @@ impl Node {
     pub(super) fn on_reached_by_others(&mut self, now: Time, is_loss_low: bool, out: &mut Outbox) {
         let is_disproved = match self.own_status.status.finding {
             Finding::Silent | Finding::Refused => true,
-            Finding::Lossy => is_loss_low,
+            Finding::Lossy => is_loss_low && self.uses(DetectorMechanism::LossRefutation),
             Finding::Clear | Finding::Down | Finding::Forgotten => false,
         };
         if is_disproved && self.detector.connectivity().is_steady(now) {
