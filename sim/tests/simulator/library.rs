@@ -20,6 +20,14 @@ fn a_crash_is_noticed_by_all() {
     must_hold("single-crash");
 }
 
+/// In some seeds, a member begins its roll call late, and the others report most of the lost ones meanwhile.
+#[test]
+fn the_small_side_of_a_cut_avoids_the_lost_members_in_each_of_50_seeds() {
+    let scenario = library::scenario("small-side").unwrap();
+    let failed: Vec<_> = (1..=50).filter(|seed| !run(&scenario, *seed, RunOptions::default()).is_pass()).collect();
+    assert_eq!(failed, [0; 0]);
+}
+
 #[test]
 fn a_healed_partition_is_one_cluster_again() {
     must_hold("half-split");

@@ -63,6 +63,8 @@ struct RollCall {
     passes: u32,
     silent: Vec<Peer>,
     answering: Vec<Peer>,
+    /// How many members were probed. Those that are reported meanwhile still count.
+    probed_len: usize,
     /// The members beyond the sample.
     unasked: Vec<Peer>,
     /// The size of the control group in the last pass.
@@ -100,6 +102,7 @@ impl RollCalls {
             gap: timeout.max(pause / PASSES),
             pass_at: now,
             passes: 0,
+            probed_len: silent.len(),
             silent,
             answering: Vec::new(),
             unasked,
@@ -155,13 +158,14 @@ impl RollCall {
 
     fn may_be_on_small_side(&self) -> bool {
         let is_alone = self.answering.is_empty() && self.passes >= PASSES_WITHOUT_ANSWER_MAX;
-        !is_alone && self.answering.len() * ANSWERING_ONE_IN <= self.answering.len() + self.silent.len()
+        !is_alone && self.answering.len() * ANSWERING_ONE_IN <= self.probed_len
     }
 
     fn send_pass(&mut self, now: Time, prober: &mut Prober) {
         if (1..=2).contains(&self.passes) {
             self.ask_others_for_theirs(prober);
         }
+        self.probed_len += self.unasked.len();
         self.silent.append(&mut self.unasked);
         self.control_len = self.answering.len().min(CONTROL_GROUP);
         for peer in self.silent.iter().chain(&self.answering[..self.control_len]) {
