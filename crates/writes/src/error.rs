@@ -88,6 +88,17 @@ pub enum LocalServiceError {
         /// The highest number allowed.
         limit: usize,
     },
+    /// The instances of the agent would exceed its budget.
+    #[error(
+        "the instances of this agent would have {bytes} bytes, and its budget is {budget}; deregister some, or raise \
+         --instance-budget"
+    )]
+    OverBudget {
+        /// The size that the refused change would have led to.
+        bytes: u64,
+        /// The budget.
+        budget: u64,
+    },
     /// The member refuses the change: a limit is reached, or it is draining or has left.
     #[error(transparent)]
     Refused(InputError),
@@ -207,7 +218,7 @@ impl LocalServiceError {
             | Self::PrivateMetadata { .. }
             | Self::Refused(InputError::RecordTooLarge { .. }) => OwnerRefusalKind::Invalid,
             Self::UnknownInstance { .. } | Self::UnknownCheck { .. } => OwnerRefusalKind::NoSuchInstance,
-            Self::IdInUse { .. } | Self::CheckIdInUse { .. } => OwnerRefusalKind::Conflict,
+            Self::IdInUse { .. } | Self::CheckIdInUse { .. } | Self::OverBudget { .. } => OwnerRefusalKind::Conflict,
             Self::TooMany { .. }
             | Self::TooManyRemovals { .. }
             | Self::Joining

@@ -218,7 +218,7 @@ def instance_budget(network: Network) -> str:
     ids = {one["id"] for one in fitting}
 
     refusal = register(host, extra)
-    is_refused = refusal.status >= 400 and "--instance-budget" in refusal.text
+    is_refused = refusal.status == 409 and "--instance-budget" in refusal.text
     expect(is_refused, f"the registration beyond the budget got {refusal.status}: {refusal.text[:300]}")
     expect_accepted(register(host, fitting[0]), "a repeated registration")
     expect(api_ids(host) == ids, f"after the refusal, a caller gets {sorted(api_ids(host))}")

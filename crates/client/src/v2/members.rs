@@ -54,8 +54,8 @@ pub struct MemberJson {
     /// `/v2/members` and `/v2/members/{member}` have it. A new figure changes no index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stall_figure_ms: Option<u64>,
-    /// The size of the member's records in bytes, if it is above 16 MiB. It and the next two are in the same routes,
-    /// and in the explanation of a member.
+    /// The size of the member's records in bytes, if it is above 16 MiB. Like `heard_from` and `addr_unreached`, it is
+    /// only in `/v2/members`, `/v2/members/{member}` and the explanation of a member.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub large_records_bytes: Option<u64>,
     /// The address that the datagrams of the member come from, if it is not reached at `addr` and this is another one.

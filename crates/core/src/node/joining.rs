@@ -159,7 +159,7 @@ impl Joining {
     }
 
     fn end_pull(&mut self) {
-        self.is_link_slow = false;
+        (self.is_link_slow, self.pulls_from_joining) = (false, 0);
         (self.needs_pull, self.lacks_records, self.busy_source) = (false, false, None);
         self.pull_candidates.clear();
         self.progress = None;
@@ -270,9 +270,10 @@ impl Node {
         let after = self.joining.skipped_pages.map_or(after, |_| Some(BEHIND_ALL_OWNERS));
         let owner = self.owner();
         // A member that was alone asks its first joiner, which is already fetching these records.
+        // So it sends few of them, and only once.
+        let own_bytes_max = if self.is_ready() { PAGE_BYTES_MAX } else { DELTA_BYTES_MAX };
         let is_repeated = self.is_ready() && self.joining.pulls_from_joining > 0;
         let is_first = after.is_none() && !is_repeated;
-        let own_bytes_max = if self.is_ready() { PAGE_BYTES_MAX } else { DELTA_BYTES_MAX };
         let own = is_first.then(|| self.table.delta(owner.id, owner.epoch, 0, true, own_bytes_max)).flatten();
         let ask = FrameRequest::Pull { asker: self.peer(), after, own: own.into_iter().collect() };
         self.send_request(with, &ask, OpenRequest::Pull { with, rest }, out);

@@ -234,11 +234,8 @@ impl AgentWrites {
 
     /// See [`OwnInstances::check_budget`].
     fn check_budget(&self, stated: &Instance, planned: u64) -> Result<u64, LocalServiceError> {
-        self.own.check_budget(stated, planned).map_err(|over| LocalServiceError::TooMany {
-            what: "bytes of instances (deregister some, or raise --instance-budget)",
-            count: over.bytes as usize,
-            limit: over.budget as usize,
-        })
+        let checked = self.own.check_budget(stated, planned);
+        checked.map_err(|over| LocalServiceError::OverBudget { bytes: over.bytes, budget: over.budget })
     }
 
     fn check_member_publishes(&self) -> Result<(), LocalServiceError> {
