@@ -82,7 +82,8 @@ impl DetectorMechanism {
     ];
 }
 
-/// The mechanisms that are left out. Without the feature `hostile` there are none, and the compiler removes the switches.
+/// The mechanisms that are left out. Without the feature `hostile` there are none, and the compiler removes the
+/// switches.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub(crate) struct LeftOutMechanisms {
     /// A bit for each mechanism.

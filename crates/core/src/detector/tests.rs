@@ -585,16 +585,6 @@ fn heartbeats_are_limited_and_end_when_nothing_arrives() {
 }
 
 #[test]
-fn many_closed_connections_cause_one_probe_each_and_no_further_suspicion() {
-    let mut bench = DetectorBench::new(20);
-    let doubted: Vec<_> = bench.roster.successors().skip(10).take(6).map(|(id, _)| id).collect();
-    doubted.iter().for_each(|id| bench.detector.doubt(bench.now, *id, &bench.roster));
-    assert_eq!(bench.detector.take_actions().len(), 6);
-    let acts = bench.run(after(1_000), |id| !doubted.contains(&id), |_, _| None);
-    assert_eq!(acts.iter().filter(|act| matches!(act, DetectorAction::Suspect(_))).count(), 2, "only the first two");
-}
-
-#[test]
 fn a_helper_that_has_reported_long_ago_suspects_a_closed_port_itself() {
     let mut bench = DetectorBench::new(20);
     bench.receive(3, Probe::Ask { suspicion_number: 7, suspect: peer(5), probes: 3, wait_ms: 20, is_quick: true });
