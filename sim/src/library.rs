@@ -48,6 +48,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("heavy-loss", include_str!("../scenarios/heavy-loss.toml")),
     ("isolated-and-returned", include_str!("../scenarios/isolated-and-returned.toml")),
     ("isolated-and-returned-foca", include_str!("../scenarios/isolated-and-returned-foca.toml")),
+    ("isolated-traffic", include_str!("../scenarios/isolated-traffic.toml")),
     ("killed-half", include_str!("../scenarios/killed-half.toml")),
     ("killed-processes", include_str!("../scenarios/killed-processes.toml")),
     ("killed-three-of-ten", include_str!("../scenarios/killed-three-of-ten.toml")),
@@ -210,7 +211,7 @@ const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
 
 /// Scenarios that show what one mechanism of the detector does. They say nothing about other settings than their own.
 const FOR_ONE_MECHANISM: &[&str] =
-    &["all-frozen", "frozen-a-little-longer", "loss-eases-signed", "mute-member", "three-left"];
+    &["all-frozen", "frozen-a-little-longer", "isolated-traffic", "loss-eases-signed", "mute-member", "three-left"];
 
 /// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The
 /// limits on traffic are removed from the scenarios, because the user of `tune` sets the budget.
