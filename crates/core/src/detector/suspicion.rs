@@ -345,13 +345,17 @@ impl Suspicions {
         }
     }
 
-    /// Ends all suspicions after a stall, because the missing answers prove nothing. Final checks go on, but without
-    /// the reports that they have so far. Those of the last member go on too, because they rest on closed ports alone.
+    /// Handles a stall, after which the missing answers prove nothing. After a short one, suspicions go on without the
+    /// reports that they have so far. Otherwise they end, but for final checks, and for those of the last member, which
+    /// rest on closed ports alone.
     pub(super) fn handle_stall(&mut self, now: Time, stall: Duration, roster: &Roster, prober: &mut Prober) {
+        // A member whose stall is not its only sign of trouble may be overloaded.
+        let is_short = stall <= prober.settings.process_pause && prober.health.score() <= 1;
+        let goes_on = |suspicion: &Suspicion| suspicion.is_final || is_short;
         let mut open = std::mem::take(&mut self.open);
-        open.retain(|_, suspicion| suspicion.is_final || self.is_refused_by_all(suspicion, roster));
+        open.retain(|_, suspicion| goes_on(suspicion) || self.is_refused_by_all(suspicion, roster));
         self.open = open;
-        for suspicion in self.open.values_mut().filter(|suspicion| suspicion.is_final) {
+        for suspicion in self.open.values_mut().filter(|suspicion| goes_on(suspicion)) {
             suspicion.discard_reports(prober.next_number());
             suspicion.burst.discard_unanswered(now);
             (suspicion.opened, suspicion.until) = (suspicion.opened + stall, suspicion.until + stall);

@@ -233,7 +233,7 @@ fn a_stall_discards_unanswered_probes() {
 }
 
 #[test]
-fn a_stall_ends_suspicions_and_indirect_probes() {
+fn a_long_stall_ends_suspicions_and_indirect_probes() {
     let mut bench = DetectorBench::new(20);
     let dead = bench.roster.successors().next().expect("there are others").0;
     let (accused, accuser) = (peer(19), peer(20));
@@ -245,11 +245,22 @@ fn a_stall_ends_suspicions_and_indirect_probes() {
         &bench.roster,
     );
     assert!(matches!(bench.detector.queue_lengths(), (_, 1.., 1)), "{:?}", bench.detector.queue_lengths());
-    bench.detector.handle_stall(bench.now, Duration::from_secs(1), &bench.roster);
+    bench.detector.handle_stall(bench.now, Duration::from_secs(2), &bench.roster);
     assert!(matches!(bench.detector.queue_lengths(), (_, 0, 0)), "{:?}", bench.detector.queue_lengths());
     // The suspect is probed again, and a new suspicion begins.
     let until = bench.now + Duration::from_secs(2);
     assert_eq!(confirmed_failures(&bench.run(until, |id| id != dead, |_, _| Some((3, 0)))), [(dead, Finding::Silent)]);
+}
+
+#[test]
+fn a_suspicion_outlasts_one_short_stall_but_not_a_second_one() {
+    let mut bench = DetectorBench::new(20);
+    let dead = bench.roster.successors().next().expect("there are others").0;
+    bench.run(after(2_000), |id| id != dead, |_, _| None);
+    for is_open in [true, false] {
+        bench.detector.handle_stall(bench.now, Duration::from_millis(400), &bench.roster);
+        assert_eq!(bench.detector.has_suspicion(dead), is_open);
+    }
 }
 
 #[test]
