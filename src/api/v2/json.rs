@@ -65,7 +65,7 @@ pub(super) fn member_with_stall_figure(http: &HttpState, member: &Member) -> Mem
     }
 }
 
-/// Nor are the troubles.
+/// Adds what only this agent has noticed about the member. Events and fingerprints do not have that either.
 pub(super) fn member_with_troubles(http: &HttpState, member: &Member) -> MemberJson {
     let (troubles, id) = (http.registry.seam().member_troubles(), member.peer.id);
     MemberJson {

@@ -32,6 +32,11 @@ impl LocalHealth {
         self.score >= SCORE_POOR
     }
 
+    /// Whether there is at most one sign of trouble. A member with more may be overloaded.
+    pub(super) const fn has_one_sign_at_most(self) -> bool {
+        self.score <= 1
+    }
+
     /// Lowers the score after another member has answered in time.
     pub(super) const fn improve(&mut self) {
         self.score = self.score.saturating_sub(1);

@@ -288,7 +288,9 @@ impl Detector {
         self.prober.links.remove_outdated(roster, is_present);
         self.prober.waves.remove_outdated(now, is_present);
         self.suspicions.remove_outdated(is_present);
-        self.suspicions.is_on_small_side &= self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_some();
+        if self.suspicions.suspects.iter().nth(UNREACHABLE_PROBED_MAX).is_none() {
+            self.suspicions.leave_small_side();
+        }
         self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
         self.doubt_limit.remove_outdated(now);
@@ -300,9 +302,9 @@ impl Detector {
         self.prober.connectivity.excuse_short_stall(now, self.next_wake());
         self.prober.note_stall(now, stall);
         self.quick_checks.suspend(now);
-        // The next round starts again what is still needed. Repeating everything would add work to an overloaded
-        // machine: 600 members on one processor stalled every few seconds, probed each other for suspicions that never
-        // ended, and kept the processor busy for good.
+        // Most open work ends here, and the next round starts again what is still needed. Repeating everything would
+        // add work to an overloaded machine: 600 members on one processor stalled every few seconds, probed each other
+        // for suspicions that never ended, and kept the processor busy for good.
         self.attempts.handle_stall(now);
         self.indirect_probes.clear();
         self.suspicions.handle_stall(now, stall, roster, &mut self.prober);
@@ -524,7 +526,7 @@ impl Detector {
 
     fn begin_roll_call(&mut self, now: Time, cause: RollCallCause, roster: &Roster) {
         if !self.prober.settings.uses(DetectorMechanism::RollCall)
-            || self.suspicions.is_on_small_side
+            || self.suspicions.is_on_small_side()
             || !self.roll_calls.may_begin(now, cause, &self.prober)
         {
             return;
@@ -543,7 +545,7 @@ impl Detector {
         if silent.is_empty() {
             return;
         }
-        self.suspicions.is_on_small_side = true;
+        self.suspicions.enter_small_side();
         for id in silent {
             self.forget(id);
             self.suspicions.suspects.insert(id);
@@ -569,7 +571,7 @@ impl Detector {
         }
         self.counters.probes_failed += 1;
         // A link that is known to be cut says nothing about the packet loss on the others.
-        let is_beyond_cut = self.suspicions.is_on_small_side && self.suspicions.suspects.contains(id);
+        let is_beyond_cut = self.suspicions.is_on_small_side() && self.suspicions.suspects.contains(id);
         if !self.suspicions.backoffs.is_reached_by_others(id) && !is_beyond_cut {
             self.prober.note_probe(false);
         }
@@ -767,7 +769,7 @@ impl Detector {
             self.prober.add_to_history(from, Observation::Answered { rtt });
             self.prober.act(DetectorAction::Clear(from));
             // The cut may be over. Rounds would probe only a few of the others at a time.
-            if std::mem::take(&mut self.suspicions.is_on_small_side) {
+            if self.suspicions.leave_small_side() {
                 self.rounds.probe_all_suspects(now);
             }
         }

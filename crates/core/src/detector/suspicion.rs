@@ -147,7 +147,7 @@ pub(super) struct Suspicions {
     last_evidence_at: Time,
     pub(super) backoffs: SuspicionBackoffs,
     /// Whether a roll call has left more suspects than a round probes.
-    pub(super) is_on_small_side: bool,
+    is_on_small_side: bool,
 }
 
 impl Suspicions {
@@ -163,6 +163,19 @@ impl Suspicions {
             backoffs: SuspicionBackoffs::new(now),
             is_on_small_side: false,
         }
+    }
+
+    pub(super) const fn is_on_small_side(&self) -> bool {
+        self.is_on_small_side
+    }
+
+    pub(super) const fn enter_small_side(&mut self) {
+        self.is_on_small_side = true;
+    }
+
+    /// Returns whether this member was on the small side.
+    pub(super) const fn leave_small_side(&mut self) -> bool {
+        std::mem::replace(&mut self.is_on_small_side, false)
     }
 
     /// Whether this member has an open suspicion of the given one.
@@ -349,8 +362,7 @@ impl Suspicions {
     /// reports that they have so far. Otherwise they end, but for final checks, and for those of the last member, which
     /// rest on closed ports alone.
     pub(super) fn handle_stall(&mut self, now: Time, stall: Duration, roster: &Roster, prober: &mut Prober) {
-        // A member whose stall is not its only sign of trouble may be overloaded.
-        let is_short = stall <= prober.settings.process_pause && prober.health.score() <= 1;
+        let is_short = stall <= prober.settings.process_pause && prober.health.has_one_sign_at_most();
         let goes_on = |suspicion: &Suspicion| suspicion.is_final || is_short;
         let mut open = std::mem::take(&mut self.open);
         open.retain(|_, suspicion| goes_on(suspicion) || self.is_refused_by_all(suspicion, roster));

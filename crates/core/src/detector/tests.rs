@@ -245,7 +245,7 @@ fn a_long_stall_ends_suspicions_and_indirect_probes() {
         &bench.roster,
     );
     assert!(matches!(bench.detector.queue_lengths(), (_, 1.., 1)), "{:?}", bench.detector.queue_lengths());
-    bench.detector.handle_stall(bench.now, Duration::from_secs(2), &bench.roster);
+    bench.detector.handle_stall(bench.now, Duration::from_secs(1), &bench.roster);
     assert!(matches!(bench.detector.queue_lengths(), (_, 0, 0)), "{:?}", bench.detector.queue_lengths());
     // The suspect is probed again, and a new suspicion begins.
     let until = bench.now + Duration::from_secs(2);

@@ -1,5 +1,7 @@
 //! Sizes in bytes, as people write them.
 
+use super::shown;
+
 const UNITS: [(&str, u64); 8] = [
     ("", 1),
     ("B", 1),
@@ -19,13 +21,13 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
     let trimmed = text.trim();
     let (number, unit) = trimmed.split_at(trimmed.find(|one: char| !one.is_ascii_digit()).unwrap_or(trimmed.len()));
     let unit = UNITS.iter().find(|(name, _)| name.eq_ignore_ascii_case(unit.trim_start()));
-    let text: String = text.chars().take(64).collect();
+    let text = shown(text);
     let Some((_, unit)) = unit.filter(|_| number.bytes().any(|digit| digit != b'0')) else {
         let form = "write a whole number above 0, with B, kB, MB, GB, KiB, MiB or GiB, such as 32MiB";
-        return Err(format!("{text:?} is no size; {form}"));
+        return Err(format!("{text} is no size; {form}"));
     };
     let bytes = number.parse::<u64>().ok().and_then(|number| number.checked_mul(*unit));
-    bytes.ok_or_else(|| format!("{text:?} is too large; a size has at most {} bytes", u64::MAX))
+    bytes.ok_or_else(|| format!("{text} is too large; a size has at most {} bytes", u64::MAX))
 }
 
 /// A size for people, such as `7.5 MiB`.
