@@ -25,6 +25,10 @@ const PROBES: usize = 18;
 /// gets slower, one observer in 64 has all six helpers on its own side (scenario `latency-step`).
 const CONTROL_GROUP: usize = 24;
 
+/// If at most this many members of the control group have not answered, they get a second probe. With 0.5 % loss, a
+/// fifth of all checks would otherwise fail for a single lost datagram.
+const CONTROLS_REPEATED_MAX: usize = 2;
+
 /// How long the helpers have for their reports, in quick timeouts. Six probes of one helper take 2.7 of them.
 const REPORT_TIMEOUTS: u32 = 4;
 
@@ -54,6 +58,7 @@ struct QuickCheck {
     /// The helpers and their reports. Empty while the first probe waits for its answer.
     helpers: BTreeMap<NodeId, Option<ProbeReport>>,
     control_group: Vec<Peer>,
+    has_repeated_controls: bool,
 }
 
 /// What the detector must do for a quick check.
@@ -84,6 +89,7 @@ impl QuickChecks {
                 next_at,
                 helpers: BTreeMap::new(),
                 control_group: Vec::new(),
+                has_repeated_controls: false,
             });
         }
     }
@@ -117,10 +123,19 @@ impl QuickChecks {
         roster.get(peer.id).filter(|entry| *entry.peer == peer)?;
         let is_heard = |peer: &Peer| roster.get(peer.id).and_then(RosterEntry::last_heard) >= Some(check.began);
         let is_silent = !is_heard(&peer);
-        let is_silent_alone = is_silent && check.control_group.iter().all(is_heard);
+        let unheard: Vec<_> = check.control_group.iter().copied().filter(|peer| !is_heard(peer)).collect();
+        let is_silent_alone = is_silent && unheard.is_empty();
         if check.helpers.is_empty() {
             self.open = is_silent.then_some(check);
             return is_silent.then_some(QuickCheckStep::FindHelpers(peer));
+        }
+        if is_silent && !check.has_repeated_controls && (1..=CONTROLS_REPEATED_MAX).contains(&unheard.len()) {
+            for member in unheard {
+                prober.send_ping(now, member, ProbePurpose::Suspicion);
+            }
+            let next_at = now + prober.settings.quick_timeout();
+            self.open = Some(QuickCheck { next_at, has_repeated_controls: true, ..check });
+            return None;
         }
         let Some(witnesses) = check.confirmations(prober).filter(|_| is_silent_alone) else {
             let reports = check.helpers.values().flatten().count();
