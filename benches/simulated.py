@@ -22,6 +22,7 @@ from typing import NoReturn, TypedDict
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
+FOR_MAINTAINERS = ROOT / "benches/RESULTS.md"
 RESULTS = ROOT / "benches/simulated.json"
 
 
@@ -86,7 +87,8 @@ class Table:
 
 
 def duration(ms: float) -> str:
-    return f"{ms:.0f} ms" if ms < 100 else f"{ms / 1000:.2f} s"
+    digits = 2 if ms < 10_000 else 0
+    return f"{ms:.0f} ms" if ms < 100 else f"{ms / 1000:.{digits}f} s"
 
 
 def short_duration(ms: float) -> str:
@@ -261,15 +263,21 @@ def failures(runs: list[Run]) -> int:
 def write(results: dict[str, Measurement]) -> None:
     lines = (f"{json.dumps(key)}: {json.dumps(measurement)}" for key, measurement in sorted(results.items()))
     RESULTS.write_text("{\n" + ",\n".join(lines) + "\n}\n")
-    page = replace(PAGE.read_text(), "origin", origin(results))
+    put("origin", origin(results))
     for table in TABLES:
-        page = replace(page, table.name, markdown(table, results))
-    PAGE.write_text(page)
+        put(table.name, markdown(table, results))
+
+
+def put(name: str, text: str) -> None:
+    """Writes a table into the page that has its marks."""
+    page = FOR_MAINTAINERS if f"<!-- {name} -->" in FOR_MAINTAINERS.read_text() else PAGE
+    page.write_text(replace(page.read_text(), name, text))
 
 
 def origin(results: dict[str, Measurement]) -> str:
-    places = sorted({f"on {measurement['date']}, on one core of {measurement['machine']}"
-                     for measurement in results.values()})
+    """Names the machine only for the cost of a simulation: simulated times do not depend on it."""
+    timed = (results[row.key] for row in SILENT if row.key in results)
+    places = sorted({f"on {measurement['date']}, on one core of {measurement['machine']}" for measurement in timed})
     return textwrap.fill(f"Measured {'; '.join(places)}." if places else "Not measured.", 120)
 
 

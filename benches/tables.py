@@ -24,10 +24,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from simulated import PAGE, ROOT, replace, stop
+from simulated import ROOT, put, stop
 
 KEPT = ROOT / "target/tables"
-FOR_MAINTAINERS = ROOT / "benches/RESULTS.md"
 PROGRAMS = {
     "TIDINGS": "tidings",
     "TIDINGS_SIM": "tidings-sim",
@@ -244,8 +243,7 @@ def main() -> None:
                 stop(f"{output} is missing: run the table {name} without --kept")
         text = markdown(table, outputs)
         print(text, flush=True)
-        page = FOR_MAINTAINERS if f"<!-- {name} -->" in FOR_MAINTAINERS.read_text() else PAGE
-        page.write_text(replace(page.read_text(), name, text))
+        put(name, text)
 
 
 def run(command: str, output: Path) -> None:
