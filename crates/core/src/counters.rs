@@ -229,6 +229,32 @@ counters! {
     restarts_completed,
     /// Planned restarts of other members that took longer than they had announced.
     restarts_timed_out,
+    /// Values that this member has set or removed.
+    value_changes,
+    /// Messages that this member has published.
+    messages_published,
+    /// Messages that were given to the program in order, the own ones too.
+    messages_delivered,
+    /// New messages that did not come along the tree, but were fetched.
+    messages_fetched,
+    /// Messages that arrived again.
+    messages_repeated,
+    /// Messages that were not taken or not passed on, because there were too many.
+    messages_limited,
+    /// Times that messages of a sender were given up.
+    message_gaps,
+    /// Queries that this member has asked.
+    queries_asked,
+    /// Queries that this member was asked.
+    queries_received,
+    /// Queries that this member has refused, because there were too many.
+    queries_limited,
+    /// Members that had not answered a query at its deadline.
+    answers_timed_out,
+    /// Datagrams sent for messages and queries.
+    messaging_datagrams_sent,
+    /// Datagrams for messages and queries that were dropped unread, because there were too many.
+    messaging_datagrams_limited,
     /// Internal errors. Each is a bug.
     bugs,
 }

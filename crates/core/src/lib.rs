@@ -49,6 +49,7 @@ pub mod ledger;
 pub mod member_writes;
 pub mod membership;
 mod message;
+pub mod messaging;
 pub mod name_counters;
 mod name_hash;
 pub mod node;

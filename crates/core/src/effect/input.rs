@@ -8,6 +8,7 @@ use bytes::Bytes;
 
 use super::{IdentityInput, StreamFailure};
 use crate::membership::NodeId;
+use crate::messaging::MessagingInput;
 use crate::records::{Instance, Key, MemberTags, RestartPhase, Statement};
 
 /// Something that happens to a node.
@@ -75,7 +76,8 @@ pub enum Input<'a> {
     /// directly, until all reachable ones have confirmed it or this time is over. The result is an
     /// [`Event::Drained`](super::Event::Drained). The node does not leave the cluster.
     Drain(Duration),
-    /// The program leaves the cluster. The node tells all members.
+    /// The program leaves the cluster. The node tells all members, once they have its messages; see
+    /// [`Node::has_left`](crate::node::Node::has_left).
     Leave,
     /// Send this record of the node to every member directly, until all reachable members have confirmed it or this
     /// time is over. The result is an [`Event::Drained`](super::Event::Drained).
@@ -101,6 +103,15 @@ pub enum Input<'a> {
     HostAnswered(NodeId),
     /// Something has happened to the identity or the rules. A node without an identity ignores it.
     Identity(Box<IdentityInput>),
+    /// The program sets a value, publishes a message, asks or replies. What follows is in
+    /// [`Node::take_messaging_events`](crate::node::Node::take_messaging_events).
+    Messaging(Box<MessagingInput>),
+}
+
+impl From<MessagingInput> for Input<'_> {
+    fn from(input: MessagingInput) -> Self {
+        Self::Messaging(Box::new(input))
+    }
 }
 
 impl From<IdentityInput> for Input<'_> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::{Certified, ClusterRules, IdentityName, IdentityRight, PolicyRule};
+use crate::messaging::TopicRights;
 use crate::records::{Instance, PackedInstance};
 
 /// Metadata with this prefix gives an instance its key, path, node or alias in other registries, and can make it
@@ -75,6 +76,30 @@ impl AccessRules {
             Some(_) => self.check_right(identity, IdentityRight::Import),
             None => self.permissions(identity).check_instance(&Arc::clone(instance).into()),
         }
+    }
+
+    /// The topics that an identity may use. If none of its rules names topics, an agent has all, and any other identity
+    /// has its own name.
+    pub fn topics_of(&self, identity: &IdentityName) -> TopicRights {
+        let Permissions { is_operator, rules, .. } = self.permissions(identity);
+        let named: Vec<_> = rules.iter().filter_map(PolicyRule::topics).collect();
+        match () {
+            () if is_operator || (named.is_empty() && identity.matches("agent/*")) => TopicRights::All,
+            () if named.is_empty() => TopicRights::Only([identity.own_name().to_owned()].into()),
+            () => TopicRights::Only(named.concat().into()),
+        }
+    }
+
+    /// Checks that an identity may publish and ask under a topic.
+    ///
+    /// # Errors
+    /// It may not.
+    pub fn check_topic(&self, identity: &IdentityName, topic: &str) -> Result<(), Forbidden> {
+        if self.topics_of(identity).allows(topic) {
+            return Ok(());
+        }
+        let (action, missing) = (format!("use the topic {topic:?}"), format!("topics = [{topic:?}]"));
+        Err(Forbidden { identity: identity.clone(), action, missing })
     }
 
     pub(crate) fn permissions(&self, identity: &IdentityName) -> Permissions {

@@ -32,6 +32,7 @@ pub(crate) enum Purpose {
     Record = 1,
     StatusUpdate = 2,
     HelloAnswer = 3,
+    Message = 4,
 }
 
 impl StartKeys {

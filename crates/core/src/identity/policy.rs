@@ -1,4 +1,4 @@
-//! The policy: which identities may register which services, and which have further rights.
+//! The policy: which identities may register which services and use which topics, and which have further rights.
 
 use std::fmt;
 
@@ -8,6 +8,10 @@ use super::{IdentityName, matches_pattern};
 
 /// In the services of a rule, this stands for the identity's own name.
 const OWN_NAME: &str = "{name}";
+
+/// Begins a pattern for topics among the services of a rule. Members of 0.1.3 refuse rules with an unknown key, and no
+/// name of a service has this character, so they take such a rule and ignore its topics.
+const TOPIC_MARK: char = '\u{1}';
 
 /// Who may do what. Whatever no rule allows is forbidden, except to operators.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -23,7 +27,8 @@ pub struct IdentityPolicy {
 pub struct PolicyRule {
     /// The identities that the rule is for, in the form of [`IdentityName`].
     pub identities: Vec<String>,
-    /// The services that they may register. `{name}` is an identity's [own name](IdentityName::own_name).
+    /// The services that they may register. `{name}` is an identity's [own name](IdentityName::own_name). The
+    /// [topics](Self::topics) are stored here too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,
     /// The namespaces in which they may do so; without this, all. The empty text stands for no namespace.
@@ -62,6 +67,24 @@ impl Default for IdentityPolicy {
 }
 
 impl PolicyRule {
+    /// The patterns of the services, without those of the topics.
+    pub fn service_patterns(&self) -> impl Iterator<Item = &String> {
+        self.services.iter().filter(|pattern| !pattern.starts_with(TOPIC_MARK))
+    }
+
+    /// The topics that the identities may use; `None` if the rule says nothing about topics.
+    pub fn topics(&self) -> Option<Vec<String>> {
+        let mut patterns = self.services.iter().filter_map(|pattern| pattern.strip_prefix(TOPIC_MARK)).peekable();
+        patterns.peek()?;
+        Some(patterns.filter(|pattern| !pattern.is_empty()).map(str::to_owned).collect())
+    }
+
+    /// Lets the identities use these topics. An empty list is stored too, because it ends their default.
+    pub fn add_topics(&mut self, topics: &[String]) {
+        self.services.extend(topics.iter().map(|pattern| format!("{TOPIC_MARK}{pattern}")));
+        self.services.extend(topics.is_empty().then(|| TOPIC_MARK.to_string()));
+    }
+
     pub(super) fn is_for(&self, identity: &IdentityName) -> bool {
         self.identities.iter().any(|pattern| identity.matches(pattern))
     }

@@ -178,6 +178,10 @@ impl Node {
                 self.on_rule_part(now, sender, part, out);
                 Ok(())
             }
+            Section::Messaging(section) => {
+                self.on_messaging_section(now, &sender, section, out);
+                Ok(())
+            }
             Section::Notice { number, records } => self.on_notice(now, sender, number, records, out),
             Section::Receipt(number) => {
                 self.on_receipt(now, sender.id, number, out);

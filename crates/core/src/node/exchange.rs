@@ -211,7 +211,9 @@ impl Node {
     fn read_ask(&mut self, bytes: &[u8]) -> Result<FrameRequest, InputError> {
         decode_ask(bytes, self.config.tuning.wire_newest).map_err(|_| {
             self.counters.stream_malformed += 1;
-            InputError::Malformed("question")
+            // Its sender may take this member for an earlier start, which ran a newer release.
+            let is_newer = bytes.first().is_some_and(|version| *version > self.config.tuning.wire_newest);
+            if is_newer { InputError::NotAccepted("a newer wire version") } else { InputError::Malformed("question") }
         })
     }
 

@@ -167,6 +167,7 @@ impl Node {
     /// Removes a member from the list, with its records.
     pub(super) fn forget_member(&mut self, now: Time, id: NodeId, out: &mut Outbox) {
         self.drop_records(id, GoneReason::Forgotten, out);
+        self.note_sender_ends(now, id);
         let Some(entry) = self.roster.remove(id) else { return };
         self.joining.remove_namesake(id);
         self.roster.add_tombstone(id, entry.peer.generation, now);

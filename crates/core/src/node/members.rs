@@ -171,6 +171,9 @@ impl Node {
             _ => {}
         }
         self.detector.forget(peer.id);
+        if known.is_some_and(|(before, _)| before.nonce != peer.nonce) {
+            self.note_sender_ends(now, peer.id);
+        }
         let owner = Owner { id: peer.id, epoch: peer.epoch() };
         if self.table.epoch(peer.id).is_some_and(|epoch| epoch < owner.epoch) {
             self.drop_records(peer.id, GoneReason::OwnerRestarted, out);
@@ -214,6 +217,7 @@ impl Node {
         let is_over = self.roster.get(id).is_some_and(|entry| entry.peer.epoch() > record.owner.epoch);
         self.roster.add_tombstone(id, Generation::new(record.owner.epoch, u16::MAX), now);
         self.gossip.keep_leave_message(now, record);
+        self.note_sender_leaves(now, record, said.nonce);
         if is_over {
             return;
         }
@@ -236,6 +240,7 @@ impl Node {
     /// Marks a member as left, with or without its leave message.
     pub(super) fn mark_left(&mut self, now: Time, peer: Peer, out: &mut Outbox) {
         let id = peer.id;
+        self.note_sender_ends(now, id);
         self.roster.add_tombstone(id, Generation::new(peer.epoch(), u16::MAX), now);
         let shown = self.roster.set_reported_state(id, MemberState::Left);
         self.drop_records(id, GoneReason::OwnerLeft, out);
@@ -287,9 +292,9 @@ impl Node {
     }
 
     /// Publishes the leave message, now and twice more.
-    pub(super) fn leave(&mut self, now: Time, out: &mut Outbox) -> Result<(), InputError> {
+    pub(super) fn leave(&mut self, now: Time, out: &mut Outbox) {
         if self.has_left {
-            return Ok(());
+            return;
         }
         // In a planned restart, the others keep the instances as they last knew them.
         for key in self.batch.take() {
@@ -301,6 +306,5 @@ impl Node {
         self.has_left = true;
         self.notices.stop();
         self.gossip.schedule_leave_repeats(now);
-        Ok(())
     }
 }

@@ -20,6 +20,7 @@
 //! - `pages`: what the ledger is told about statements
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
 //! - `measurement`: round trips and loss, measured on request
+//! - `messaging`: values, messages and queries
 
 mod address_signs;
 mod backlog;
@@ -43,6 +44,7 @@ mod limit_tests;
 mod limits;
 mod measurement;
 mod members;
+mod messaging;
 mod open_requests;
 mod overdue;
 mod own_peer;
@@ -118,6 +120,7 @@ use limits::InputLimits;
 pub use limits::{CHANGES_AT_ONCE, CHANGES_PER_SECOND, HELLOS_PER_SECOND, REFUSALS_PER_SECOND};
 use measurement::Measurement;
 pub use measurement::{MEASURE_FOR_MAX, MEASURE_PROBES_PER_SECOND, MEASURED_MEMBERS_MAX, ProbeSeries};
+use messaging::Messaging;
 use open_requests::OpenRequests;
 use own_peer::OwnPeer;
 pub use own_peer::{EPOCHS_AHEAD_MAX, EPOCHS_TAKEN_MAX, NEW_IDS_AT_ONCE, NEW_IDS_PER_SECOND};
@@ -212,6 +215,7 @@ pub struct Node {
     requests: OpenRequests,
     survey: Option<FingerprintSurvey>,
     canaries: Canaries,
+    messaging: Messaging,
 
     reports: Reports,
     restarts: AwaitedRestarts,
@@ -269,6 +273,7 @@ impl Node {
             requests: OpenRequests::default(),
             survey: None,
             canaries: Canaries::default(),
+            messaging: Messaging::new(now),
             reports: Reports::new(),
             restarts: AwaitedRestarts::default(),
             imports: Imports::default(),
@@ -300,6 +305,7 @@ impl Node {
     ) -> Result<(), InputError> {
         let first_report = reports.len();
         self.hosts_to_probe.clear();
+        self.messaging.begin_input();
         self.measure_stall(now);
         let now = self.clock.advance(now);
         let first_event = out.events.len();
@@ -348,7 +354,11 @@ impl Node {
                 Ok(())
             }
             Input::Drain(within) => self.drain(now, within, out),
-            Input::Leave => self.leave(now, out),
+            Input::Leave => {
+                self.begin_leaving(now, out);
+                Ok(())
+            }
+            Input::Messaging(input) => self.on_messaging_input(now, *input, out),
             Input::Confirm(key, within) => self.send_until_confirmed(now, key, within, out),
             Input::SetTags(tags) => self.set_tags(now, tags, out),
             Input::SetRestart(phase) => self.set_restart(now, phase, out),
@@ -361,6 +371,7 @@ impl Node {
         };
         self.finish_input(now, out);
         self.reports.take_all(first_event, out, reports);
+        self.show_values(&reports[first_report..]);
         self.show_allowed(first_report, reports);
         self.hold_back_departures(now, first_report, reports);
         self.count_sent(out);
@@ -403,6 +414,7 @@ impl Node {
             self.batch.next_wake(),
             self.backlogs.next_wake(),
             self.notices.next_wake(),
+            self.messaging.next_wake(),
             self.next_pull(),
             self.next_report_check(),
             self.measurement.as_ref().and_then(Measurement::next_wake),
@@ -446,6 +458,11 @@ impl Node {
     /// Whether the node has joined and fetched all records once, or is the first of its cluster.
     pub fn is_ready(&self) -> bool {
         self.joining.is_ready()
+    }
+
+    /// Whether the node has sent its leave message, or has stopped after a fatal error.
+    pub const fn has_left(&self) -> bool {
+        self.has_left
     }
 
     /// Fingerprints and sizes of what the node knows.
@@ -539,6 +556,11 @@ impl Node {
         owners.into_iter().flatten().filter(move |(_, size)| *size > bytes)
     }
 
+    /// The oldest and the newest wire version that this member reads.
+    pub const fn wire_range(&self) -> (u8, u8) {
+        (WIRE_OLDEST, self.config.tuning.wire_newest)
+    }
+
     /// The name of the cluster.
     pub const fn cluster(&self) -> &Arc<str> {
         &self.config.cluster
@@ -609,6 +631,7 @@ impl Node {
         if self.clock.take_housekeeping(now) {
             self.run_housekeeping(now, out);
         }
+        self.wake_messaging(now, out);
     }
 
     /// Finishes the handling of an input: carries out what the detector wants, tells the program of changed states, and
@@ -621,6 +644,7 @@ impl Node {
         if !self.has_left {
             self.finish_guarded_input(now, out);
             self.gossip_batch(now);
+            self.gossip_value_batch(now);
             self.fetch_backlogs(now, out);
         }
         // Status updates that the rate limit holds back are sent after a later input. There is an input at least every
@@ -628,6 +652,9 @@ impl Node {
         let has_due = self.gossip.has_due(now, self.sendable_updates(now)) || self.canaries.has_due();
         if self.gossip.is_flush_due(now, has_due, self.detector.health().score()) {
             self.flush(now, out);
+        }
+        if !self.has_left {
+            self.send_messaging(now, out);
         }
     }
 
@@ -655,6 +682,7 @@ impl Node {
         self.end_survey(now);
         self.keep_guard_tidy(now, out);
         self.forget_canaries(now);
+        self.keep_messaging_tidy(now);
         self.reports.note_alive(now);
         self.backlogs.remove_old(now, &self.table);
         self.request_missing_records(now, out);
@@ -680,10 +708,6 @@ impl Node {
     fn count_sent(&mut self, out: &Outbox) {
         self.counters.datagrams_sent += out.datagrams.len() as u64;
         self.counters.sent_bytes += out.datagrams.iter().map(|datagram| datagram.bytes.len() as u64).sum::<u64>();
-    }
-
-    const fn wire_range(&self) -> (u8, u8) {
-        (WIRE_OLDEST, self.config.tuning.wire_newest)
     }
 }
 

@@ -15,6 +15,7 @@ use crate::records::{Instance, Key, MemberRecord, MemberTags, RestartPhase, Stat
 use crate::time::Time;
 use crate::wire::{
     OWN_VERSION_MAX, Proof, Record, RecordBody, WireError, encode_instance, encode_member, encode_statement,
+    with_published_mark,
 };
 
 /// Rate limit, per second, on the changes that a member makes to its own records.
@@ -99,7 +100,7 @@ impl Node {
         self.put_record(now, Key::of_statement(statement), bytes, out)
     }
 
-    fn put_record(&mut self, now: Time, key: Key, bytes: Bytes, out: &mut Outbox) -> Result<(), InputError> {
+    pub(super) fn put_record(&mut self, now: Time, key: Key, bytes: Bytes, out: &mut Outbox) -> Result<(), InputError> {
         let is_new = self.table.version(self.owner(), &key) == 0;
         let live = self.table.live_count(self.config.id);
         let with_imports_max = RECORDS_PER_OWNER_MAX - RESERVED_FOR_OWN_INSTANCES as usize;
@@ -201,6 +202,7 @@ impl Node {
             restart: if has_left { RestartPhase::None } else { self.own_records.restart },
         };
         let bytes = encode_member(&record).expect("a member record of checked parts is small");
+        let bytes = if has_left && self.has_published() { with_published_mark(&bytes) } else { bytes };
         self.publish_change(now, Key::member(), RecordBody::Live(bytes), out);
         self.reports.report_self(now, me, record, out);
     }
@@ -221,7 +223,7 @@ impl Node {
 
     /// Gossips the change of an own record, at once or with the next batch. The member's own record never waits.
     fn gossip_change(&mut self, now: Time, key: &Key) {
-        if key.introduces_owner() || !self.batch.holds_back(now, key) {
+        if key.introduces_owner() || !self.batch_of(key).holds_back(now, key) {
             self.gossip_own_record(now, key);
         }
     }

@@ -13,6 +13,7 @@ impl Node {
         match key.page_number() {
             Some(number) if owner != self.config.id => drop(self.changed_pages.insert((number, owner))),
             Some(_) => {}
+            None if key.value_key().is_some() => self.note_value_record(owner, key),
             None if key.is_of_stalls() => self.note_stall_figure(owner),
             None if !key.is_of_source() || !self.has_right(owner, IdentityRight::Import) => {}
             None => self.imports.note_record(owner, key),
@@ -35,10 +36,6 @@ impl Node {
     pub(crate) fn repeat_pages(&mut self, owner: NodeId) {
         let numbers = self.table.live(owner).filter_map(|(key, ..)| key.page_number());
         self.changed_pages.extend(numbers.map(|number| (number, owner)));
-    }
-
-    pub(crate) const fn has_left(&self) -> bool {
-        self.has_left
     }
 
     fn page(&mut self, id: NodeId, number: u16) -> Option<LedgerPage> {

@@ -171,7 +171,7 @@ impl Node {
         if record.key.is_member() {
             self.report_member(now, record.owner.id, out);
         } else if self.is_ready() {
-            self.batch.count_change(now);
+            self.batch_of(&record.key).count_change(now);
         }
         self.ask_down_member(now, record.owner.id);
         StoreResult::Stored

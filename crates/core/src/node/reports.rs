@@ -89,6 +89,11 @@ impl Reports {
         });
     }
 
+    /// This member as the program last saw it.
+    pub(super) fn own(&self) -> Option<Arc<Member>> {
+        self.own.clone()
+    }
+
     /// Notes that this member is alive at `now`. Programs can ask for each member when it was last alive.
     pub(super) fn note_alive(&self, now: Time) {
         if let Some(member) = &self.own {

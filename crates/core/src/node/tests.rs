@@ -12,6 +12,7 @@ use proptest::prelude::*;
 use super::*;
 use crate::effect::{GoneReason, StreamFailure};
 use crate::membership::{EPOCH_MAX, Generation};
+use crate::messaging::MessagingEvent;
 use crate::records::{Instance, RecordContent};
 use crate::wire::{
     BodyRef, DatagramBuilder, DatagramKind, HEADER_BYTES, Header, Hello, Proof, Record, RecordBody, cluster_tag,
@@ -22,6 +23,7 @@ pub(super) struct TestNodes {
     now: Time,
     nodes: BTreeMap<SocketAddr, Node>,
     events: Vec<(SocketAddr, Event)>,
+    messaging_events: Vec<(SocketAddr, MessagingEvent)>,
     /// Every datagram that was sent, with the addresses of its sender and its receiver.
     datagrams: Vec<(SocketAddr, SocketAddr, Vec<u8>)>,
     asks: Vec<Bytes>,
@@ -66,6 +68,7 @@ impl TestNodes {
             now: Time::ZERO + Duration::from_secs(1),
             nodes: BTreeMap::new(),
             events: Vec::new(),
+            messaging_events: Vec::new(),
             datagrams: Vec::new(),
             asks: Vec::new(),
             errors: Vec::new(),
@@ -110,6 +113,7 @@ impl TestNodes {
         let mut out = Outbox::default();
         let node = self.nodes.get_mut(&at).expect("a node");
         let result = future_version::with_version(self.newer.contains(&at), || node.handle(self.now, input, &mut out));
+        self.messaging_events.extend(node.take_messaging_events().into_iter().map(|event| (at, event)));
         let mut todo = VecDeque::from([(at, out)]);
         while let Some((from, out)) = todo.pop_front() {
             self.events.extend(out.events.into_iter().map(|event| (from, event)));
@@ -148,6 +152,7 @@ impl TestNodes {
         {
             self.errors.push(error);
         }
+        self.messaging_events.extend(node.take_messaging_events().into_iter().map(|event| (at, event)));
         Some((at, out))
     }
 
@@ -158,8 +163,12 @@ impl TestNodes {
 
     /// Lets time pass while a process stands still. Datagrams to it are lost.
     pub(super) fn pause(&mut self, n: u16, span: Duration) {
+        self.pause_during(n, |nodes| nodes.run(span));
+    }
+
+    pub(super) fn pause_during(&mut self, n: u16, meanwhile: impl FnOnce(&mut Self)) {
         let node = self.nodes.remove(&addr(n)).expect("a node");
-        self.run(span);
+        meanwhile(self);
         self.nodes.insert(addr(n), node);
     }
 
@@ -184,6 +193,10 @@ impl TestNodes {
 
     pub(super) fn events_of(&self, n: u16) -> impl Iterator<Item = &Event> {
         self.events.iter().filter(move |(at, _)| *at == addr(n)).map(|(_, event)| event)
+    }
+
+    pub(super) fn messaging_events_of(&self, n: u16) -> impl Iterator<Item = &MessagingEvent> {
+        self.messaging_events.iter().filter(move |(at, _)| *at == addr(n)).map(|(_, event)| event)
     }
 
     fn is_agreed(&self) -> bool {

@@ -1,4 +1,4 @@
-//! The keys of imports and statements. They begin with a control character, so no instance can have one.
+//! The keys of imports, statements and values. They begin with a control character, so no instance can have one.
 
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -20,7 +20,19 @@ const STALLS: &str = "\u{1}\u{4}";
 /// The key of a member's credential. Members of earlier releases only pass that record on.
 const CREDENTIAL: &str = "\u{1}\u{5}";
 
+/// Begins the key of a value. Members of earlier releases only pass that record on.
+const VALUE_START: &str = "\u{1}\u{6}";
+
 impl Key {
+    pub(crate) fn of_value(name: &str) -> Self {
+        format!("{VALUE_START}{name}").as_str().into()
+    }
+
+    /// The key under which the program has set a value, if this is the key of its record.
+    pub(crate) fn value_key(&self) -> Option<&str> {
+        self.as_str().strip_prefix(VALUE_START)
+    }
+
     pub(crate) fn of_credential() -> Self {
         CREDENTIAL.into()
     }
@@ -70,7 +82,7 @@ impl Key {
         format!("{MARK}{source}{STATEMENT_END}").as_str().into()
     }
 
-    /// Whether this is the key of an import or a statement.
+    /// Whether this is the key of an import, a statement or a value.
     pub fn is_of_source(&self) -> bool {
         self.as_str().starts_with(MARK)
     }

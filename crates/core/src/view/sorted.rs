@@ -67,6 +67,12 @@ impl<T> Sorted<T> {
         None
     }
 
+    /// The entries from the place of one on. `order` compares an entry of the list with that one.
+    pub(crate) fn from<O: Fn(&T) -> Ordering>(&self, order: O) -> impl Iterator<Item = &T> + use<'_, T, O> {
+        let (at, Ok(index) | Err(index)) = self.place(order);
+        self.chunks[at..].iter().flat_map(|chunk| chunk.iter()).skip(index)
+    }
+
     /// The index of the chunk where an entry is or belongs, and its index in that chunk, as from `binary_search`.
     /// `order` compares an entry of the list with the wanted one.
     fn place(&self, order: impl Fn(&T) -> Ordering) -> (usize, Result<usize, usize>) {

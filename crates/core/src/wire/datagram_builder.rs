@@ -6,11 +6,11 @@ use super::header::{HEADER_BYTES, Header};
 use super::probe::Probe;
 use super::section::{
     CanaryMessage, DatagramRefusal, Fingerprints, Hello, SECTION_HEAD_BYTES, TAG_CANARY, TAG_FINGERPRINTS, TAG_HELLO,
-    TAG_MEMBERS, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RULE_PART, TAG_RULE_PARTS_WANTED, TAG_RULES,
-    TAG_RUMORS, TAG_SIGNATURE, TAG_SIGNED_UPDATES, TAG_STATUS_UPDATES, TAG_SWIM,
+    TAG_MEMBERS, TAG_MESSAGING, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RULE_PART, TAG_RULE_PARTS_WANTED,
+    TAG_RULES, TAG_RUMORS, TAG_SIGNATURE, TAG_SIGNED_UPDATES, TAG_STATUS_UPDATES, TAG_SWIM,
 };
 use super::swim::SwimMessage;
-use super::{RulePart, RulePartsWanted, SignedUpdate, WireError, put};
+use super::{MessagingSection, RulePart, RulePartsWanted, SignedUpdate, WireError, put};
 use crate::identity::Signature;
 use crate::membership::Peer;
 use crate::membership::status_update::StatusUpdate;
@@ -137,6 +137,10 @@ impl DatagramBuilder {
 
     pub(crate) fn rule_part(&mut self, part: &RulePart) -> Result<(), WireError> {
         self.section(TAG_RULE_PART, |into| put(into, part))
+    }
+
+    pub(crate) fn messaging(&mut self, section: &MessagingSection) -> Result<(), WireError> {
+        self.section(TAG_MESSAGING, |into| put(into, section))
     }
 
     /// Adds rumors: records that were encoded with [`Record::encode`](super::Record::encode).

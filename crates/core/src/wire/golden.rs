@@ -195,7 +195,14 @@ fn the_sections_of_version_1_are_these_bytes() {
 
 #[test]
 fn a_refusal_with_a_quote_is_these_bytes() {
-    let mut bytes = encode_key_refusal(1, &peer());
+    let refusal_of = |wire| {
+        let mut datagram = DatagramBuilder::new(&Header::new(DatagramKind::Refusal, 1, &peer(), 0));
+        datagram.refusal(&DatagramRefusal { reason: RefusalReason::Key, wire }).unwrap();
+        datagram.finish()
+    };
+    // A refusal names the wire versions of its sender. The file has those of the release that wrote it.
+    assert_eq!(encode_key_refusal(1, &peer()), refusal_of((WIRE_OLDEST, WIRE_NEWEST)));
+    let mut bytes = refusal_of((1, 2));
     DatagramQuote(*b"0123456789abcdef").add_to_refusal(&mut bytes);
     let mut vectors = Vectors::default();
     vectors.note("refusal with a quote", &bytes);
@@ -460,4 +467,56 @@ fn the_parts_for_identities_are_as_released() {
     assert!(can_decode(&datagram));
     vectors.note("RulePartsWanted, RulePart", &datagram);
     vectors.check("identities.txt", include_str!("golden/identities.txt"));
+}
+
+#[test]
+fn version_3_of_values_messages_and_queries_stays() {
+    use crate::identity::{IdentityName, Purpose, StartKeys};
+    use crate::messaging::HandlerReply;
+
+    let (sender, topic, data) = (SenderId::of(&peer()), Arc::<str>::from("cache"), Bytes::from("data"));
+    let plain = SentMessage {
+        sender,
+        number: 300,
+        after_previous_ms: 7,
+        topic: topic.clone(),
+        data: data.clone(),
+        signature: None,
+    };
+    let (keys, web) = (StartKeys::new(&[1; 32], [2; 32]), IdentityName::new("shop", "service/web"));
+    let signed =
+        SentMessage { signature: Some(keys.sign(Purpose::Message, &web, &plain.signed_content())), ..plain.clone() };
+    let positions = vec![LogPosition { sender, highest: 300, gaps: vec![(3, 5)] }];
+    let replies = [
+        HandlerReply::Data(data.clone()),
+        HandlerReply::failed("why"),
+        HandlerReply::NoHandler,
+        HandlerReply::Busy,
+        HandlerReply::Forbidden,
+    ];
+    let sections = [
+        MessagingSection::Messages { until: 6, messages: vec![(1, plain.into()), (2, signed.into())] },
+        MessagingSection::Wanted(MessagesWanted { first: SenderId::FIRST, last: sender, uptime_ms: 9, positions }),
+        MessagingSection::Dropped(8),
+        MessagingSection::Leaving,
+        MessagingSection::Query { number: 4, timeout_ms: 5_000, topic, data: data.clone() },
+        MessagingSection::Working(4),
+        MessagingSection::PartWanted { number: 4, index: 1 },
+    ];
+    let parts = replies.map(|reply| MessagingSection::Reply(ReplyPart { number: 4, index: 0, count: 1, reply }));
+    let mut vectors = Vectors::default();
+    for section in sections.into_iter().chain(parts) {
+        let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
+        builder.messaging(&section).unwrap();
+        let body = builder.finish().split_off(HEADER_BYTES);
+        vectors.note(&name(&section), &body);
+        assert_eq!(Sections::new(&body).next(), Some(Ok(Section::Messaging(section))));
+        for (at, byte) in (0..body.len()).flat_map(|at| [0, 0x7f, 0xfd, 0xff].map(|byte| (at, byte))) {
+            Sections::new(&[&body[..at], &[byte], &body[at + 1..]].concat()).for_each(drop);
+        }
+    }
+    vectors.note("key of a value", Key::of_value("load").as_str().as_bytes());
+    vectors.note("value", &encode_value(&data).unwrap());
+    vectors.note("mark of a member that has published", &with_published_mark(&[]));
+    vectors.check("messaging.txt", include_str!("golden/messaging.txt"));
 }

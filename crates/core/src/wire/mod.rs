@@ -22,6 +22,7 @@ mod golden;
 mod header;
 mod identity;
 mod keyring;
+mod messaging;
 mod page;
 mod probe;
 mod quote;
@@ -57,6 +58,10 @@ pub(crate) use identity::{
     SignedUpdate, bytes_to_sign, decode_rules, encode_rules,
 };
 pub use keyring::{KeyringMessage, decode_ring, encode_ring, is_about_keys};
+pub(crate) use messaging::{
+    GAPS_NAMED_MAX, LogPosition, MESSAGES_ROOM, MessagesWanted, MessagingSection, POSITIONS_ROOM, ReplyPart, SenderId,
+    SentMessage, decode_value, encode_value, has_published_mark, with_published_mark,
+};
 pub(crate) use page::statement_digest;
 pub(crate) use probe::{HeartbeatRequest, Probe, SuspicionNotice};
 pub use quote::{DatagramQuote, QUOTE_BYTES};
@@ -82,9 +87,11 @@ pub(crate) use swim::{SwimCodec, SwimId, SwimMessage};
 pub const WIRE_OLDEST: u8 = 1;
 /// The newest wire version that this program reads. Only messages to members that have announced that they read this
 /// version are written in it. So members can be upgraded and downgraded one by one.
-pub const WIRE_NEWEST: u8 = 2;
+pub const WIRE_NEWEST: u8 = 3;
 /// The first wire version that has foca's messages.
 pub(crate) const WIRE_WITH_SWIM: u8 = 2;
+/// The first wire version that has messages and queries.
+pub const WIRE_WITH_MESSAGING: u8 = 3;
 
 /// Why bytes could not be decoded, or a value could not be encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -157,7 +164,9 @@ pub fn can_decode(bytes: &[u8]) -> bool {
     let datagram = Header::read(bytes).is_ok_and(|(_, body)| Sections::new(body).all(|section| section.is_ok()));
     let content = [crate::records::Key::member(), "k".into()].iter().any(|key| decode_content(key, bytes).is_ok());
     let frame = decode_ask(bytes, WIRE_NEWEST).is_ok() || decode_answer(bytes, WIRE_NEWEST).is_ok();
-    datagram || content || frame || decode_statement(bytes).is_ok() || CredentialRecord::decode(bytes).is_ok()
+    let other_content =
+        decode_statement(bytes).is_ok() || CredentialRecord::decode(bytes).is_ok() || decode_value(bytes).is_ok();
+    datagram || content || frame || other_content
 }
 
 /// For fuzzing: builds a gossip datagram from `sender` in the cluster `cluster`, with these bytes as its body.

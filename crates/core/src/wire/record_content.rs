@@ -26,6 +26,7 @@ pub(super) const KIND_DATACENTER: u8 = 5;
 pub(super) const KIND_PAGE: u8 = 6;
 pub(super) const KIND_STALLS: u8 = 7;
 pub(super) const KIND_CREDENTIAL: u8 = 8;
+pub(super) const KIND_VALUE: u8 = 9;
 
 /// The field that a member adds to its own copy of a stale import. It is never sent.
 const STALE_SINCE: u8 = 17;
@@ -232,7 +233,7 @@ pub fn encode_member(member: &MemberRecord) -> Result<Bytes, WireError> {
     }
     fields.add(7, &member.wire)?;
     fields.add(8, &member.software)?;
-    // Field 10 is reserved for a public key.
+    // Field 10 is reserved for a public key, and `with_published_mark` adds field 13.
     if member.has_left {
         fields.add(9, &member.has_left)?;
     }

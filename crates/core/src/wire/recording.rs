@@ -15,6 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::{FRAME_BYTES_MAX, WireError, put, record_content, take_all};
 use crate::effect::{Input, StreamFailure};
 use crate::membership::NodeId;
+use crate::messaging::MessagingInput;
 use crate::records::{Key, MemberTags, RestartPhase};
 
 /// The first bytes of every recording. The last of them is the version of the format.
@@ -113,6 +114,7 @@ pub(crate) enum RecordedInput {
     /// The content of the record.
     State(Bytes),
     HostAnswered(NodeId),
+    Messaging(MessagingInput),
 }
 
 /// All failures of streams. A recording stores the index in this list.
@@ -129,6 +131,7 @@ impl RecordedInput {
             // A member with an identity makes no recording, and any other ignores this input.
             Input::Identity(_) => return Err(WireError::Invalid("input for a recording")),
             Input::Wake => Self::Wake,
+            Input::Messaging(input) => Self::Messaging(MessagingInput::clone(input)),
             Input::Datagram { from, bytes } => Self::Datagram { from: *from, bytes: Bytes::copy_from_slice(bytes) },
             Input::PortClosed(addr) => Self::PortClosed(*addr),
             Input::Doubt(id) => Self::Doubt(*id),
@@ -165,6 +168,7 @@ impl RecordedInput {
     pub(crate) fn input(&self) -> Result<Input<'_>, WireError> {
         Ok(match self {
             Self::Wake => Input::Wake,
+            Self::Messaging(input) => input.clone().into(),
             Self::Datagram { from, bytes } => Input::Datagram { from: *from, bytes },
             Self::PortClosed(addr) => Input::PortClosed(*addr),
             Self::Doubt(id) => Input::Doubt(*id),
@@ -350,6 +354,7 @@ mod tests {
             (RecordedInput::SetRestart(RestartPhase::Restored), &[b"\x02"]),
             (RecordedInput::State(bytes()), &[b"\x01b"]),
             (RecordedInput::HostAnswered(NodeId(7)), &[b"\x07"]),
+            (RecordedInput::Messaging(MessagingInput::Publish("t".into(), bytes())), &[b"\x02\x01t\x01b"]),
         ];
         // Zeros are valid for every kind of field, so these bytes decode as soon as the next number is in use.
         let next = [&[inputs.len() as u8][..], &[0; 64]].concat();

@@ -9,7 +9,7 @@ use super::probe::Probe;
 use super::quote::DatagramQuote;
 use super::record::Record;
 use super::swim::SwimMessage;
-use super::{RulePart, RulePartsWanted, SignedUpdate, WireError, split, take, take_all};
+use super::{MessagingSection, RulePart, RulePartsWanted, SignedUpdate, WireError, split, take, take_all};
 use crate::identity::Signature;
 use crate::membership::status_update::StatusUpdate;
 use crate::membership::{Epoch, Generation, NodeId, Peer};
@@ -34,6 +34,7 @@ pub(super) const TAG_SIGNED_UPDATES: u8 = 15;
 pub(super) const TAG_RULES: u8 = 16;
 pub(super) const TAG_RULE_PARTS_WANTED: u8 = 17;
 pub(super) const TAG_RULE_PART: u8 = 18;
+pub(super) const TAG_MESSAGING: u8 = 19;
 // Tag 1 had another meaning in 0.1.0.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
@@ -136,6 +137,7 @@ pub(crate) enum Section {
     Rules(u64),
     RulePartsWanted(RulePartsWanted),
     RulePart(RulePart),
+    Messaging(MessagingSection),
     /// A section with an unknown tag.
     Unknown(u8),
 }
@@ -197,6 +199,7 @@ impl<'a> Sections<'a> {
             TAG_RULES => take_all(bytes, "hash of rules").map(Section::Rules),
             TAG_RULE_PARTS_WANTED => RulePartsWanted::read(bytes).map(Section::RulePartsWanted),
             TAG_RULE_PART => RulePart::read(bytes).map(Section::RulePart),
+            TAG_MESSAGING => MessagingSection::read(bytes).map(Section::Messaging),
             tag => Ok(Section::Unknown(tag)),
         }
     }

@@ -4,7 +4,7 @@
 //! - `records`: single records; `sets`: fetched records; `datagrams`: private datagrams and signed Hellos
 //! - `updates`: signed status updates; `own_probes`: checking reports; `helper_claims`: checking helpers
 //! - `rules`: taking the rules, and revocation; `rule_exchange`: fetching them; `rule_status`: which members have them
-//! - `showing`: the policy; `names`: the holder of each name
+//! - `showing`: the policy; `names`: the holder of each name; `messages`: signed messages, and topics
 //! - `audit`: what the operator is told; `liar`: the attacker, only with the feature `hostile`
 //!
 //! A node without an identity has no guard, and each of these methods then lets everything pass.
@@ -16,6 +16,7 @@ mod helper_claims;
 mod introduction;
 #[cfg(feature = "hostile")]
 mod liar;
+mod messages;
 mod names;
 mod own_probes;
 mod records;
