@@ -5,8 +5,8 @@
 #     sim/planted.sh [PATCH ...]
 #
 # Each bug takes a build and at most SEEDS random trials (default 200). It is noticed at the first seed that fails.
-# A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, and
-# the others with `fuzz`.
+# A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, one
+# named messages-* with the experiment `messaging`, and the others with `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -30,6 +30,8 @@ first_failure() {
         trial=(agents)
     elif [[ "$1" == rules* ]]; then
         trial=(experiment rule-faults)
+    elif [[ "$1" == messages* ]]; then
+        trial=(experiment messaging)
     fi
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))
@@ -45,7 +47,7 @@ if [ $# -eq 0 ]; then
 fi
 echo "as it is:"
 build
-clean="$(first_failure fuzz)$(first_failure agents)$(first_failure rules)"
+clean="$(first_failure fuzz)$(first_failure agents)$(first_failure rules)$(first_failure messages)"
 if [ -n "$clean" ]; then
     echo "  without any bug a seed fails already: $clean" >&2
     exit 1

@@ -30,7 +30,7 @@ const ENDINGS: [(&[&str], &str); 11] = [
     (
         &["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms"],
         "arrival arrival_everywhere canary_off canary_told canary_took detect_first drain \
-         held_cleared_after held_marked_after returned_after",
+         held_cleared_after held_marked_after message_arrival query returned_after",
     ),
     (&["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms", "_mean_ms"], "detect_last"),
     (&["_ms"], "avoided_all avoided_last ejected_last heal joined settled"),

@@ -69,6 +69,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("mass-drop", include_str!("../scenarios/mass-drop.toml")),
     ("mass-registration", include_str!("../scenarios/mass-registration.toml")),
     ("mass-registration-split", include_str!("../scenarios/mass-registration-split.toml")),
+    ("messages", include_str!("../scenarios/messages.toml")),
     ("moving-cut", include_str!("../scenarios/moving-cut.toml")),
     ("moving-cut-both-ways", include_str!("../scenarios/moving-cut-both-ways.toml")),
     ("mute-member", include_str!("../scenarios/mute-member.toml")),

@@ -3,6 +3,7 @@
 
 mod estimates;
 mod identities;
+mod messaging;
 mod start;
 
 use std::fmt;
@@ -222,6 +223,24 @@ pub const ALL: &[Experiment] = &[
         nodes: 10,
         run: identities::rule_faults::run,
         targets: &[worst("rules_settled_ms", 10_000.0)],
+        is_run_twice: false,
+    },
+    Experiment {
+        name: "messaging",
+        about: "values, messages and queries under loss, cuts, pauses, restarts and small bounds: a model checks that \
+                no message comes twice, out of order, or is missing without a notice",
+        nodes: 8,
+        run: messaging::random_trial,
+        targets: &[],
+        is_run_twice: false,
+    },
+    Experiment {
+        name: "large-query",
+        about: "one member asks all others, and each answers with 4 KiB: the time until it has all answers, and the \
+                most datagrams that any member gets within 10 ms",
+        nodes: 100,
+        run: messaging::large_query,
+        targets: &[worst("answers_timed_out", 0.0), worst("datagrams_in_worst_10_ms", 120.0), worst("ejections", 0.0)],
         is_run_twice: false,
     },
     Experiment {

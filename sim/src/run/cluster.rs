@@ -6,6 +6,7 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
+use tidings_core::messaging::limits::MessageRetention;
 use tidings_core::time::Time;
 
 use super::cuts::{OneWayCut, OneWayCuts};
@@ -16,7 +17,7 @@ use crate::link::{Delay, LinkConfig};
 use crate::queue::Queue;
 use crate::scenario::Scenario;
 use crate::timeline::Step;
-use crate::world::{HostIndex, World, WorldConfig};
+use crate::world::{HostIndex, MessagingAction, MessagingLoad, World, WorldConfig};
 
 /// Interval at which a lying member sends forged gossip (scenario step `lie`).
 const LIE_EVERY: Duration = Duration::from_millis(200);
@@ -36,6 +37,8 @@ pub(super) enum PlannedAction {
     Lie(HostIndex, Time),
     /// A random program does something.
     Program(ProgramAction),
+    /// A random program sets a value, publishes or asks.
+    Messaging(MessagingAction),
     /// Compares the views of all members with the members that run.
     Sample,
 }
@@ -76,6 +79,9 @@ impl<'a> ScenarioCluster<'a> {
         let mut world = World::new(config);
         if let Some(identities) = scenario.tuning.identities {
             world.set_identities(identities);
+        }
+        if let Some(load) = scenario.tuning.messaging {
+            world.run_messaging_programs(load, MessageRetention::USUAL);
         }
         if let Some(regions) = scenario.regions() {
             world.set_regions(regions);
@@ -140,12 +146,21 @@ impl<'a> ScenarioCluster<'a> {
             (workload.withdrawals_per_s, ProgramAction::Withdraw),
             (workload.lookups_per_s, ProgramAction::Lookup),
         ] {
-            for _ in 0..(per_s * span.as_secs_f64()).round() as u64 {
-                let at = begin + self.rng.random_range(Duration::ZERO..=span);
-                self.plan(at, PlannedAction::Program(action));
-            }
+            self.plan_at_random(per_s, &PlannedAction::Program(action));
+        }
+        for (action, _, per_s) in self.scenario.tuning.messaging.iter().flat_map(MessagingLoad::rates) {
+            self.plan_at_random(per_s, &PlannedAction::Messaging(action));
         }
         self.plan(begin, PlannedAction::Sample);
+    }
+
+    /// Plans an action at random times of the timeline, so often a second on average.
+    fn plan_at_random(&mut self, per_s: f64, action: &PlannedAction) {
+        let span = self.scenario.lasts.0;
+        for _ in 0..(per_s * span.as_secs_f64()).round() as u64 {
+            let at = self.begin + self.rng.random_range(Duration::ZERO..=span);
+            self.plan(at, action.clone());
+        }
     }
 
     fn plan(&mut self, at: Time, action: PlannedAction) {
@@ -160,7 +175,7 @@ impl<'a> ScenarioCluster<'a> {
     pub(super) fn disturbs(&self, action: &PlannedAction) -> bool {
         match action {
             PlannedAction::Step(index, _) => self.scenario.timeline[*index].get_ref().disturbs(),
-            PlannedAction::Program(_) | PlannedAction::Sample => false,
+            PlannedAction::Program(_) | PlannedAction::Messaging(_) | PlannedAction::Sample => false,
             PlannedAction::End(_) | PlannedAction::Restart(..) | PlannedAction::Churn(_) | PlannedAction::Lie(..) => {
                 true
             }
@@ -345,6 +360,10 @@ impl<'a> ScenarioCluster<'a> {
             PlannedAction::Churn(down_for) => self.churn(down_for),
             PlannedAction::Lie(host, until) => {
                 self.send_forged_gossip(host, until);
+                Ok(())
+            }
+            PlannedAction::Messaging(action) => {
+                self.random_node().into_iter().for_each(|host| self.world.act_messaging(host, action));
                 Ok(())
             }
             PlannedAction::Program(action) => match self.random_node() {

@@ -85,6 +85,15 @@ impl RunMetrics {
     }
 
     /// Records how long canaries (test rumors) took to arrive: as their receivers measured it, and in truth.
+    pub(super) fn record_messaging(&mut self, world: &World) {
+        let Some(figures) = world.messaging_figures() else { return };
+        self.record_quantiles("message_arrival", figures.arrivals.iter().copied());
+        self.record_quantiles("query", figures.queries.iter().copied());
+        self.record("messages_lost", figures.messages_lost as f64);
+        self.record("answers_timed_out", figures.answers_timed_out as f64);
+        self.record("messaging_refused", figures.refused as f64);
+    }
+
     fn record_canaries(&mut self, log: &ReportLog) {
         if log.canaries().is_empty() {
             return;

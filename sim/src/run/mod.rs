@@ -369,7 +369,10 @@ impl<'a> Runner<'a> {
         let settled = self.settle_for_good(ended);
         self.record_metrics();
         let whole = self.healing.as_ref().and_then(HealingWatch::whole_since).unwrap_or(settled?);
-        self.record_healing(whole.since(last_fault))
+        self.record_healing(whole.since(last_fault))?;
+        let delivered = self.cluster.world.settle_messaging();
+        self.metrics.record_messaging(&self.cluster.world);
+        delivered
     }
 
     fn record_healing(&mut self, took: Duration) -> Result<(), String> {

@@ -2,20 +2,21 @@
 
 use std::fmt::Display;
 
+use tidings_core::messaging::limits::{ANSWER_BYTES_MAX, MESSAGE_BYTES_MAX, VALUE_BYTES_MAX};
 use tidings_core::records::table::{RECORDS_MAX, RECORDS_PER_OWNER_MAX};
 use tidings_core::sources::{IMPORTS_MAX, parse_region};
 
 use super::limits::{
-    ALL_METADATA_BYTES_MAX, CLOCK_STEP_SECS_MAX, EFFECTS_MAX, EVERY_MIN, FACTOR_MAX, INSTANCE_COPIES_MAX, LASTS_MAX,
-    METADATA_BYTES_MAX, PACKET_DELAY_MAX, REGION_HOSTS_MAX, SCENARIO_HOSTS_MAX, SCENARIO_REGIONS_MAX,
-    WORKLOAD_ACTIONS_MAX,
+    ALL_METADATA_BYTES_MAX, CLOCK_STEP_SECS_MAX, DELIVERIES_MAX, EFFECTS_MAX, EVERY_MIN, FACTOR_MAX,
+    INSTANCE_COPIES_MAX, LASTS_MAX, METADATA_BYTES_MAX, PACKET_DELAY_MAX, REGION_HOSTS_MAX, SCENARIO_HOSTS_MAX,
+    SCENARIO_REGIONS_MAX, WORKLOAD_ACTIONS_MAX,
 };
 use super::{Expect, ModeName, Scenario};
 use crate::hosts::{HostSelector, KnownHosts};
 use crate::link::{LinkConfig, Network, NetworkLinks};
 use crate::timeline::Step;
 use crate::units::{Size, Span};
-use crate::world::RegionsConfig;
+use crate::world::{MessagingLoad, RegionsConfig, SIMULATED_TOPIC};
 
 const AT_ONCE: Span = Span::from_secs(0);
 
@@ -38,6 +39,7 @@ pub(super) fn check(scenario: &Scenario) -> Checked {
     let instances_max = scenario.regions().map_or(RECORDS_MAX, |_| IMPORTS_MAX);
     let mut load = ScenarioLoad { hosts: known.count as f64, instances_max, ..ScenarioLoad::default() };
     check_workload(scenario, &mut load)?;
+    scenario.tuning.messaging.map_or(Ok(()), |messaging| check_messaging(scenario, &messaging, known.count))?;
     for (path, step) in steps(scenario) {
         check_step(scenario, &path, step)?;
         load.add_step(scenario, &known, &path, step)?;
@@ -198,6 +200,27 @@ fn check_workload(scenario: &Scenario, load: &mut ScenarioLoad) -> Checked {
     }
     load.add_instances("workload.instances", load.hosts * workload.instances as f64, workload.record_bytes)?;
     load.add_instances("workload.registrations_per_s", workload.registrations_per_s * secs, workload.record_bytes)
+}
+
+fn check_messaging(scenario: &Scenario, load: &MessagingLoad, hosts: usize) -> Checked {
+    if scenario.mode != ModeName::Tidings || scenario.regions().is_some() {
+        return Err(mistake(
+            "messaging",
+            "[messaging] needs one cluster of tidings, without foca or [regions]".to_owned(),
+        ));
+    }
+    within("messaging.value_bytes", load.value_bytes, Size(0), Size(VALUE_BYTES_MAX))?;
+    within("messaging.message_bytes", load.message_bytes, Size(0), Size(MESSAGE_BYTES_MAX - SIMULATED_TOPIC.len()))?;
+    within("messaging.answer_bytes", load.answer_bytes, Size(0), Size(ANSWER_BYTES_MAX))?;
+    let mut actions = 0.0;
+    for (_, key, per_s) in load.rates() {
+        let path = format!("messaging.{key}");
+        within(&path, per_s, 0.0, WORKLOAD_ACTIONS_MAX as f64)?;
+        actions += per_s * scenario.lasts.0.as_secs_f64();
+        at_most(&path, "values, messages and queries", actions, WORKLOAD_ACTIONS_MAX)?;
+        at_most(&path, "deliveries of values, messages and queries", actions * hosts as f64, DELIVERIES_MAX)?;
+    }
+    Ok(())
 }
 
 fn check_step(scenario: &Scenario, path: &str, step: &Step) -> Checked {

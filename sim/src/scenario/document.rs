@@ -13,7 +13,7 @@ use super::settings::{DERIVING, current_name, unquoted};
 use super::{Scenario, ScenarioError, checks};
 use crate::glossary;
 use crate::link::{LinkConfig, Preset};
-use crate::world::{IdentitiesConfig, RegionsConfig};
+use crate::world::{IdentitiesConfig, MessagingLoad, RegionsConfig};
 
 /// The place of a value that does not come from the file.
 const NOWHERE: Range<usize> = usize::MAX..usize::MAX;
@@ -79,13 +79,18 @@ fn deserialize(mut root: DeTable<'_>) -> Result<Scenario, Misread> {
     let regions = root.remove("regions").map(|table| RegionsConfig::deserialize(table.into_deserializer()));
     let regions = regions.transpose()?;
     let identities = root.remove("identities").map(|table| IdentitiesConfig::deserialize(table.into_deserializer()));
+    let messaging = root.remove("messaging").map(|table| MessagingLoad::deserialize(table.into_deserializer()));
     let mut scenario = Scenario::deserialize(Deserializer::from(Spanned::new(0..0, root))).map_err(|error| {
         // serde does not know these keys, and would leave them out of those that it expects.
         let Misread(place, what) = error.into();
-        Misread(place, what.replace("`topology`, `tuning`", "`topology`, `regions`, `identities`, `tuning`"))
+        Misread(
+            place,
+            what.replace("`topology`, `tuning`", "`topology`, `regions`, `identities`, `messaging`, `tuning`"),
+        )
     })?;
     scenario.tuning.regions = regions;
     scenario.tuning.identities = identities.transpose()?;
+    scenario.tuning.messaging = messaging.transpose()?;
     Ok(scenario)
 }
 

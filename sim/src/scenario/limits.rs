@@ -46,3 +46,6 @@ pub const FACTOR_MAX: u32 = 1_000;
 
 /// Maximum number of seconds by which a step sets a wall clock, forward or back: a hundred years.
 pub const CLOCK_STEP_SECS_MAX: i64 = 3_153_600_000;
+
+/// The most values, messages and queries of a scenario, times its hosts. A run remembers each delivery.
+pub(super) const DELIVERIES_MAX: usize = 20_000_000;

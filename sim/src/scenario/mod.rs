@@ -28,8 +28,8 @@ pub use crate::compat::paths::scenario::*;
 
 /// A scenario file after parsing and validation.
 ///
-/// The tables `[regions]` and `[identities]` go with [`tuning`](Self::tuning). Only [`parse`](Self::parse) reads
-/// them, and only [`to_toml`](Self::to_toml) writes them.
+/// The tables `[regions]`, `[identities]` and `[messaging]` go with [`tuning`](Self::tuning). Only
+/// [`parse`](Self::parse) reads them, and only [`to_toml`](Self::to_toml) writes them.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {
@@ -266,8 +266,10 @@ impl Scenario {
         const HAS_FORM: &str = "every part of a scenario has a form in TOML";
         let regions = self.regions().map(|regions| toml::to_string(regions).expect(HAS_FORM));
         let identities = self.tuning.identities.map(|identities| toml::to_string(&identities).expect(HAS_FORM));
+        let messaging = self.tuning.messaging.map(|load| toml::to_string(&load).expect(HAS_FORM));
         let table = |name, keys: Option<String>| keys.map(|keys| format!("\n[{name}]\n{keys}")).unwrap_or_default();
-        toml::to_string(self).expect(HAS_FORM) + &table("regions", regions) + &table("identities", identities)
+        let tables = [table("regions", regions), table("identities", identities), table("messaging", messaging)];
+        toml::to_string(self).expect(HAS_FORM) + &tables.concat()
     }
 
     /// The regions. `None` if all hosts form one cluster.

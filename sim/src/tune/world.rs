@@ -147,7 +147,8 @@ impl TuneWorld {
 /// measurement needs.
 pub(super) fn is_steady(scenario: &Scenario) -> bool {
     let Workload { changes_per_s, registrations_per_s, withdrawals_per_s, lookups_per_s, .. } = scenario.workload;
-    let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0;
+    let is_idle = changes_per_s + registrations_per_s + withdrawals_per_s + lookups_per_s == 0.0
+        && scenario.tuning.messaging.is_none();
     let is_steady = |step: &Step| match step.every {
         Some(every) => {
             let is_pause = PauseKind::of(step).is_some() && step.lasts.is_some();

@@ -45,7 +45,9 @@ impl World {
                     remembered: host.remembered.clone(),
                     tuning,
                 };
-                Process::Tidings(Box::new(self.new_node(index, config, now)))
+                let mut node = self.new_node(index, config, now);
+                self.messaging.iter().for_each(|programs| node.set_message_retention(programs.retention));
+                Process::Tidings(Box::new(node))
             }
             HostSoftware::Foca(settings, members) => {
                 let me = Peer { id, addr, generation: Generation::first(epoch), nonce };

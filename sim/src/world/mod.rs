@@ -13,6 +13,7 @@
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
 //! | `host_probes` | the TCP connections that tell a paused process from a silent host |
 //! | `identities`, `authority` | the certificates of the members, and the members that lie |
+//! | `messaging` | the programs with values, messages and queries, and their model |
 //! | `faults` | faults of hosts and links |
 //! | `regions` | several clusters, and the gateways between them |
 //! | `ground_truth` | what is really the case: which hosts run, are healthy, and can reach each other |
@@ -35,6 +36,7 @@ mod host_table;
 mod identities;
 mod invariants;
 mod lifecycle;
+mod messaging;
 pub mod reachability_log;
 mod regions;
 pub mod report_log;
@@ -50,6 +52,7 @@ use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::effect::{DeliveryResult, Event, Fatal, Input, InputError, Outbox};
 use tidings_core::membership::{NodeId, Peer};
+use tidings_core::node::Node;
 use tidings_core::records::interner::Interner;
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
@@ -74,6 +77,7 @@ pub use counters::{HostTraffic, WorldCounters};
 pub use ground_truth::GroundTruth;
 pub use host::HOSTS_MAX;
 pub(crate) use identities::IdentitiesConfig;
+pub(crate) use messaging::{MessagingAction, MessagingLoad, SIMULATED_TOPIC};
 pub(crate) use regions::{RegionsConfig, RegisteredInstances, ShownImports};
 
 #[doc(hidden)]
@@ -111,6 +115,8 @@ pub struct World {
     /// `None` if all hosts form one cluster.
     regions: Option<RegionsConfig>,
     identities: HostIdentities,
+    /// `None` unless the programs use values, messages and queries.
+    messaging: Option<Box<messaging::MessagingPrograms>>,
     gateways: Gateways,
     answers: AnswerLog,
     invariants: InvariantChecker,
@@ -137,6 +143,7 @@ impl World {
             layout: ClusterLayout::default(),
             regions: None,
             identities: HostIdentities::default(),
+            messaging: None,
             gateways: Gateways::default(),
             answers: AnswerLog::default(),
             invariants: InvariantChecker::default(),
@@ -233,7 +240,8 @@ impl World {
         result
     }
 
-    /// Makes the member on `host` leave the cluster. Its process ends half a second later.
+    /// Makes the member on `host` leave the cluster. Its process ends half a second later, or once its messages have
+    /// spread.
     ///
     /// # Errors
     /// If the node rejects the input.
@@ -257,6 +265,13 @@ impl World {
         // A drain publishes new versions of all records of the member. If one of these records is `pending`, the
         // invariant checker takes note of all new versions.
         self.handle_change(host, self.hosts[host].registered.first().cloned(), Input::Drain(within))
+    }
+
+    fn exit_if_left(&mut self, host: HostIndex) {
+        if self.node(host).and_then(Process::as_tidings).is_none_or(Node::has_left) {
+            return self.exit(host);
+        }
+        self.net.queue.push(self.net.now + LEAVE_LINGER, WorldEvent::Exit { host, start: self.hosts[host].start });
     }
 
     /// Notes that the instances of `host` should get no more calls.
@@ -486,7 +501,7 @@ impl World {
         let input = match happening {
             WorldEvent::Wake { host, number } => return self.wake(host, number),
             WorldEvent::Datagram { to, from, nonce, bytes } => return self.receive(to, from, nonce, &bytes),
-            WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.exit(host),
+            WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.exit_if_left(host),
             WorldEvent::Exit { .. } => None,
             WorldEvent::PortClosed { to, addr } => {
                 self.hosts[to].node.is_some().then_some((to, Input::PortClosed(addr)))
@@ -606,10 +621,16 @@ impl World {
         if let Some(waiting) = &mut self.for_programs {
             waiting.push_back((index, out.events.clone()));
         }
+        let replies = self.follow_messaging(index, &out.events);
         for event in out.events.drain(..) {
             self.handle_node_event(index, event);
         }
         self.out = out;
+        for reply in replies {
+            if self.hosts[index].node.is_some() {
+                self.handle_network_input(index, reply.into());
+            }
+        }
         result
     }
 

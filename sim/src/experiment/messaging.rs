@@ -1,0 +1,160 @@
+//! Experiments with values, messages and queries. The world's model checks every delivery.
+
+use std::time::Duration;
+
+use rand::RngExt as _;
+use rand::seq::IndexedRandom as _;
+use tidings_core::messaging::limits::{MESSAGE_BYTES_MAX, MessageRetention};
+use tidings_core::wire::{WIRE_NEWEST, WIRE_WITH_MESSAGING};
+
+use super::{Measurement, join, settle};
+use crate::units::Size;
+use crate::world::{HostIndex, IdentitiesConfig, MessagingAction, MessagingLoad, SIMULATED_TOPIC, World};
+
+/// A trial has this many steps. Each may begin or end a fault, and lets programs act.
+const STEPS: u32 = 200;
+const STEP: Duration = Duration::from_millis(200);
+
+/// Bounds that the faults of a trial cross.
+const SMALL_RETENTION: MessageRetention = MessageRetention {
+    kept_for: Duration::from_secs(4),
+    own_bytes: 6 * 1_024,
+    others_bytes: 12 * 1_024,
+    waiting_bytes: 8 * 1_024,
+};
+
+/// The shortest time over which the datagrams of a member are counted.
+const PEAK_WINDOW: Duration = Duration::from_millis(10);
+
+/// Draws loss, cuts, pauses, restarts and bounds, while programs set values, publish and ask.
+pub(super) fn random_trial(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
+    let has_small_bounds = world.rng().random_bool(0.6);
+    let load = MessagingLoad {
+        value_bytes: Size(pick(world, [8, 200, 2_000])),
+        message_bytes: Size(pick(world, [8, 200, MESSAGE_BYTES_MAX - SIMULATED_TOPIC.len()])),
+        answer_bytes: Size(pick(world, [0, 200, 3_000])),
+        ..MessagingLoad::default()
+    };
+    world.run_messaging_programs(load, if has_small_bounds { SMALL_RETENTION } else { MessageRetention::USUAL });
+    if world.rng().random_bool(0.1) {
+        world.set_identities(IdentitiesConfig::default());
+    }
+    join(world, nodes)?;
+    let activity = pick(world, [0.05, 0.5, 1.0]);
+    for _ in 0..STEPS {
+        if world.rng().random_bool(0.15) {
+            draw_fault(world)?;
+        }
+        if world.rng().random_bool(activity) {
+            draw_actions(world);
+        }
+        world.run_for(STEP);
+    }
+    world.end_faults();
+    let deadline = world.now() + STEP * STEPS;
+    // Several silent hosts would count as a partition, and stay in the views.
+    while world.host_count() - world.running().count() > 1 && world.now() < deadline {
+        restart_one(world);
+        world.run_for(STEP);
+    }
+    settle(world)?;
+    world.settle_messaging()?;
+    let figures = world.messaging_figures().expect("the programs run");
+    if !has_small_bounds && figures.notices_of_expiry > 0 {
+        return Err("messages were given up although the bounds were not reached".to_owned());
+    }
+    Ok(vec![
+        Measurement { name: "deliveries", value: figures.arrivals.len() as f64 },
+        Measurement { name: "messages_lost", value: figures.messages_lost as f64 },
+    ])
+}
+
+/// One member asks all others, and each has an answer of 4 KiB.
+pub(super) fn large_query(world: &mut World, nodes: usize) -> Result<Vec<Measurement>, String> {
+    let load = MessagingLoad { answer_bytes: Size(4 * 1_024), ..MessagingLoad::default() };
+    world.run_messaging_programs(load, MessageRetention::USUAL);
+    join(world, nodes)?;
+    world.run_for(Duration::from_secs(5));
+    world.act_messaging(0, MessagingAction::Query);
+    let (mut before, mut peak) = (datagrams_received(world), 0);
+    while world.messaging_figures().is_some_and(|figures| figures.queries.is_empty()) {
+        world.run_for(PEAK_WINDOW);
+        let after = datagrams_received(world);
+        peak = after.iter().zip(&before).map(|(after, before)| after - before).fold(peak, u64::max);
+        before = after;
+    }
+    world.settle_messaging()?;
+    let figures = world.messaging_figures().expect("the programs run");
+    Ok(vec![
+        Measurement { name: "query_ms", value: figures.queries[0].as_secs_f64() * 1_000.0 },
+        Measurement { name: "answers_timed_out", value: figures.answers_timed_out as f64 },
+        Measurement { name: "datagrams_in_worst_10_ms", value: peak as f64 },
+        Measurement { name: "ejections", value: world.report_log().ejections() as f64 },
+    ])
+}
+
+fn datagrams_received(world: &World) -> Vec<u64> {
+    world.running().map(|(_, node)| node.counters().datagrams_received).collect()
+}
+
+fn pick<T: Copy, const N: usize>(world: &mut World, choices: [T; N]) -> T {
+    *choices.choose(world.rng()).expect("there are choices")
+}
+
+/// A random host whose process runs freely.
+fn free_host(world: &mut World) -> Option<HostIndex> {
+    let truth = world.ground_truth();
+    let hosts: Vec<_> = truth.running().map(|(host, _)| host).filter(|host| truth.runs_normally(*host)).collect();
+    hosts.choose(world.rng()).copied()
+}
+
+fn draw_actions(world: &mut World) {
+    use MessagingAction::{ChangeValue, Publish, Query};
+    let Some(host) = free_host(world) else { return };
+    let (action, times) =
+        pick(world, [(Publish, 1), (Publish, 1), (Publish, 3), (Publish, 20), (ChangeValue, 2), (Query, 1)]);
+    (0..times).for_each(|_| world.act_messaging(host, action));
+}
+
+fn draw_fault(world: &mut World) -> Result<(), String> {
+    let hosts = 0..world.host_count();
+    let (any, other) = (world.rng().random_range(hosts.clone()), world.rng().random_range(hosts.clone()));
+    // The seed stays, so that a member can always join.
+    let victim = free_host(world).filter(|host| *host != 0);
+    match (world.rng().random_range(0..12), victim) {
+        (0, _) => {
+            let loss = pick(world, [0.0, 0.0, 0.1, 0.3, 0.5]);
+            world.set_loss(loss);
+        }
+        (1, _) => {
+            let (left, right): (Vec<_>, Vec<_>) = hosts.partition(|_| world.rng().random());
+            world.partition(&[left, right]);
+        }
+        (2, _) if any != other => world.cut(any, other),
+        (3, _) => world.heal(),
+        (4, Some(host)) => world.freeze(host),
+        (5, _) => hosts.for_each(|host| world.resume(host)),
+        (ending @ 6..=8, Some(host)) => {
+            // Its last message is the one that is most easily lost.
+            if world.rng().random() {
+                world.act_messaging(host, MessagingAction::Publish);
+            }
+            match ending {
+                6 => world.crash(host),
+                7 => world.kill(host),
+                _ => world.leave(host).map_err(|error| error.to_string())?,
+            }
+        }
+        _ => restart_one(world),
+    }
+    Ok(())
+}
+
+/// Starts a stopped host again, at times with a release that has no messages.
+fn restart_one(world: &mut World) {
+    let stopped: Vec<_> = (0..world.host_count()).filter(|host| world.node(*host).is_none()).collect();
+    let Some(&host) = stopped.choose(world.rng()) else { return };
+    let is_old = world.rng().random_bool(0.2);
+    world.install(host, if is_old { WIRE_WITH_MESSAGING - 1 } else { WIRE_NEWEST });
+    if world.rng().random() { world.restart(host) } else { world.replace(host) }
+}
