@@ -141,6 +141,7 @@
 //! | list a service's instances, or follow them | [`Registry::lookup`], [`Registry::watch`] |
 //! | take no calls while a database is down | [`Registration::set_check`] |
 //! | keep other services from speaking for this one | [`Builder::identity`] |
+//! | share values, send messages, or ask all members | [`messaging`] |
 //! | serve metrics | [`Registry::metrics`] |
 //! | test with crashes, pauses and partitions | [`test_cluster`], with the feature `test-cluster` |
 //! | find members through SRV records | [`Builder::join`], with the feature `srv` |
@@ -164,6 +165,7 @@ pub mod guide;
 #[doc(hidden)]
 pub mod host;
 pub mod identity;
+pub mod messaging;
 #[doc(hidden)]
 pub mod metrics;
 #[doc(hidden)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 
 use super::check_runner::{CheckRunner, HealthCheckResult};
 use super::measurer::MeasureRequest;
@@ -21,6 +21,7 @@ use tidings_core::detector::Rtt;
 use tidings_core::effect::{DeliveryResult, Input, InputError, StreamFailure};
 use tidings_core::identity::{RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId};
+use tidings_core::messaging::{MessagingError, MessagingInput, OutgoingQuery, QueryAnswer};
 use tidings_core::node::Agreement;
 use tidings_core::own::{InstanceChange, RuntimeProgress};
 use tidings_core::records::{Instance, Key, MemberTags, RestartPhase};
@@ -61,7 +62,7 @@ pub(crate) enum DriverCommand {
     Confirm { key: Key, within: Duration, done: oneshot::Sender<Arc<DeliveryResult>> },
     /// From now on, also join through these addresses.
     Join(Vec<SocketAddr>),
-    /// Send the leave message, then stop.
+    /// Send the leave message once the own messages have spread, then stop.
     Leave,
     /// Make a change to the keyring, if one is given. Then send the keyring to all members and report which member has
     /// which keys.
@@ -80,6 +81,14 @@ pub(crate) enum DriverCommand {
     SetRestart(RestartPhase),
     /// Publish the inputs of an importer, and report their results.
     Import(Vec<Input<'static>>, oneshot::Sender<Vec<Result<(), InputError>>>),
+    /// Set a value, publish a message, or reply to a query.
+    Messaging(MessagingInput, Option<oneshot::Sender<Result<(), MessagingError>>>),
+    /// Ask members, and send each result into `answers`.
+    Query {
+        query: OutgoingQuery,
+        answers: mpsc::UnboundedSender<QueryAnswer>,
+        done: oneshot::Sender<Result<(), MessagingError>>,
+    },
     /// Report the metrics.
     Stats(oneshot::Sender<Stats>),
     /// Report why a member is believed to be in its current state.

@@ -44,6 +44,7 @@ use tidings_core::effect::{
 };
 use tidings_core::identity::{Certified, RuleBook, RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId, Peer};
+use tidings_core::messaging::{MessagingError, MessagingEvent, MessagingInput, OutgoingQuery, QueryAnswer};
 use tidings_core::node::{Agreement, Node};
 use tidings_core::rate_limit::WarningLimiter;
 use tidings_core::records::MemberTags;
@@ -94,6 +95,8 @@ pub(super) struct EffectRunner {
     streams: Arc<Streams>,
     shared: Arc<SharedDriverState>,
     events: EventPublisher,
+    /// What the node has reported about values, messages and queries since the last publication.
+    unrouted: Vec<MessagingEvent>,
     keys: KeyExchange,
     identity: Option<IdentityKeeper>,
     seal: Seal,
@@ -125,6 +128,7 @@ impl EffectRunner {
             outbox: Outbox::default(),
             socket,
             events: EventPublisher::new(view, Arc::clone(&shared)),
+            unrouted: Vec::new(),
             keys: KeyExchange::new(rotation, Arc::clone(&streams), Arc::clone(&shared), answers.clone()),
             streams,
             shared,
@@ -171,6 +175,24 @@ impl EffectRunner {
         Ok(tags)
     }
 
+    /// Sets a value, publishes a message, or replies to a query.
+    pub(super) fn handle_messaging(&mut self, input: MessagingInput) -> Result<(), MessagingError> {
+        self.node.check_messaging(self.shared.clock.now(), &input)?;
+        // The check has covered all but the limit on the records of the whole cluster.
+        self.handle_input(input.into()).map_err(|_| MessagingError::NoRoom)
+    }
+
+    pub(super) fn begin_query(
+        &mut self,
+        query: OutgoingQuery,
+        answers: mpsc::UnboundedSender<QueryAnswer>,
+    ) -> Result<(), MessagingError> {
+        let (number, count, input) = (query.number, query.members.len(), MessagingInput::Query(query));
+        self.node.check_messaging(self.shared.clock.now(), &input)?;
+        self.shared.router.await_answers(number, count, answers);
+        self.handle_messaging(input)
+    }
+
     /// Like [`handle_input`](Self::handle_input), but only the next [`publish_events`](Self::publish_events)
     /// publishes the events.
     pub(super) fn handle_unpublished(&mut self, input: Input<'_>) -> Result<(), InputError> {
@@ -186,6 +208,7 @@ impl EffectRunner {
         }
         let mut reports = Vec::new();
         let result = self.pass_to_node(now, input, &mut reports);
+        self.unrouted.append(&mut self.node.take_messaging_events());
         if let Some(recorder) = &mut self.recorder {
             self.outbox.events.extend(reports.iter().cloned().map(Report::into_event));
             recorder.after(&result, &self.outbox);
@@ -212,6 +235,7 @@ impl EffectRunner {
         if identity.take_turn(now) {
             // The node never refuses this input.
             let _ = self.node.handle_packed(now, IdentityInput::WallClock(unix_s()).into(), &mut self.outbox, reports);
+            self.unrouted.append(&mut self.node.take_messaging_events());
             identity.copy(&self.node, &self.shared.reader);
         }
         let instance = if let Input::Register(instance) = &input { Some(Arc::clone(instance)) } else { None };
@@ -511,6 +535,18 @@ impl EffectRunner {
     /// Publishes the events that were collected since the last call; see [`EventPublisher::publish`]. The ledger must
     /// see each event exactly once, so nothing may come between it and the view.
     pub(super) fn publish_events(&mut self) {
+        self.publish_reports();
+        // A reply to a query of this member itself is a further event.
+        while !self.unrouted.is_empty() {
+            let (now, events) = (self.shared.clock.now(), std::mem::take(&mut self.unrouted));
+            for reply in self.shared.router.route(now, events, self.node.values()) {
+                let _ = self.handle_unpublished(reply.into());
+                self.publish_reports();
+            }
+        }
+    }
+
+    fn publish_reports(&mut self) {
         let mut locked = self.shared.writes.lock();
         locked.writes.follow(&mut self.node, self.events.unpublished());
         self.writes_wake = locked.plan_wake();
@@ -659,6 +695,9 @@ impl EffectRunner {
             streams: self.streams.stats(),
             driver: DriverStats {
                 keyrings_refused: self.keys.refused(),
+                kept_message_bytes: self.node.kept_message_bytes() as u64,
+                slow_subscribers: self.shared.router.slow_reader_notices(),
+                values: self.node.values().len() as u64,
                 neighbours,
                 neighbours_connected,
                 neighbours_refused: self.shared.neighbours.refused.read(),

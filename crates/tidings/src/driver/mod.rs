@@ -19,6 +19,7 @@ mod join_progress;
 mod key_exchange;
 mod measurer;
 mod member_troubles;
+pub(crate) mod message_router;
 pub mod name_counters;
 mod neighbours;
 pub mod operator;
@@ -251,6 +252,8 @@ struct Driver {
     data_dir: Option<DataDirWriter>,
     /// Waits until the whole recording is in its file.
     recorded: Option<Box<dyn FnOnce()>>,
+    /// Whether the program has asked the member to leave.
+    is_leaving: bool,
     /// When the driver stops; set once the leave message was sent.
     leaves_at: Option<Time>,
 }
@@ -339,6 +342,7 @@ impl Driver {
             reader: view.reader(),
             pulse: LoopPulse::new(clock),
             hub: Hub::new(),
+            router: message_router::MessageRouter::default(),
             writes: SharedWrites::new(writes, clock),
             stories: Stories::new(),
             desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
@@ -445,6 +449,7 @@ impl Driver {
             commands,
             data_dir,
             recorded: recorded.map(|wait| Box::new(wait) as Box<dyn FnOnce()>),
+            is_leaving: false,
             leaves_at: None,
         })
     }
@@ -487,8 +492,8 @@ impl Driver {
     }
 
     async fn wait(&mut self, due: Option<Time>) -> DriverEvent {
-        // After the leave message all handles may be dropped. Their closed channel would then end every wait at once.
-        let has_handles = self.leaves_at.is_none() || !self.commands.is_closed();
+        // While the member leaves, all handles may be dropped. Their closed channel would then end every wait at once.
+        let has_handles = !self.is_leaving || !self.commands.is_closed();
         tokio::select! {
             readable = self.socket.readable() => DriverEvent::Readable(readable),
             Some(inbound) = self.inbound.recv() => DriverEvent::RequestReceived(inbound),
@@ -579,7 +584,7 @@ impl Driver {
             }
             DriverEvent::Doubt(id) => drop(self.effects.handle_input(Input::Doubt(id))),
             DriverEvent::Command(Some(command)) => self.handle_commands(command),
-            DriverEvent::Command(None) => return self.leaves_at.is_none().then_some(StopReason::Dropped),
+            DriverEvent::Command(None) => return (!self.is_leaving).then_some(StopReason::Dropped),
         }
         None
     }
@@ -621,6 +626,9 @@ impl Driver {
                 // the saved keys.
                 data_dir.update_ring(ring);
             }
+        }
+        if self.is_leaving && self.effects.node().has_left() {
+            self.leaves_at.get_or_insert(now + LEAVE_LINGER);
         }
         self.leaves_at.is_some_and(|at| at <= now).then_some(StopReason::Left)
     }
@@ -697,8 +705,13 @@ impl Driver {
             }
             DriverCommand::Leave => {
                 let _ = self.effects.handle_input(Input::Leave);
-                self.leaves_at.get_or_insert(self.shared.clock.now() + LEAVE_LINGER);
+                self.is_leaving = true;
             }
+            DriverCommand::Messaging(input, done) => {
+                let result = self.effects.handle_messaging(input);
+                done.into_iter().for_each(|done| drop(done.send(result.clone())));
+            }
+            DriverCommand::Query { query, answers, done } => drop(done.send(self.effects.begin_query(query, answers))),
             DriverCommand::Keys(change, done) => self.effects.change_keys(change, done),
             DriverCommand::RenewIdentity(renewal, done) => drop(done.send(self.effects.renew_identity(*renewal))),
             DriverCommand::ApplyRules(rules, done) => drop(done.send(self.effects.apply_rules(rules))),

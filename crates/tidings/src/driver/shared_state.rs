@@ -13,6 +13,7 @@ use super::drain_delay::DrainDelay;
 use super::join_diagnosis::JoinDiagnosis;
 use super::join_progress::JoinProgress;
 use super::member_troubles::MemberTroubles;
+use super::message_router::MessageRouter;
 use super::neighbours::NeighbourCounts;
 use super::pulse::LoopPulse;
 use super::shared_writes::SharedWrites;
@@ -41,6 +42,7 @@ pub(crate) struct SharedDriverState {
     pub(crate) reader: ViewReader,
     pub(crate) pulse: LoopPulse,
     pub(crate) hub: Hub,
+    pub(crate) router: MessageRouter,
     pub(super) writes: SharedWrites,
     pub(crate) stories: Stories,
     pub(crate) desk: Arc<OperatorDesk>,
@@ -84,7 +86,7 @@ pub(crate) struct SharedDriverState {
     /// The last warning about a process that has another cluster, wire version or key.
     pub(super) refusal: ArcSwapOption<Warning>,
     pub(super) status: watch::Sender<Status>,
-    /// The serial of the last registration. The first registration has the serial 1.
+    /// The serial of the last registration or query. The first one has the serial 1.
     pub(super) serials: AtomicU64,
 }
 
@@ -150,5 +152,6 @@ impl SharedDriverState {
         self.gate.close();
         self.publish_status();
         self.hub.close();
+        self.router.close();
     }
 }

@@ -57,6 +57,12 @@ pub struct DriverStats {
     pub neighbours_connected: u64,
     /// TCP connections on which no member of this cluster introduced itself.
     pub neighbours_refused: u64,
+    /// The size of the messages that are kept for members that have missed them, in bytes.
+    pub kept_message_bytes: u64,
+    /// Times that a subscriber lost messages because it read too slowly.
+    pub slow_subscribers: u64,
+    /// The values of all members.
+    pub values: u64,
     /// 1 while the watchdog finds that the program's runtime stands still.
     pub runtime_stalled: u64,
     /// Times that the watchdog found the program's runtime standing still.
@@ -343,6 +349,9 @@ impl Stats {
             ("neighbours", driver.neighbours),
             ("neighbours_connected", driver.neighbours_connected),
             ("neighbours_refused", driver.neighbours_refused),
+            ("messages_kept_bytes", driver.kept_message_bytes),
+            ("slow_subscribers", driver.slow_subscribers),
+            ("view_values", driver.values),
             ("program_stalled", driver.runtime_stalled),
             ("program_stalls", driver.runtime_stalls),
             ("program_recoveries", driver.runtime_recoveries),

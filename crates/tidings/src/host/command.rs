@@ -73,7 +73,7 @@ pub async fn run(
     rest: LeftoverProcesses,
     printed: &mut CommandOutput,
 ) -> std::io::Result<ExitStatus> {
-    let (mut child, mut group) = start(program, arguments)?;
+    let (mut child, mut group) = start(prepared(program, arguments))?;
     let pipes = child.stdout.take().zip(child.stderr.take());
     let (stdout, stderr) = pipes.ok_or_else(|| std::io::Error::other("it has no output"))?;
     let mut gathering = std::pin::pin!(gather(stdout, stderr, printed));
@@ -91,17 +91,22 @@ pub async fn run(
     Ok(status)
 }
 
-/// Starts a command without a shell, without input and without the agent's secrets. Its standard output and its
-/// standard error are pipes.
-///
-/// # Errors
-/// The command cannot be started.
-pub(crate) fn start(program: &str, arguments: &[String]) -> std::io::Result<(Child, ProcessGroup)> {
+/// A command without a shell, without input and without the agent's secrets. Its standard output and its standard error
+/// are pipes.
+pub fn prepared(program: &str, arguments: &[String]) -> Command {
     let mut command = Command::new(program);
     for variable in SECRET_VARIABLES {
         command.env_remove(variable);
     }
     command.args(arguments).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command
+}
+
+/// Starts a command in a process group of its own.
+///
+/// # Errors
+/// The command cannot be started.
+pub fn start(mut command: Command) -> std::io::Result<(Child, ProcessGroup)> {
     #[cfg(unix)]
     command.process_group(0);
     let (child, awaited) = spawn_awaited(command.kill_on_drop(true))?;
@@ -166,7 +171,7 @@ async fn gather(mut out: impl AsyncRead + Unpin, mut err: impl AsyncRead + Unpin
 
 /// Kills all processes of a process group when it is dropped. Only Unix has process groups.
 #[derive(Debug)]
-pub(crate) struct ProcessGroup {
+pub struct ProcessGroup {
     #[cfg_attr(not(unix), allow(dead_code))]
     id: Option<u32>,
     _awaited: AwaitedChild,

@@ -183,7 +183,8 @@ async fn listed(text: &str) -> Result<Vec<SocketAddr>, String> {
 async fn run(words: &[String]) -> Result<String, String> {
     let (program, arguments) = words.split_first().ok_or("no command")?;
     // Dropping the group kills the processes that the command has left running.
-    let (mut child, _group) = command::start(program, arguments).map_err(|error| error.to_string())?;
+    let (mut child, _group) =
+        command::start(command::prepared(program, arguments)).map_err(|error| error.to_string())?;
     let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
     let work = async {
         // Both pipes are read together, so that the command never waits because one of them is full.

@@ -66,6 +66,11 @@ impl<'a> AgentSeam<'a> {
         self.identity().map(MemberIdentity::state)
     }
 
+    /// The identity of a member, if this one takes no record from it without proof.
+    pub fn proven_identity(self, member: NodeId) -> Option<String> {
+        self.identity().filter(|own| own.is_strict()).and_then(|_| self.0.identity_of(member))
+    }
+
     /// The certificate of a member. The renewal of another member shows here after about a second.
     pub fn certificate_of(self, member: NodeId) -> Option<Certified> {
         let identity = self.identity()?;

@@ -3,6 +3,7 @@
 mod clients;
 mod identities;
 mod keys;
+mod messaging;
 mod old_rust_names;
 mod pauses;
 mod promises;

@@ -5,3 +5,4 @@ mod fixture;
 mod hostile;
 mod modes;
 mod rules;
+mod topics;

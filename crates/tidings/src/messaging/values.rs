@@ -1,0 +1,70 @@
+//! Sets this member's values, and reads those of all members.
+
+use std::sync::Arc;
+
+use serde::Serialize;
+use tokio::sync::watch;
+
+use super::{MemberValue, MessagingError, ValueView, copied, to_json};
+use crate::Registry;
+use crate::driver::SharedDriverState;
+use tidings_core::messaging::MessagingInput;
+
+/// # Values
+impl Registry {
+    /// Sets a value of this member, which every member can read. It ends with this member, and wakes no watcher of a
+    /// service.
+    ///
+    /// # Errors
+    /// The key is not valid, or a [limit](super::limits) is reached.
+    pub async fn set_value(&self, key: &str, data: impl AsRef<[u8]>) -> Result<(), MessagingError> {
+        self.send_messaging(MessagingInput::SetValue(key.into(), copied(data))).await
+    }
+
+    /// Sets a value as JSON, which [`MemberValue::json`] reads.
+    ///
+    /// # Errors
+    /// As for [`set_value`](Self::set_value), or `value` has no form in JSON.
+    pub async fn set_value_json(&self, key: &str, value: &(impl Serialize + ?Sized)) -> Result<(), MessagingError> {
+        self.send_messaging(MessagingInput::SetValue(key.into(), to_json(value)?)).await
+    }
+
+    /// Removes a value of this member, if it has one under the key.
+    ///
+    /// # Errors
+    /// The key is not valid, or the member changes its values too often.
+    pub async fn remove_value(&self, key: &str) -> Result<(), MessagingError> {
+        self.send_messaging(MessagingInput::RemoveValue(key.into())).await
+    }
+
+    /// The values of all members, this one included. It reads memory, and takes no lock. The values of an unreachable
+    /// member stay until it is down, so look at the state of [`MemberValue::member`].
+    pub fn values(&self) -> Arc<ValueView> {
+        self.driver().shared().router.values.load_full()
+    }
+
+    /// Follows the values whose keys begin with `prefix`.
+    pub fn watch_values(&self, prefix: &str) -> ValueWatch {
+        let (shared, prefix) = (Arc::clone(self.driver().shared()), Arc::<str>::from(prefix));
+        let mut changes = shared.router.watch_values(Arc::clone(&prefix));
+        changes.mark_changed();
+        ValueWatch { shared, prefix, changes }
+    }
+}
+
+/// Follows some values; see [`Registry::watch_values`]. It does not keep the member running.
+#[derive(Debug)]
+pub struct ValueWatch {
+    shared: Arc<SharedDriverState>,
+    prefix: Arc<str>,
+    changes: watch::Receiver<()>,
+}
+
+impl ValueWatch {
+    /// The present values: at once in the first call, and then whenever one of them or the state of its member has
+    /// changed. A slow reader gets several changes as one. `None` once the member has stopped.
+    pub async fn next(&mut self) -> Option<Vec<MemberValue>> {
+        self.changes.changed().await.ok()?;
+        Some(self.shared.router.values.load().with_prefix(&self.prefix).cloned().collect())
+    }
+}
