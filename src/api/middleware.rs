@@ -11,7 +11,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 
 use super::state::HttpState;
-use super::write_routes::{run_write, writes_only_instances};
+use super::write_routes::{checks_limited_tokens, run_write};
 use super::{Api, Style, ui};
 use crate::connections::ClientOrigin;
 use crate::http::auth::TokenScope;
@@ -162,7 +162,7 @@ fn authorize(
     let access = http.access_of(token);
     match access.scope {
         Some(scope) if scope >= needed => Ok(Some(access.requester)),
-        _ if access.scope_for_instances() >= Some(needed) && writes_only_instances(request) => {
+        _ if access.scope_for_instances() >= Some(needed) && checks_limited_tokens(request) => {
             Ok(Some(access.requester))
         }
         Some(scope) => {

@@ -238,6 +238,20 @@ impl HttpState {
         index.saturating_sub(self.fallback.is_active().into())
     }
 
+    /// Waits for `change` as long as a blocking query may, unless the server closes or needs the connection.
+    pub(crate) async fn wait_as_long_poll(&self, query: BlockingQuery, change: impl Future<Output = ()>) {
+        if query.index == 0 {
+            return;
+        }
+        let (_open, mut closing) = (GaugeGuard::new(&self.counters.polls_open), self.closing.clone());
+        tokio::select! {
+            biased;
+            () = change => {}
+            _ = tokio::time::timeout(query.wait, closing.wait_for(|is_closing| *is_closing)) => {}
+            () = until_early_answer() => {}
+        }
+    }
+
     /// Waits for a change, unless the server closes or needs the connection for another client.
     async fn wait_while_room(&self, indexes: &ChangeIndexes, subject: ScopedSubject<'_>, query: WaitFor) -> u64 {
         let mut closing = self.closing.clone();

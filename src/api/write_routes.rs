@@ -1,4 +1,4 @@
-//! Tells the HTTP routes that write instances from those for operators, and runs both for their client.
+//! Tells the HTTP routes that any service may write from those for operators, and runs both for their client.
 
 use axum::extract::{MatchedPath, Request};
 use axum::http::StatusCode;
@@ -9,8 +9,8 @@ use crate::services::requester::Requester;
 use tidings::Registry;
 use tidings::driver::operator::NotedChange;
 
-/// The routes that write only through [`crate::services`], which checks and notes each change. All other routes refuse
-/// the writes of a token for single services.
+/// The routes that write only through [`crate::services`], which checks and notes each change. The routes that this
+/// file does not list refuse the writes of a token for single services.
 const INSTANCE_ROUTES: [&str; 19] = [
     "/v2/registrations",
     "/v2/registrations/{instance}",
@@ -33,21 +33,32 @@ const INSTANCE_ROUTES: [&str; 19] = [
     "/v1/agent/check/update/{*id}",
 ];
 
-/// The same below `/eureka` and `/eureka/{parameters}`.
+/// The routes that check the topic or the key against the client's token. They are too frequent to be noted.
+const MESSAGING_ROUTES: [&str; 6] = [
+    "/v2/values/{*key}",
+    "/v2/messages/{*topic}",
+    "/v2/queries/{*topic}",
+    "/v2/handlers/{*topic}",
+    "/v2/answers/{query}",
+    "/v1/event/fire/{*name}",
+];
+
+/// The routes of instances below `/eureka` and `/eureka/{parameters}`.
 const EUREKA_ROUTES: [&str; 4] =
     ["/apps/{app}", "/apps/{app}/{id}", "/apps/{app}/{id}/status", "/apps/{app}/{id}/metadata"];
 
-pub(super) fn writes_only_instances(request: &Request) -> bool {
+/// Whether the route checks by itself what a token for single services may do.
+pub(super) fn checks_limited_tokens(request: &Request) -> bool {
     let route = request.extensions().get::<MatchedPath>().map_or("", MatchedPath::as_str);
     match route.strip_prefix("/eureka") {
         Some(rest) => EUREKA_ROUTES.contains(&rest.trim_start_matches("/{parameters}").trim_end_matches('/')),
-        None => INSTANCE_ROUTES.contains(&route),
+        None => INSTANCE_ROUTES.contains(&route) || MESSAGING_ROUTES.contains(&route),
     }
 }
 
 /// Runs the handler of a write. The request of an operator is noted, unless it is refused.
 pub(super) async fn run_write(registry: &Registry, client: Requester, request: Request, next: Next) -> Response {
-    if writes_only_instances(&request) {
+    if checks_limited_tokens(&request) {
         return client.run(next.run(request)).await;
     }
     // The query is left out, because it may hold the token.

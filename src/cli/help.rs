@@ -7,13 +7,14 @@ use clap::{Arg, Command};
 use super::STYLES;
 
 /// Each heading with its commands. The last group takes all that no other has.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
     ("Commands to run a member", &["dev", "run", "node", "demo"]),
     (
         "Commands to look things up",
         &["get", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
     ),
     ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain", "withheld"]),
+    ("Commands for values, messages and queries", &["values", "publish", "subscribe", "query", "answer"]),
     ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys", "policy", "revoke"]),
     (
         "Commands to find a problem",

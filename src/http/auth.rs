@@ -189,6 +189,7 @@ impl Tokens {
 
     /// Parses tokens, one per line: `TOKEN SCOPE`, where the scope is `read`, `write` or `export`, which opens only the
     /// export to other regions. `TOKEN register services=web,web-*` may read, and write only these services.
+    /// `topics=a,b` gives it other topics than those of its services.
     /// `name=NAME` names a token in the log. Other words are ignored, except after `register`. `#` starts a comment.
     /// A line `anonymous SCOPE` allows requests without a token; by default they are refused.
     ///

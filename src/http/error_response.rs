@@ -10,6 +10,7 @@ use super::query::QueryError;
 use crate::services::LocalServiceError;
 use crate::services::owner::ChangeError;
 use tidings::driver::operator::{OwnerError, OwnerRefusalKind};
+use tidings::messaging::MessagingError;
 use tidings::select::filter::FilterError;
 use tidings_client::v2::{ErrorDetailsJson, ErrorJson};
 use tidings_core::records::check_name;
@@ -59,6 +60,23 @@ impl ErrorResponse {
     }
 }
 
+impl From<MessagingError> for ErrorResponse {
+    fn from(error: MessagingError) -> Self {
+        use MessagingError::*;
+        let status = match error {
+            Stopped(reason) => return reason.into(),
+            MessageTooLarge(_) | ValueTooLarge(_) | AnswerTooLarge(_) => StatusCode::PAYLOAD_TOO_LARGE,
+            TooManyValues | ValuesTooLarge(_) | NoRoom | TopicHasHandler(_) => StatusCode::CONFLICT,
+            TooFast { .. } | TooManyAwaited(_) => StatusCode::TOO_MANY_REQUESTS,
+            NoMember(_) => StatusCode::NOT_FOUND,
+            Forbidden(_) => StatusCode::FORBIDDEN,
+            Leaving => StatusCode::SERVICE_UNAVAILABLE,
+            _ => StatusCode::BAD_REQUEST,
+        };
+        Self::new(status, error.to_string())
+    }
+}
+
 /// Refuses a name that no service can have, because waiting for such a service is useless.
 pub(crate) fn check_service(name: &str) -> Result<(), ErrorResponse> {
     check_name("service", name).map_err(|error| ErrorResponse::bad_request(error.to_string()))
@@ -74,6 +92,7 @@ fn code(status: StatusCode) -> &'static str {
         StatusCode::CONFLICT => "conflict",
         StatusCode::REQUEST_TIMEOUT => "timeout",
         StatusCode::PAYLOAD_TOO_LARGE => "too_large",
+        StatusCode::TOO_MANY_REQUESTS => "too_many",
         StatusCode::SERVICE_UNAVAILABLE => "unavailable",
         status if status.is_server_error() => "internal",
         _ => "bad_request",

@@ -39,12 +39,18 @@ impl TokenLine {
                     return Err(format!("a token has one name, of 1 to {TOKEN_NAME_BYTES_MAX} bytes"));
                 }
                 Some(("services", list)) if is_limited && requester.services.is_none() => {
-                    requester.services = Some(parse_patterns(list)?);
+                    requester.services = Some(parse_patterns("services", list)?);
+                }
+                Some(("topics", list)) if is_limited && requester.topics.is_none() => {
+                    requester.topics = Some(parse_patterns("topics", list)?);
                 }
                 _ if is_limited => return Err(format!("a word is unknown or repeated; {REGISTER_FORM}")),
                 // Files of earlier releases may have any words here.
                 setting => needs_warning |= scope == ScopeWord::Write || setting.is_some(),
             }
+        }
+        if requester.topics.is_some() {
+            requester.services.get_or_insert_default();
         }
         if is_limited && requester.services.is_none() {
             return Err(format!("the services are missing; {REGISTER_FORM}"));
@@ -73,10 +79,10 @@ fn is_name(name: &str) -> bool {
     (1..=TOKEN_NAME_BYTES_MAX).contains(&name.len()) && !name.contains(char::is_control)
 }
 
-fn parse_patterns(list: &str) -> Result<Arc<[String]>, String> {
+fn parse_patterns(what: &str, list: &str) -> Result<Arc<[String]>, String> {
     let parse = |(index, pattern): (usize, &str)| {
         if pattern.contains(['"', '\'', '=', ';', '{']) || check_name("service", &pattern.replace('*', "x")).is_err() {
-            return Err(format!("entry {} of the services is no name or pattern; {REGISTER_FORM}", index + 1));
+            return Err(format!("entry {} of the {what} is no name or pattern; {REGISTER_FORM}", index + 1));
         }
         Ok(pattern.to_owned())
     };

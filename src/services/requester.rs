@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use super::LocalServiceError;
 use tidings_core::identity::matches_pattern;
+use tidings_core::messaging::covers_topic;
 
 tokio::task_local! {
     static REQUESTER: Option<Requester>;
@@ -18,6 +19,8 @@ pub(crate) struct Requester {
     pub(crate) token_name: Option<Arc<str>>,
     /// The patterns of a token for single services.
     pub(crate) services: Option<Arc<[String]>>,
+    /// The patterns for the topics and the keys of values of such a token, if they are not those of its services.
+    pub(crate) topics: Option<Arc<[String]>>,
 }
 
 impl Requester {
@@ -59,6 +62,19 @@ pub(crate) fn require_service(service: &str) -> Result<(), LocalServiceError> {
     let Some(client) = Requester::limited().filter(|client| !client.allows(service)) else { return Ok(()) };
     let shown: String = service.chars().take(128).collect();
     Err(client.refusal(&format!("write the service {shown:?}; add it there, or use another token")))
+}
+
+/// Checks that the client of this task may use a topic, or the key of a value.
+pub(crate) fn require_topic(topic: &str) -> Result<(), LocalServiceError> {
+    let Some(client) = Requester::limited() else { return Ok(()) };
+    let patterns = client.topics.as_deref().or(client.services.as_deref()).unwrap_or_default();
+    let shown: String = topic.chars().take(129).collect();
+    if patterns.iter().any(|pattern| covers_topic(pattern, &shown)) {
+        return Ok(());
+    }
+    let (name, patterns) = (client.token_name.as_deref().unwrap_or_default(), patterns.join(","));
+    let why = format!("the token {name:?} has the topics {patterns}, and may not use {shown:?}; name it in topics=");
+    Err(LocalServiceError::Forbidden { why })
 }
 
 /// Checks that the client of this task is not limited to single services.

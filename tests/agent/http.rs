@@ -836,10 +836,9 @@ async fn unsupported_requests_get_an_error_with_the_reason() {
     let a = agent("a", &[]).await;
     for (method, path, word) in [
         ("PUT", "/v1/session/create", "locks"),
-        ("PUT", "/v1/kv/a", "keys and values"),
+        ("PUT", "/v1/kv/a", "values of its own"),
         ("PUT", "/v1/agent/reload", "no configuration"),
         ("PUT", "/v1/txn", "consensus"),
-        ("PUT", "/v1/event/fire/x", "events"),
         ("GET", "/v1/query", "prepared"),
         ("GET", "/v1/connect/ca/roots", "mesh"),
         ("GET", "/v1/acl/tokens", "tokens"),

@@ -17,6 +17,7 @@ mod joining;
 mod key_confirmation;
 mod known_deaths;
 mod lone_start;
+mod messaging;
 mod old_names;
 mod other_registries;
 mod outages;

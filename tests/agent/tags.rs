@@ -11,21 +11,21 @@ use crate::support::process::{ANY_PORT, Process, node, output, tidings, tidings_
 use crate::support::request::request;
 use serde_json::{Value, json};
 
-fn get(http: &str, path: &str) -> Value {
+pub(crate) fn get(http: &str, path: &str) -> Value {
     let (status, body) = request(http, "GET", path, "", &Value::Null).expect("an answer");
     assert_eq!(status, 200, "{path}: {body}");
     serde_json::from_str(&body).expect("JSON")
 }
 
 /// Runs a client command that must succeed, and returns its output.
-fn shown(http: &str, arguments: &[&str]) -> String {
+pub(crate) fn shown(http: &str, arguments: &[&str]) -> String {
     let (code, stdout, stderr) = output(&mut tidings_at(http, arguments));
     assert_eq!(code, Some(0), "{stderr}");
     stdout
 }
 
 /// Writes a file that only its owner can read, and returns its path.
-fn write(dir: &Path, name: &str, text: &str) -> String {
+pub(crate) fn write(dir: &Path, name: &str, text: &str) -> String {
     let path = dir.join(name);
     std::fs::write(&path, text).expect("it is written");
     std::fs::set_permissions(&path, std::fs::Permissions::from_mode(0o600)).expect("it is ours");
@@ -33,7 +33,7 @@ fn write(dir: &Path, name: &str, text: &str) -> String {
 }
 
 /// Sends a GET request, and does not wait for the response.
-fn begin_get(http: &str, path: &str) -> BufReader<TcpStream> {
+pub(crate) fn begin_get(http: &str, path: &str) -> BufReader<TcpStream> {
     let mut stream = TcpStream::connect(http).expect("it listens");
     stream.set_read_timeout(Some(PATIENCE)).expect("it can be set");
     write!(stream, "GET {path} HTTP/1.1\r\nhost: {http}\r\nconnection: close\r\n\r\n").expect("it is sent");
@@ -41,12 +41,12 @@ fn begin_get(http: &str, path: &str) -> BufReader<TcpStream> {
 }
 
 /// Reads lines until one contains `part`, and returns that line.
-fn line_with(response: &mut BufReader<TcpStream>, part: &str) -> String {
+pub(crate) fn line_with(response: &mut BufReader<TcpStream>, part: &str) -> String {
     response.lines().map(|line| line.expect("in time")).find(|line| line.contains(part)).expect(part)
 }
 
 /// Begins a blocking query with the present index of `path`.
-fn begin_blocking(http: &str, path: &str) -> BufReader<TcpStream> {
+pub(crate) fn begin_blocking(http: &str, path: &str) -> BufReader<TcpStream> {
     let header = line_with(&mut begin_get(http, path), "-index: ");
     begin_get(http, &format!("{path}&wait=10m&index={}", header.rsplit(' ').next().expect("a number")))
 }

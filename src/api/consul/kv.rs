@@ -9,8 +9,6 @@ use bytes::Bytes;
 
 use super::query::with_index;
 use crate::api::state::HttpState;
-use crate::connections::until_early_answer;
-use crate::http::counters::GaugeGuard;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 
@@ -20,14 +18,7 @@ const KEYS_INDEX: u64 = 1;
 /// Says that there is no such key. A blocking query waits first, or else its client would ask without a pause.
 pub(super) async fn read(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
     let blocking = query.blocking()?;
-    if blocking.index >= KEYS_INDEX {
-        let _open = GaugeGuard::new(&http.counters.polls_open);
-        let mut closing = http.closing.clone();
-        tokio::select! {
-            _ = tokio::time::timeout(blocking.wait, closing.wait_for(|is_closing| *is_closing)) => {}
-            () = until_early_answer() => {}
-        }
-    }
+    http.wait_as_long_poll(blocking, std::future::pending()).await;
     let mut response = with_index(KEYS_INDEX, Bytes::new());
     *response.status_mut() = StatusCode::NOT_FOUND;
     Ok(response)

@@ -6,6 +6,7 @@ mod catalog;
 mod check_definition;
 mod conversion;
 mod digest;
+mod events;
 mod filter;
 mod health;
 mod kv;
@@ -53,6 +54,7 @@ pub(super) struct ConsulApi {
     indexes: Arc<ChangeIndexes>,
     warnings: Arc<RegistrationWarnings>,
     turns: Arc<AtomicUsize>,
+    events: events::RecentEvents,
 }
 
 impl FromRef<ConsulApi> for Arc<HttpState> {
@@ -84,7 +86,7 @@ impl ConsulApi {
         let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, local);
         let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
         http.follow(&indexes, http.services.changes());
-        Self { http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }
+        Self { events: events::collect(&http), http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }
     }
 
     /// A number that grows with each call.
@@ -165,17 +167,18 @@ pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
         .route("/v1/agent/reload", put(agent::reload))
         .route("/v1/agent/leave", put(agent::leave))
         .route("/v1/agent/force-leave/{*node}", put(agent::force_leave))
+        .route("/v1/event/fire/{*name}", put(events::fire))
+        .route("/v1/event/list", get(events::list))
         .route("/v1/kv/", get(kv::read).fallback(fallback))
         .route("/v1/kv/{*key}", get(kv::read).fallback(fallback))
         .with_state(api)
 }
 
 /// The parts of Consul's API that are not supported, by the start of their path, each with the reason.
-const UNSUPPORTED: [(&str, &str); 22] = [
+const UNSUPPORTED: [(&str, &str); 21] = [
     ("/v1/session/", "sessions are locks, and locks need consensus, which tidings does without"),
-    ("/v1/kv", "tidings keeps no keys and values: what members offer is all that it spreads"),
+    ("/v1/kv", "tidings has no store that all can write; each member has values of its own, see /v2/values"),
     ("/v1/txn", "transactions need consensus, which tidings does without"),
-    ("/v1/event/", "tidings sends no user events; what happens to members and services is at /v2/events"),
     ("/v1/query", "no prepared queries are stored; /v1/query/SERVICE/execute follows the agent's --failover"),
     ("/v1/connect/", "there is no service mesh here: tidings tells where services are and carries no traffic"),
     ("/v1/discovery-chain/", "there is no service mesh here"),

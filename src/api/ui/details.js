@@ -3,7 +3,7 @@
 import { actionButtons } from './action-dialog.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
-import { explanationOfInstance, explanationOfMember } from './explanations.js';
+import { explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
 import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
 import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
 import { choose, chosen, filterBy, look, unchoose } from './selection.js';
@@ -83,6 +83,14 @@ function detailOfEvent() {
 
 const byWorst = (a, b) => worst(a.state) - worst(b.state) || order(a.record.id, b.record.id);
 
+/** The most characters of a value in the details. `tidings values` shows all. */
+const VALUE_CHARS_MAX = 200;
+
+function valuePair({ key, data, data_base64: encoded }) {
+  const text = String(data ?? `base64:${encoded}`) || '(empty)';
+  return [shown(key), shown(text.length > VALUE_CHARS_MAX ? `${text.slice(0, VALUE_CHARS_MAX)}…` : text), 'is-code'];
+}
+
 function detailOfMember(now) {
   const member = known.members.get(chosen.key);
   if (!member) return { title: 'Gone', parts: [el('p', 'sum', 'This member has left, or was forgotten.')] };
@@ -109,6 +117,8 @@ function detailOfMember(now) {
       ['Software', member.software],
     ]),
   );
+  const values = valuesOfMember(member) ?? [];
+  if (values.length > 0) parts.push(el('h3', '', `Its values, ${number(values.length)}`), pairs(values.map(valuePair)));
   parts.push(el('h3', '', mine.length > 0 ? `Its instances, ${number(mine.length)}` : 'It has no instances'));
   if (mine.length > 0)
     parts.push(

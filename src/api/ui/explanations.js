@@ -1,4 +1,4 @@
-// Reads why a member or an instance is in its state.
+// Reads why a member or an instance is in its state, and the values of a member.
 
 import { MEMBERS_EVERY } from './connection.js';
 import { draw } from './draw.js';
@@ -27,6 +27,8 @@ function explanation(path, state) {
 const pathOfMember = (id) => `/members/${encodeURIComponent(id)}`;
 
 export const explanationOfMember = (member) => explanation(`${pathOfMember(member.id)}/explain`, member.word);
+
+export const valuesOfMember = ({ id, word }) => explanation(`/values?member=${encodeURIComponent(id)}`, word)?.values;
 
 export const explanationOfInstance = ({ memberId, record, state }) =>
   explanation(`${pathOfMember(memberId)}/instances/${encodeURIComponent(record.id)}/explain`, state);

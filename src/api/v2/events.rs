@@ -1,37 +1,20 @@
 //! `/v2/events`: everything that happens in the cluster after the request, as server-sent events.
 
-use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::task::{Context, Poll};
-use std::time::Duration;
 
-use axum::body::{Body, Bytes};
 use axum::extract::State;
-use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
-use futures_core::Stream;
-use tokio::sync::mpsc;
 
+use super::event_stream::{self, EventSource, EventStreamPlace};
 use super::json::{member_json, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
 use crate::api::state::HttpState;
-use crate::http::error_response::{ErrorResponse, with_type};
+use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Instance;
-
-/// Maximum number of event streams that are open at the same time.
-pub const STREAMS_MAX: u64 = 1_024;
-
-/// Maximum number of events that are queued for a slow client. When this queue is full, the member's own event queue
-/// overflows, and the client gets an event `lagged`.
-const QUEUED_EVENTS_MAX: usize = 64;
-
-/// Interval of comments, which keep proxies and clients from taking an idle connection for dead.
-const COMMENT_EVERY: Duration = Duration::from_secs(15);
 
 /// The events that a client asks for.
 struct EventFilter {
@@ -66,63 +49,25 @@ pub(super) async fn events(State(http): State<Arc<HttpState>>, query: QueryStrin
         return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {known}")));
     }
     let wish = EventFilter { service: query.value("service").map(str::to_owned), names };
-    let open = EventStreamGuard::new(Arc::clone(&http))?;
-    let (tell, told) = mpsc::channel(QUEUED_EVENTS_MAX);
-    // The agent subscribes to events before it sends the response, so that the client misses nothing that happens
-    // afterwards.
-    let events = http.registry.events();
-    let panics = http.registry.seam().panics().clone();
-    tokio::spawn(panics.contained("sends events over HTTP", send_events(open, events, wish, tell)));
-    let mut response = with_type(StatusCode::OK, "text/event-stream", Body::from_stream(EventBody(told)));
-    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    Ok(response)
+    Ok(EventStreamPlace::take(&http)?.respond(WantedEvents { events: http.registry.events(), wish }))
 }
 
-/// Counts an event stream as open until this is dropped.
-struct EventStreamGuard(Arc<HttpState>);
-
-impl EventStreamGuard {
-    fn new(http: Arc<HttpState>) -> Result<Self, ErrorResponse> {
-        let before = http.counters.streams_open.fetch_add(1, Ordering::Relaxed);
-        let open = Self(http);
-        if before < STREAMS_MAX {
-            return Ok(open);
-        }
-        open.0.counters.streams_refused.fetch_add(1, Ordering::Relaxed);
-        let text = format!("{STREAMS_MAX} streams of events are open already, which is the limit");
-        Err(ErrorResponse::new(StatusCode::SERVICE_UNAVAILABLE, text))
-    }
+struct WantedEvents {
+    events: EventStream,
+    wish: EventFilter,
 }
 
-impl Drop for EventStreamGuard {
-    fn drop(&mut self) {
-        self.0.counters.streams_open.fetch_sub(1, Ordering::Relaxed);
-    }
-}
-
-/// Sends events to a client until it disconnects, the member stops or the server closes.
-async fn send_events(open: EventStreamGuard, mut events: EventStream, wish: EventFilter, tell: mpsc::Sender<Bytes>) {
-    let http = &open.0;
-    let mut closing = http.closing.clone();
-    let mut comment = tokio::time::interval(COMMENT_EVERY);
-    loop {
-        let text = tokio::select! {
-            biased;
-            () = tell.closed() => return,
-            _ = closing.wait_for(|is_closing| *is_closing) => return,
-            event = events.next_report() => match event {
-                Some(Ok(report)) if wish.excludes(&report) => None,
-                Some(Ok(report)) => event_text(http, &report.into_event(), &wish),
-                Some(Err(lagged)) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
-                None => return,
-            },
-            // The first comment is sent at once. It shows the client that its subscription is active.
-            _ = comment.tick() => Some(":\n\n".to_owned()),
-        };
-        if let Some(text) = text
-            && tell.send(text.into()).await.is_err()
-        {
-            return;
+impl EventSource for WantedEvents {
+    async fn next(&mut self, http: &HttpState) -> Option<String> {
+        loop {
+            let text = match self.events.next_report().await? {
+                Ok(report) if self.wish.excludes(&report) => None,
+                Ok(report) => event_text(http, &report.into_event(), &self.wish),
+                Err(lagged) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
+            };
+            if text.is_some() {
+                return text;
+            }
         }
     }
 }
@@ -195,22 +140,16 @@ fn named(name: &'static str) -> EventJson {
 
 fn line(mut event: EventJson) -> String {
     event.ts = format!("{:.6}", jiff::Timestamp::now());
-    format!("event: {}\ndata: {}\n\n", event.event, serde_json::to_string(&event).expect("keys are text"))
-}
-
-/// The queued events as a response body.
-struct EventBody(mpsc::Receiver<Bytes>);
-
-impl Stream for EventBody {
-    type Item = Result<Bytes, std::convert::Infallible>;
-
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
-        self.0.poll_recv(context).map(|bytes| bytes.map(Ok))
-    }
+    event_stream::event_text(&event.event, &event)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::Ordering;
+
+    use axum::http::StatusCode;
+
+    use super::super::event_stream::STREAMS_MAX;
     use super::*;
     use crate::server::HttpServerConfig;
     use crate::services::LocalServices;

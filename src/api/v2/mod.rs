@@ -1,6 +1,7 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
 mod digest;
+mod event_stream;
 mod events;
 mod explain;
 mod forget;
@@ -8,6 +9,7 @@ mod history;
 mod identity;
 pub(super) mod json;
 mod measure;
+mod messaging;
 mod openapi;
 mod operation;
 mod other_members;
@@ -33,7 +35,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use tokio::sync::Mutex;
 
-pub use self::events::STREAMS_MAX;
+pub use self::event_stream::STREAMS_MAX;
 use self::query::V2Query;
 use self::read::SharedView;
 use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
@@ -55,7 +57,7 @@ async fn refuse_unknown_parameters(
     next: Next,
 ) -> Result<Response, ErrorResponse> {
     let method = if request.method() == Method::HEAD { Method::GET } else { request.method().clone() };
-    let operation = routes::all().find(|operation| operation.path == path.as_str() && operation.method == method);
+    let operation = routes::all().find(|operation| operation.route() == path.as_str() && operation.method == method);
     if let Some(operation) = operation.filter(|operation| operation.path.starts_with("/v2/")) {
         let query = query?;
         let known: Vec<&str> = operation.query_names().collect();
@@ -64,7 +66,7 @@ async fn refuse_unknown_parameters(
                 if known.is_empty() { "it has none".to_owned() } else { format!("it has {}", known.join(", ")) };
             return Err(ErrorResponse::bad_request(format!(
                 "{method} {} has no parameter {unknown:?}; {known}",
-                path.as_str()
+                operation.path
             )));
         }
     }
@@ -80,6 +82,7 @@ pub(super) struct V2Api {
     shared_view: Arc<Mutex<Option<SharedView>>>,
     summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
     kept_events: history::KeptEvents,
+    open_queries: Arc<messaging::OpenQueries>,
 }
 
 impl FromRef<V2Api> for Arc<HttpState> {
@@ -97,7 +100,14 @@ impl V2Api {
         // No response of `/v2` with an index has data that only this agent has.
         http.follow(&indexes, tokio::sync::watch::channel(0).1);
         let summaries = Arc::new(ServiceSummaries::new(&http.reader));
-        Self { kept_events: history::KeptEvents::start(&http), http, indexes, summaries, shared_view: Arc::default() }
+        Self {
+            kept_events: history::KeptEvents::start(&http),
+            http,
+            indexes,
+            summaries,
+            shared_view: Arc::default(),
+            open_queries: Arc::default(),
+        }
     }
 
     /// Waits as the query asks, and returns the change index for the response. Data that is read afterwards is at least
@@ -110,9 +120,9 @@ impl V2Api {
 /// The routes of `/v2`, and the health endpoints.
 pub(super) fn router(http: &Arc<HttpState>) -> Router<Arc<HttpState>> {
     let api = V2Api::new(Arc::clone(http));
-    let served = routes::all().filter_map(|operation| Some((operation.path, operation.handler.clone()?)));
+    let served = routes::all().filter_map(|operation| Some((operation.route(), operation.handler.clone()?)));
     served
-        .fold(Router::new(), |router, (path, handler)| router.route(path, handler))
+        .fold(Router::new(), |router, (path, handler)| router.route(&path, handler))
         .route_layer(axum::middleware::from_fn(refuse_unknown_parameters))
         .with_state(api)
 }

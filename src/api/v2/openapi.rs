@@ -40,6 +40,7 @@ const ERRORS: &[(u16, &str)] = &[
     (408, "The request body took too long to arrive."),
     (409, "The current state does not allow this; `message` says why."),
     (413, "The request body is larger than the limit."),
+    (429, "The agent is at a limit of its rate; try again later."),
     (500, "An internal error, such as a bug or a full disk; `message` says which."),
     (503, "The member has stopped, or a limit is reached at the moment."),
 ];

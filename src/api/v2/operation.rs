@@ -1,5 +1,7 @@
 //! What is known of one operation of `/v2`: its handler, and its description in the OpenAPI document.
 
+use std::borrow::Cow;
+
 use axum::handler::Handler;
 use axum::http::Method;
 use axum::routing::{MethodFilter, MethodRouter, on};
@@ -106,6 +108,16 @@ impl Operation {
 
     pub(super) fn without_token(self) -> Self {
         Self { needs_token: false, ..self }
+    }
+
+    /// The path for the router. A topic or a key at its end may contain slashes that are not escaped.
+    pub(super) fn route(&self) -> Cow<'static, str> {
+        match self.path.rsplit_once("/{") {
+            Some((front, name @ ("topic}" | "key}"))) if !front.starts_with("/v2/keys") => {
+                format!("{front}/{{*{name}").into()
+            }
+            _ => self.path.into(),
+        }
     }
 
     pub(super) fn has_in_path(&self, parameter: &Parameter) -> bool {

@@ -161,3 +161,34 @@ pub(super) const FORCE_KEY: Parameter = Parameter {
         409 then.",
     schema: || json!({ "type": "boolean" }),
 };
+
+pub(super) const TOPIC: Parameter =
+    Parameter { name: "topic", description: "A topic, such as `cache/invalidate`.", schema: name_schema };
+
+pub(super) const VALUE_KEY: Parameter =
+    Parameter { name: "key", description: "The key of a value, such as `cache/size`.", schema: name_schema };
+
+pub(super) const VALUES_UNDER: Parameter =
+    Parameter { name: "key", description: "Only values under this key.", schema: || json!({ "type": "string" }) };
+
+pub(super) const VALUE_PREFIX: Parameter = Parameter {
+    name: "prefix",
+    description: "Only values whose keys begin with this.",
+    schema: || json!({ "type": "string" }),
+};
+
+pub(super) const OF_VALUE_MEMBER: Parameter =
+    Parameter { name: "member", description: "Only values of the member with this name or id.", schema: name_schema };
+
+pub(super) const STREAM: Parameter = Parameter {
+    name: "stream",
+    description: "Send each result as a server-sent event.",
+    schema: || json!({ "type": "boolean" }),
+};
+
+pub(super) const QUERY_ID: Parameter =
+    Parameter { name: "query", description: "The `id` from the event of the query.", schema: name_schema };
+
+fn name_schema() -> Value {
+    json!({ "type": "string", "minLength": 1, "maxLength": 128 })
+}

@@ -36,7 +36,7 @@ use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::{Service, Status};
 
-fn with_index(index: u64, value: &impl Serialize) -> Response {
+pub(super) fn with_index(index: u64, value: &impl Serialize) -> Response {
     let mut response = ok(value);
     response.headers_mut().insert("x-tidings-index", HeaderValue::from(index));
     response

@@ -8,8 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    events, explain, forget, history, identity, livez, measure, openapi, patch, read, readyz, sources, tags, withheld,
-    write,
+    events, explain, forget, history, identity, livez, measure, messaging, openapi, patch, read, readyz, sources, tags,
+    withheld, write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -19,13 +19,18 @@ pub(super) struct OperationGroup {
     pub(super) operations: Vec<Operation>,
 }
 
-pub(super) static GROUPS: LazyLock<[OperationGroup; 4]> = LazyLock::new(|| {
+pub(super) static GROUPS: LazyLock<[OperationGroup; 5]> = LazyLock::new(|| {
     let writes = instance_writes().into_iter().chain(member_writes()).collect();
     [
         OperationGroup { tag: "health", description: "For service managers and monitoring.", operations: health() },
         OperationGroup { tag: "agent", description: "The agent itself.", operations: of_agent() },
         OperationGroup { tag: "read", description: "The view.", operations: reads() },
         OperationGroup { tag: "write", description: "Operations that change something.", operations: writes },
+        OperationGroup {
+            tag: "messaging",
+            description: "Values, messages and queries.",
+            operations: messaging::operations(),
+        },
     ]
 });
 

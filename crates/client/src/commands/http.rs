@@ -238,8 +238,18 @@ impl AgentClient {
     /// # Errors
     /// The same as for [`get`](Self::get).
     pub(super) async fn events(&self, path: &str) -> Result<AgentEvents, CliFailure> {
+        self.events_of(Method::GET, path, None).await
+    }
+
+    /// Like [`events`](Self::events), for any request.
+    pub(super) async fn events_of(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<&Value>,
+    ) -> Result<AgentEvents, CliFailure> {
         let begun = async {
-            let response = self.exchange(Method::GET, path, None).await?;
+            let response = self.exchange(method, path, body).await?;
             let (head, body) = response.into_parts();
             if head.status.is_success() {
                 return Ok(AgentEvents { api: self.clone(), body });
@@ -338,7 +348,7 @@ impl AgentClient {
             StatusCode::FORBIDDEN => {
                 (Exit::Refused, "; give a token that may do it with --token-file or TIDINGS_HTTP_TOKEN")
             }
-            StatusCode::CONFLICT => (Exit::Refused, ""),
+            StatusCode::CONFLICT | StatusCode::TOO_MANY_REQUESTS => (Exit::Refused, ""),
             // An agent answers with JSON. Consul's agent uses the same port by default, and does not know the path.
             StatusCode::NOT_FOUND if told.is_none() => {
                 (Exit::Unreachable, "; is it a tidings agent? Say where that is with --api or TIDINGS_HTTP_ADDR")

@@ -13,6 +13,7 @@ mod http;
 mod instance_request;
 mod keys;
 mod maintenance_end;
+mod messaging;
 mod outages;
 mod read;
 mod registration_body;
@@ -57,6 +58,11 @@ pub enum ClientCommand {
     Top(top::TopArgs),
     Watch(watch::WatchArgs),
     Events(read::EventsArgs),
+    Values(messaging::values::ValuesArgs),
+    Publish(messaging::messages::PublishArgs),
+    Subscribe(messaging::messages::SubscribeArgs),
+    Query(messaging::query::QueryArgs),
+    Answer(messaging::handler::AnswerArgs),
     Register(Box<write::RegisterArgs>),
     Deregister(write::DeregisterArgs),
     Registrations(read::RegistrationsArgs),
@@ -96,6 +102,11 @@ pub async fn run(command: ClientCommand, output: &Output) -> Result<(), CliFailu
         ClientCommand::Explain(args) => explain::explain(args, output).await,
         ClientCommand::History(args) => explain::history(args, output).await,
         ClientCommand::Events(args) => read::events(args, output).await,
+        ClientCommand::Values(args) => messaging::values::run(args, output).await,
+        ClientCommand::Publish(args) => messaging::messages::publish(args, output).await,
+        ClientCommand::Subscribe(args) => messaging::messages::subscribe(args, output).await,
+        ClientCommand::Query(args) => messaging::query::run(args, output).await,
+        ClientCommand::Answer(args) => messaging::handler::run(args).await,
         ClientCommand::Rtt(args) => read::rtt(args, output).await,
         ClientCommand::Stats(args) => read::stats(args, output).await,
         ClientCommand::Settings(args) => settings::run(args, output).await,

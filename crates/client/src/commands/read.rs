@@ -252,7 +252,7 @@ const RTTS: &[Column<RttJson>] = &[
 const STATS: &[Column<(String, u64)>] = &[column("NAME", |row| plain(&row.0)), column("VALUE", |row| bold(row.1))];
 
 /// Returns the notice to show above data that may be out of date. `None` if the data is current.
-fn stale_notice(is_stale: bool) -> Option<String> {
+pub(super) fn stale_notice(is_stale: bool) -> Option<String> {
     let text = "stale: the agent has not joined yet, is isolated or has stopped; this is its last known state";
     is_stale.then(|| text.to_owned())
 }
@@ -294,7 +294,7 @@ fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
 
 /// Requests an API path and shows the answer. If `is_watching` is set, the new answer is shown after every change.
 /// `adjust` removes or adds rows.
-async fn show<T: DeserializeOwned, R>(
+pub(super) async fn show<T: DeserializeOwned, R>(
     (api, screen): (AgentClient, Screen<'_>),
     path: &str,
     is_watching: bool,
@@ -354,7 +354,7 @@ pub(super) fn service_path(service: &str, pairs: &[(&str, String)]) -> String {
     with_query(&format!("/v2/services/{}", percent_encoded(service)), pairs)
 }
 
-fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
+pub(super) fn with_query(path: &str, pairs: &[(&str, String)]) -> String {
     let query: Vec<String> = pairs.iter().map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect();
     let joint = if query.is_empty() { "" } else { "?" };
     format!("{path}{joint}{}", query.join("&"))

@@ -28,7 +28,8 @@ pub struct IdentityJson {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub offending_members: Option<usize>,
     /// The rules in force: `policy` as in a policy file, `policy_at_ms`, `signed_at_ms`, and in `revoked` for each
-    /// identity the second up to which its certificates must have begun to be revoked.
+    /// identity the second up to which its certificates must have begun to be revoked. The topics of a rule stand
+    /// among its `services`, each after the character U+0001.
     #[schemars(with = "Map<String, Value>")]
     pub rules: ClusterRules,
     /// What operators have signed. There are several entries only if they did not see each other's changes.

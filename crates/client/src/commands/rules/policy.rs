@@ -98,7 +98,7 @@ async fn show(args: PolicyShowArgs, output: &Output) -> Result<(), CliFailure> {
         let whole = json!({ "rules": rules, "fingerprint": fingerprint(&rules), "verified": is_verified });
         return screen.show_data(&whole, std::slice::from_ref(&whole)).await;
     }
-    let policy = toml::to_string(&rules.policy).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
+    let policy = policy_file::text_of(&rules.policy).map_err(|error| CliFailure::caused(Exit::Failed, &error))?;
     for line in comments(&rules, is_verified).iter().map(String::as_str).chain([""]).chain(policy.lines()) {
         screen.line(printable(line)).await;
     }

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use serde::{Deserialize, Serialize};
 use tidings_core::identity::{
-    IDENTITY_BYTES_MAX, IdentityName, IdentityPolicy, PolicyRule, RULES_BYTES_MAX, matches_pattern,
+    IDENTITY_BYTES_MAX, IdentityName, IdentityPolicy, IdentityRight, PolicyRule, RULES_BYTES_MAX, matches_pattern,
 };
 use tidings_core::text_file::read_text_file;
 
@@ -11,6 +12,39 @@ use crate::exit::{CliFailure, Exit};
 
 /// The file has comments, and may be in UTF-16.
 const FILE_BYTES_MAX: u64 = 8 * RULES_BYTES_MAX as u64;
+
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PolicyFile {
+    allow: Vec<FileRule>,
+}
+
+/// A [`PolicyRule`] with a key for its topics, which the signed form lacks.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FileRule {
+    identities: Vec<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    services: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    namespaces: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    topics: Option<Vec<String>>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    rights: Vec<IdentityRight>,
+}
+
+/// The text of a file with this policy.
+pub(super) fn text_of(policy: &IdentityPolicy) -> Result<String, toml::ser::Error> {
+    let in_file = |rule: &PolicyRule| FileRule {
+        identities: rule.identities.clone(),
+        services: rule.service_patterns().cloned().collect(),
+        namespaces: rule.namespaces.clone(),
+        topics: rule.topics(),
+        rights: rule.rights.clone(),
+    };
+    toml::to_string(&PolicyFile { allow: policy.allow.iter().map(in_file).collect() })
+}
 
 pub(super) fn read(path: &Path) -> Result<IdentityPolicy, CliFailure> {
     let text = read_text_file(path, FILE_BYTES_MAX);
@@ -41,35 +75,44 @@ pub(super) fn check_identity(text: &str) -> Result<(), String> {
 }
 
 fn parse(text: &str) -> Result<IdentityPolicy, String> {
-    let policy: IdentityPolicy = toml::from_str(text).map_err(|error| {
+    let file: PolicyFile = toml::from_str(text).map_err(|error| {
         // The line is not quoted, because the file may be a key that was named by mistake.
         let before = text.bytes().take(error.span().map_or(0, |span| span.start));
         let line = 1 + before.filter(|byte| *byte == b'\n').count();
         format!("line {line}: {}; tidings policy show prints a valid file", error.message())
     })?;
-    for (number, rule) in (1..).zip(&policy.allow) {
-        check_rule(rule).map_err(|error| format!("[[allow]] number {number}: {error}"))?;
+    let mut allow = Vec::new();
+    for (number, rule) in (1..).zip(file.allow) {
+        check_rule(&rule).map_err(|error| format!("[[allow]] number {number}: {error}"))?;
+        let FileRule { identities, services, namespaces, topics, rights } = rule;
+        let mut rule = PolicyRule { identities, services, namespaces, rights };
+        topics.iter().for_each(|topics| rule.add_topics(topics));
+        allow.push(rule);
     }
-    Ok(policy)
+    Ok(IdentityPolicy { allow })
 }
 
-fn check_rule(rule: &PolicyRule) -> Result<(), String> {
+fn check_rule(rule: &FileRule) -> Result<(), String> {
     rule.identities.iter().try_for_each(|identity| check_identity(identity))?;
-    rule.services.iter().try_for_each(|service| check_service(service))?;
+    rule.services.iter().try_for_each(|service| check_pattern("service", service))?;
+    rule.topics.iter().flatten().try_for_each(|topic| check_pattern("topic", topic))?;
     let problem = match &rule.namespaces {
         _ if rule.identities.is_empty() => "identities is empty; name one, or \"*\" for all",
-        _ if rule.services.is_empty() && rule.rights.is_empty() => "it allows nothing; add services or rights",
-        Some(_) if rule.services.is_empty() => "namespaces limit only services, not rights; remove them",
+        _ if rule.services.is_empty() && rule.rights.is_empty() && rule.topics.is_none() => {
+            "it allows nothing; add services, topics or rights"
+        }
+        Some(_) if rule.services.is_empty() => "namespaces limit only services, not rights or topics; remove them",
         Some(names) if names.is_empty() => "namespaces is empty; leave it out for all, or write [\"\"] for none",
-        Some(names) if names.iter().any(|name| name.contains('{')) => "{name} works only in services",
+        Some(names) if names.iter().any(|name| name.contains('{')) => "{name} works only in services and topics",
         _ => return Ok(()),
     };
     Err(problem.to_owned())
 }
 
-fn check_service(pattern: &str) -> Result<(), String> {
-    if pattern.is_empty() || pattern.trim() != pattern || pattern.replace("{name}", "").contains(['{', '}', ',']) {
-        return Err(format!("a service must be one name, which may contain * and {{name}}, not {pattern:?}"));
+fn check_pattern(what: &str, pattern: &str) -> Result<(), String> {
+    let is_forbidden = |one: char| one.is_control() || "{},".contains(one);
+    if pattern.is_empty() || pattern.trim() != pattern || pattern.replace("{name}", "").contains(is_forbidden) {
+        return Err(format!("a {what} must be one name, which may contain * and {{name}}, not {pattern:?}"));
     }
     Ok(())
 }
@@ -98,15 +141,25 @@ mod tests {
         assert!(parse("").is_err(), "an empty file would hide every instance");
     }
 
+    #[test]
+    fn topics_are_signed_without_a_new_key_and_are_shown_again() {
+        for topics in ["[\"cache\", \"{name}/events\"]", "[]"] {
+            let text = format!("[[allow]]\nidentities = [\"*\"]\nservices = [\"a\"]\ntopics = {topics}\n");
+            let policy = parse(&text).expect("it is valid");
+            assert!(!serde_json::to_string(&policy).expect("it is JSON").contains("topics"));
+            assert_eq!(text_of(&policy).expect("it is TOML"), text);
+        }
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(63), ..ProptestConfig::default() })]
 
         #[test]
         fn a_changed_file_is_refused_or_can_be_shown_and_read_again(at in 0..100_usize, added in "\\PC{0,3}") {
-            let mut text = toml::to_string(&IdentityPolicy::default()).expect("it is TOML");
+            let mut text = text_of(&IdentityPolicy::default()).expect("it is TOML");
             text.insert_str(at, &added);
             if let Ok(policy) = parse(&text) {
-                prop_assert_eq!(parse(&toml::to_string(&policy).expect("it is TOML")), Ok(policy));
+                prop_assert_eq!(parse(&text_of(&policy).expect("it is TOML")), Ok(policy));
             }
         }
     }
