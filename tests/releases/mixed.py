@@ -4,9 +4,9 @@
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
 see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
 the key. With a release that has identities, all this runs a second time with them in place of the key: each version
-then renews a certificate, applies a policy and revokes an identity. Then a tag and an import cross a member of the
-release, and each version imports a region of the other. At last, clients of other registries move between the versions:
-see moves.py.
+then renews a certificate, applies a policy and revokes an identity. Today's members also exchange messages: see
+messages.py. Then a tag and an import cross a member of the release, and each version imports a region of the other.
+At last, clients of other registries move between the versions: see moves.py.
 """
 
 import argparse
@@ -20,6 +20,7 @@ from typing import Any
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
 from members import FIRST_RELEASE, TODAY, Member, isolate, program_of, releases, run, until
+from messages import exchange_messages
 from moves import move_clients
 
 MEMBERS = 4
@@ -27,9 +28,12 @@ TAG_BYTES_MAX = 300
 # The members of 0.1.1 pass tags and imports on, but do not show them.
 BEFORE_TAGS_AND_IMPORTS = "f32790b"
 BEFORE_IDENTITIES = [BEFORE_TAGS_AND_IMPORTS, "d5a7355"]
+# With identities, more messages than a member may have records.
+MESSAGES = {"keys": 500, "identities": 50_000}
 # Two policies.
 ONLY_AGENTS = '[[allow]]\nidentities = ["agent/*"]\nservices = ["*"]\nrights = ["change"]\n'
 ALSO_GUESTS = f'{ONLY_AGENTS}[[allow]]\nidentities = ["service/*"]\nservices = ["web"]\n'
+WITH_TOPICS = f'{ALSO_GUESTS}topics = ["cache"]\n'
 
 
 class Cluster:
@@ -177,7 +181,7 @@ class IdentityCluster(Cluster):
         self.agree(names | {name})
         self.apply(member.program, other, ONLY_AGENTS)
         self.agree(names)
-        self.apply(member.program, other, ALSO_GUESTS)
+        self.apply(TODAY, other, WITH_TOPICS)
         self.agree(names | {name})
         self.operate(member.program, other, "revoke", f"service/{name}")
         self.agree(names)
@@ -294,6 +298,10 @@ def upgrade_and_roll_back(commit: str, released: Path, kind: type[Cluster]) -> N
             cluster.restart(number, program)
             print(f"{commit}: {step} of m{number}, with {cluster.kind}", flush=True)
             if number + 1 == MEMBERS // 2:
+                count = MESSAGES[cluster.kind] if step == "upgrade" else MESSAGES[Cluster.kind]
+                exchange_messages(cluster.members, count)
+                cluster.change_everywhere()
+                print(f"{commit}: {count} messages beside members of the release", flush=True)
                 for one, other in permutations([0, MEMBERS - 1]):
                     cluster.crash(one)
                     cluster.change_secrets(cluster.members[one], cluster.members[other])

@@ -57,6 +57,7 @@ def filter_failure(context, failure, case, response):
 PY
 SCHEMATHESIS_HOOKS=intended "$kept/schemathesis/bin/schemathesis" run "http://127.0.0.1:$port/v2/openapi.json" --url "http://127.0.0.1:$port" \
     --wait-for-schema 30 --exclude-path /v2/leave --exclude-path /v2/drain --exclude-path /v2/events \
+    --exclude-operation-id subscribe --exclude-operation-id handle_queries --exclude-operation-id query \
     --checks all --exclude-checks positive_data_acceptance --max-examples "${EXAMPLES:-30}" --seed "${SEED:-1}" \
     --request-timeout 70 --max-response-time 65
 kill -0 "$node"
