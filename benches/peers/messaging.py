@@ -104,7 +104,12 @@ def cluster_of(program: Path) -> Iterator[Cluster]:
             for name in NAMES:
                 arguments = [str(program), name, f"127.0.1.{name}:7946", "127.0.1.1:7946"]
                 cluster.members[name] = subprocess.Popen(
-                    arguments, stdin=subprocess.PIPE, stdout=log, bufsize=0, process_group=0, group=GROUP_BASE + int(name)
+                    arguments,
+                    stdin=subprocess.PIPE,
+                    stdout=log,
+                    bufsize=0,
+                    process_group=0,
+                    group=GROUP_BASE + int(name),
                 )
                 time.sleep(0.5)
             time.sleep(10)
@@ -163,11 +168,17 @@ def load(program: Path) -> None:
             cluster.tell(name, "count")
         time.sleep(1)
         cluster.read()
-        delivered, notices = ([int(cluster.reports[name, row][0]) for name in NAMES] for row in ["delivered", "notices"])
-        print(f"each member got at least {min(delivered)} messages; {sum(notices)} notices; {cluster.drops} wrong verdicts")
+        delivered, notices = (
+            [int(cluster.reports[name, row][0]) for name in NAMES] for row in ["delivered", "notices"]
+        )
+        print(
+            f"each member got at least {min(delivered)} messages; {sum(notices)} notices; {cluster.drops} wrong verdicts"
+        )
         print("heap of a member every 30 s, in MiB:", " ".join(f"{heap:.1f}" for heap in heaps))
         times = [time_kill(cluster, name) for name in NAMES[-KILLS:]]
-        print(f"a kill under this load is known to all: median {statistics.median(times):.1f} ms, longest {max(times):.1f} ms")
+        print(
+            f"a kill under this load is known to all: median {statistics.median(times):.1f} ms, longest {max(times):.1f} ms"
+        )
 
 
 def time_kill(cluster: Cluster, name: str) -> float:

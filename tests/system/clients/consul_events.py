@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """`consul event` fires events at one agent, and `consul watch -type=event` at another one handles each of them once.
 
-    tests/system/clients/consul_events.py TIDINGS
+tests/system/clients/consul_events.py TIDINGS
 """
 
 import base64

@@ -31,7 +31,7 @@ pub enum MessagingInput {
 /// A query of this member.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub struct OutgoingQuery {
-    /// Names the query in its answers. The program must not use a number twice.
+    /// Names the query in its answers. Each query needs a higher number than the earlier ones.
     pub number: u64,
     /// The members to ask, which may include this one.
     pub members: Vec<NodeId>,

@@ -6,15 +6,13 @@ use std::time::Duration;
 use super::limits::{KEPT_ANSWERS_BYTES_MAX, QUESTIONS_MAX};
 use super::{HandlerReply, QuestionId};
 use crate::time::Time;
+use crate::wire::SenderId;
 
 /// How long after its deadline a query is remembered, because a repeat of it may be delayed in the network.
 const REMEMBERED_AFTER_DEADLINE: Duration = Duration::from_secs(10);
 
-/// A longer time between two calls of [`Questions::remove_old`] means that this member has stood still.
-const STALL_MIN: Duration = Duration::from_secs(2);
-
-/// After a stall, the datagrams that have waited are read within this time.
-const WAITING_READ_WITHIN: Duration = Duration::from_secs(1);
+/// How long the number of an asker's last forgotten query is kept.
+const NUMBERS_KEPT_FOR: Duration = Duration::from_secs(60 * 60);
 
 /// What an asker gets in place of an answer that it has missed. `Busy` would tell it that the handler has not run.
 const ANSWER_DROPPED: &str = "its answer is no longer kept";
@@ -28,9 +26,9 @@ pub(crate) struct Questions {
     answers: BTreeMap<u64, QuestionId>,
     answer_bytes: usize,
     answers_added: u64,
-    looked_at: Time,
-    /// After a stall, repeats of old queries may still wait in the socket.
-    keeps_all_until: Time,
+    /// For each asker, the highest number among its forgotten queries, and when that was forgotten. After a pause, a
+    /// repeat can come however late, and must not pass for a new query.
+    forgotten: BTreeMap<SenderId, (u64, Time)>,
 }
 
 impl Questions {
@@ -39,15 +37,16 @@ impl Questions {
         self.by_id.get(&id).map(|(_, reply)| reply.as_ref())
     }
 
-    /// Returns `false` if there are too many queries.
+    /// Returns `false` if there are too many queries, or if this one may be forgotten.
     pub(crate) fn begin(&mut self, id: QuestionId, deadline: Time) -> bool {
-        let has_room = self.by_id.len() < QUESTIONS_MAX;
-        if has_room {
+        let is_new = self.forgotten.get(&id.asker).is_none_or(|(number, _)| id.number > *number);
+        let is_taken = is_new && self.by_id.len() < QUESTIONS_MAX;
+        if is_taken {
             let end = deadline + REMEMBERED_AFTER_DEADLINE;
             self.by_id.insert(id, (end, None));
             self.by_end.insert((end, id));
         }
-        has_room
+        is_taken
     }
 
     /// Keeps the first reply to a known query. Returns whether this is such a reply.
@@ -73,15 +72,14 @@ impl Questions {
 
     /// Call it once a second.
     pub(crate) fn remove_old(&mut self, now: Time) {
-        if now.since(std::mem::replace(&mut self.looked_at, now)) >= STALL_MIN {
-            self.keeps_all_until = now + WAITING_READ_WITHIN;
-        }
-        if now < self.keeps_all_until {
-            return;
-        }
+        self.forgotten.retain(|_, (_, at)| now.since(*at) < NUMBERS_KEPT_FOR);
         let before = self.by_id.len();
         while let Some(&(end, id)) = self.by_end.first().filter(|(end, _)| *end <= now) {
             self.by_end.remove(&(end, id));
+            if self.forgotten.len() < QUESTIONS_MAX || self.forgotten.contains_key(&id.asker) {
+                let (number, at) = self.forgotten.entry(id.asker).or_default();
+                (*number, *at) = (id.number.max(*number), now);
+            }
             self.answer_bytes -= self.by_id.remove(&id).and_then(|(_, reply)| reply).as_ref().map_or(0, bytes_of);
         }
         if self.by_id.len() < before {

@@ -72,7 +72,7 @@ impl RepairTimer {
         }
         self.turn += 1;
         // Two members that always seem ahead of each other must also ask others.
-        if let Some(ahead) = self.ahead.take_if(|_| self.turn % 3 != 0) {
+        if let Some(ahead) = self.ahead.take_if(|_| !self.turn.is_multiple_of(3)) {
             return Some(RepairPartner::Known(ahead));
         }
         self.is_successor_next = !self.is_successor_next;

@@ -437,7 +437,7 @@ impl Node {
         if was_first {
             // Leave the cluster before stopping. The other members know this one already, and should not have to detect
             // that it is gone.
-            let _ = self.leave(now, out);
+            self.leave(now, out);
             self.has_left = false;
             self.stop_with(Fatal::DuplicateName { name, id, addr }, out);
         } else {

@@ -21,6 +21,9 @@ use crate::wire::{MESSAGES_ROOM, MessagingSection, SenderId, SentMessage, WIRE_W
 /// Limit on the messages that wait to be passed on. Members fetch those beyond it.
 const DUE_MAX: usize = 4_096;
 
+/// Messages, each after its age in milliseconds.
+type AgedMessages = Vec<(u32, Arc<SentMessage>)>;
+
 /// The messages that this member has yet to pass on.
 #[derive(Debug)]
 pub(super) struct Spreading {
@@ -47,7 +50,7 @@ impl Spreading {
     }
 
     /// Takes the next messages that go to the same part of the ring, and fit one datagram.
-    fn take_parcel(&mut self, now: Time) -> Option<(u64, Vec<(u32, Arc<SentMessage>)>)> {
+    fn take_parcel(&mut self, now: Time) -> Option<(u64, AgedMessages)> {
         let &(until, _) = self.due.front()?;
         let mut bytes = 0;
         let fitting = self.due.iter().take_while(|(end, held)| {
@@ -77,7 +80,7 @@ impl Node {
         self.store_message(now, held, self.roster.position());
     }
 
-    pub(super) fn on_messages(&mut self, now: Time, from: NodeId, until: u64, messages: Vec<(u32, Arc<SentMessage>)>) {
+    pub(super) fn on_messages(&mut self, now: Time, from: NodeId, until: u64, messages: AgedMessages) {
         for (age_ms, sent) in messages {
             let (sender, number) = (sent.sender, sent.number);
             let log = self.messaging.logs.get(sender);
