@@ -155,6 +155,7 @@
     allow(rustdoc::broken_intra_doc_links, reason = "the first page also names what the features add")
 )]
 
+pub mod blocking;
 mod compat;
 mod counter;
 #[doc(hidden)]

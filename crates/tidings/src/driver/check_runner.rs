@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use tokio::task::{JoinError, JoinHandle};
 use tokio::time::{sleep, timeout};
 
+use super::WatchedLoop;
 use super::command::DriverCommand;
 use super::handle::WeakDriverHandle;
 use crate::host::panics::panic_text;
@@ -41,7 +42,7 @@ pub(crate) struct CheckRunner {
 
 impl CheckRunner {
     /// Repeats the check until this future is dropped. `watched` is the runtime that the watchdog watches.
-    pub(super) async fn run(self, watched: Option<Handle>) {
+    pub(super) async fn run(self, watched: Option<WatchedLoop>) {
         loop {
             let (cancel, is_cancelled) = oneshot::channel();
             let mut task = self.begin(is_cancelled);
@@ -78,7 +79,7 @@ impl CheckRunner {
     async fn wait(
         &self,
         task: &mut JoinHandle<HealthCheckResult>,
-        watched: Option<&Handle>,
+        watched: Option<&WatchedLoop>,
     ) -> Option<HealthCheckResult> {
         for _ in 0..TIMEOUT_STEPS {
             if let Ok(ended) = timeout(self.timeout / TIMEOUT_STEPS, &mut *task).await {
@@ -87,7 +88,7 @@ impl CheckRunner {
             // The time in which the runtime stands still is left to the watchdog. Otherwise the checks of overloaded
             // instances would all fail, and empty their service.
             if let Some(watched) = watched {
-                let _ = watched.spawn(async {}).await;
+                let _ = watched.probe().await;
             }
         }
         None

@@ -69,7 +69,8 @@ use self::shared_writes::SharedWrites;
 use self::stall_figures::StallFigureCopier;
 use self::stall_log::StallLog;
 pub use self::stall_log::{StallClass, StallSummary};
-pub use self::watchdog::STALLED_META;
+pub(crate) use self::watchdog::WatchedLoop;
+pub use self::watchdog::{LoopProbe, STALLED_META};
 use crate::NODE_LOG;
 use crate::driver::explanation::Stories;
 use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Gate};
@@ -159,8 +160,8 @@ pub(crate) struct DriverConfig {
     /// How often this member sends a canary while it is the member that sends them; zero means never. The node decides
     /// which member that is.
     pub(crate) canary_every: Duration,
-    /// The program's runtime, if a watchdog is to watch it.
-    pub(crate) watched: Option<tokio::runtime::Handle>,
+    /// The program's runtime or event loop, if a watchdog is to watch it.
+    pub(crate) watched: Option<WatchedLoop>,
     pub(crate) tags: MemberTags,
     /// The other regions to which lookups can fail over.
     pub(crate) failover: Vec<Arc<str>>,

@@ -17,6 +17,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::host::descriptors::NotForChildren;
 use ring::{hkdf, hmac};
 use socket2::{SockRef, TcpKeepalive};
 use tidings_core::membership::{NodeId, Peer};
@@ -96,6 +97,7 @@ impl NeighbourConnections {
             Some(listener) => Ok(listener),
             None => TcpListener::bind(self.shared.local).await,
         };
+        let listener = listener.map(NotForChildren::new);
         if let Err(error) = &listener {
             tracing::debug!(target: crate::NODE_LOG, %error, "no connections from neighbours: cannot listen on TCP");
         }
@@ -174,11 +176,11 @@ fn random_part_of(span: Duration) -> Duration {
 }
 
 /// Accepts a connection. Never returns if this member does not listen.
-async fn accept(listener: &std::io::Result<TcpListener>) -> (TcpStream, SocketAddr) {
+async fn accept(listener: &std::io::Result<NotForChildren<TcpListener>>) -> (NotForChildren<TcpStream>, SocketAddr) {
     let Ok(listener) = listener else { return std::future::pending().await };
     loop {
         match listener.accept().await {
-            Ok(accepted) => return accepted,
+            Ok((stream, from)) => return (NotForChildren::new(stream), from),
             // Most likely the process has no file descriptor left.
             Err(_) => tokio::time::sleep(CONNECT_EVERY).await,
         }
@@ -194,11 +196,11 @@ fn has_ended(stream: &TcpStream) -> bool {
 /// Exchanges introductions on an accepted connection, and returns the member that opened it. Closes the connection if
 /// no member introduces itself in time, or before `is_displaced` completes.
 async fn introduce(
-    mut stream: TcpStream,
+    mut stream: NotForChildren<TcpStream>,
     shared: Arc<SharedDriverState>,
     cluster: u32,
     is_displaced: oneshot::Receiver<()>,
-) -> Option<(NodeId, TcpStream)> {
+) -> Option<(NodeId, NotForChildren<TcpStream>)> {
     let mut is_host_probe = false;
     let introduced = timeout(INTRODUCED_WITHIN, async {
         is_host_probe = !matches!(stream.peek(&mut [0]).await, Ok(1));
@@ -231,7 +233,7 @@ async fn connect(peer: Peer, shared: Arc<SharedDriverState>, cluster: u32, is_un
     #[cfg(feature = "test-cluster")]
     let is_unneeded = shared.faults.wait_until(peer.addr, true, is_unneeded);
     let introduced = timeout(INTRODUCED_WITHIN, async {
-        let mut stream = TcpStream::connect(peer.addr).await.ok()?;
+        let mut stream = NotForChildren::new(TcpStream::connect(peer.addr).await.ok()?);
         let (ring, me) = (ring_for_sending(&shared), shared.peer());
         let introduction = Introduction::new(cluster, ring.as_ref(), &me, peer.nonce);
         stream.write_all(&introduction.0).await.ok()?;

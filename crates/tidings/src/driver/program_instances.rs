@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
+use super::WatchedLoop;
 use super::check_runner::{CheckRunner, HealthCheckResult};
 use super::check_status::CheckStatus;
 use super::command::{OverrideResult, RegistrationRefusal};
@@ -32,7 +32,7 @@ pub(super) struct ProgramInstances {
     shared: Arc<SharedDriverState>,
     checks: BTreeMap<Key, CheckStatus>,
     /// The runtime that the watchdog watches, and what it has found out.
-    watched: Option<Handle>,
+    watched: Option<WatchedLoop>,
     runtime: RuntimeProgress,
     /// The number of publications of the view when stalled instances last looked for substitutes.
     view_seen: u64,
@@ -43,7 +43,7 @@ pub(super) struct ProgramInstances {
 }
 
 impl ProgramInstances {
-    pub(super) const fn new(shared: Arc<SharedDriverState>, watched: Option<Handle>) -> Self {
+    pub(super) const fn new(shared: Arc<SharedDriverState>, watched: Option<WatchedLoop>) -> Self {
         Self {
             shared,
             checks: BTreeMap::new(),

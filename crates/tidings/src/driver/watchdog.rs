@@ -6,10 +6,14 @@
 //! other's key by then, so both keep serving. The owner decides this, and not the reader: so it holds at every
 //! interface, and at members that know nothing of watchdogs.
 
+use std::fmt;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::oneshot::error::TryRecvError;
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, timeout_at};
 
 use super::command::DriverCommand;
@@ -33,9 +37,55 @@ const STALLED_AFTER_TICKS: u32 = 6;
 /// more, two instances may both become critical, and serve again as soon as they learn of each other.
 const ANNOUNCED_AFTER_TICKS: u32 = 2;
 
-/// Gives the program's runtime an empty task after each tick, and tells the driver if the task does not run. This runs
-/// on the member's thread, with the member's timers. It ends when the program's runtime is shut down.
-pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<DriverCommand>, mut rounds: Ticks) {
+/// The question whether an event loop runs; see [`Builder::watch_event_loop`](crate::Builder::watch_event_loop).
+#[derive(Debug)]
+#[must_use = "a probe that is dropped at once tells the watchdog that the loop has ended"]
+pub struct LoopProbe(oneshot::Sender<()>);
+
+/// The runtime or the event loop of a program, as the function that gives it a probe.
+pub(crate) struct WatchedLoop(AssertUnwindSafe<Arc<dyn Fn(LoopProbe) + Send + Sync>>);
+
+impl LoopProbe {
+    /// Says that the loop runs.
+    pub fn answer(self) {
+        // Sending fails only if the member has stopped.
+        let _ = self.0.send(());
+    }
+}
+
+impl WatchedLoop {
+    pub(crate) fn new(give: impl Fn(LoopProbe) + Send + Sync + 'static) -> Self {
+        Self(AssertUnwindSafe(Arc::new(give)))
+    }
+
+    /// A runtime that was shut down drops the task, and so the probe.
+    pub(crate) fn of_runtime(runtime: Handle) -> Self {
+        Self::new(move |probe| drop(runtime.spawn(async { probe.answer() })))
+    }
+
+    /// The result completes when the loop has run, and fails if the loop has ended.
+    pub(super) fn probe(&self) -> oneshot::Receiver<()> {
+        let (probe, answer) = oneshot::channel();
+        (self.0.0)(LoopProbe(probe));
+        answer
+    }
+}
+
+impl Clone for WatchedLoop {
+    fn clone(&self) -> Self {
+        Self(AssertUnwindSafe(Arc::clone(&self.0)))
+    }
+}
+
+impl fmt::Debug for WatchedLoop {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("WatchedLoop").finish_non_exhaustive()
+    }
+}
+
+/// Gives the program's loop a probe after each tick, and tells the driver if it is not answered. This runs on the
+/// member's thread, with the member's timers. It ends with the program's loop.
+pub(super) async fn watch(program: WatchedLoop, member: mpsc::WeakUnboundedSender<DriverCommand>, mut rounds: Ticks) {
     // The sender is only upgraded for a moment, because a strong one would keep the member running. Sending fails only
     // if the member has stopped, which ends this task.
     let tell = |progress| {
@@ -45,20 +95,20 @@ pub(super) async fn watch(program: Handle, member: mpsc::WeakUnboundedSender<Dri
     };
     rounds.next().await;
     loop {
-        let mut task = program.spawn(async {});
-        // A runtime that was shut down cancels the task at once.
-        if task.is_finished() {
-            if task.await.is_err() {
-                break;
+        let mut answer = program.probe();
+        match answer.try_recv() {
+            Err(TryRecvError::Closed) => break,
+            Err(TryRecvError::Empty) => {}
+            Ok(()) => {
+                rounds.next().await;
+                continue;
             }
-            rounds.next().await;
-            continue;
         }
         let mut tick_ends = Instant::now() + TICK;
-        // Usually the task has ended by the next round. Waiting for the task itself would cost a wake-up.
+        // Usually the answer has come by the next round. Waiting for the answer itself would cost a wake-up.
         rounds.next().await;
         let mut ticks = 0u32;
-        while timeout_at(tick_ends, &mut task).await.is_err() {
+        while timeout_at(tick_ends, &mut answer).await.is_err() {
             tick_ends = Instant::now() + TICK;
             ticks = ticks.saturating_add(1);
             if ticks == STALLED_AFTER_TICKS {
@@ -105,7 +155,7 @@ mod tests {
                 let _ = tick.try_send(());
             }
         });
-        super::watch(program, member, Ticks(ticks)).await;
+        super::watch(WatchedLoop::of_runtime(program), member, Ticks(ticks)).await;
     }
 
     #[test]

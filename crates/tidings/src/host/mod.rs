@@ -1,7 +1,9 @@
-//! What a member takes from its process and its machine: clocks, timers, random bytes, signals, commands and panics.
+//! What a member takes from its process and its machine: clocks, timers, descriptors, random bytes, signals, commands
+//! and panics.
 
 pub(crate) mod clock;
 pub mod command;
+pub(crate) mod descriptors;
 pub mod machine;
 pub mod panics;
 pub(crate) mod random;

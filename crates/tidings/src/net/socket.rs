@@ -22,6 +22,7 @@ pub use super::bind_error::BindError;
 use super::icmp::{self, DatagramError};
 use super::source_address::send_from;
 use crate::counter::AtomicCounter;
+use crate::host::descriptors::NotForChildren;
 
 /// Datagrams whose first byte is this or higher are QUIC; all others are gossip. Every QUIC packet of a member has
 /// QUIC's fixed bit set (RFC 9000, section 17). The extension that may clear it (RFC 9287) is off at all members.
@@ -111,7 +112,7 @@ pub struct SocketStats {
 /// [`receive`](Self::receive) until that returns 0. QUIC gets its packets from `receive`, through a bounded queue.
 #[derive(Debug)]
 pub struct Socket {
-    io: UdpSocket,
+    io: NotForChildren<UdpSocket>,
     state: UdpSocketState,
     local: SocketAddr,
     inbox: Mutex<ReceiveBuffers>,
@@ -205,7 +206,7 @@ impl Socket {
 
     /// Takes some ICMP errors out of the kernel's queue. The socket counts as readable until the queue is empty.
     fn receive_errors(&self) {
-        let next = || self.io.try_io(Interest::ERROR, || icmp::receive(&self.io)).ok();
+        let next = || self.io.try_io(Interest::ERROR, || icmp::receive(&*self.io)).ok();
         for error in std::iter::from_fn(next).take(ICMP_ERRORS_MAX) {
             self.counters.icmp_errors.add(1);
             let is_about_gossip =
@@ -260,14 +261,14 @@ impl Socket {
         }
         // tokio's `try_send_to` would drop the first datagrams of every start: it does not know that a new socket is
         // ready until the reactor has run once.
-        retry_after_echo(|| SockRef::from(&self.io).send_to(bytes, &to.into()).map(drop))
+        retry_after_echo(|| SockRef::from(&*self.io).send_to(bytes, &to.into()).map(drop))
     }
 
     /// Whether half of the kernel's send buffer is in use. Linux calls a UDP socket writable only below that.
     #[cfg(target_os = "linux")]
     pub(crate) fn is_send_buffer_half_full(&self) -> bool {
         use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-        let mut polled = [PollFd::new(std::os::fd::AsFd::as_fd(&self.io), PollFlags::POLLOUT)];
+        let mut polled = [PollFd::new(std::os::fd::AsFd::as_fd(&*self.io), PollFlags::POLLOUT)];
         let is_known = poll(&mut polled, PollTimeout::ZERO).is_ok();
         is_known && polled[0].revents().is_some_and(|events| !events.contains(PollFlags::POLLOUT))
     }
@@ -302,8 +303,8 @@ impl Socket {
         socket.set_nonblocking(true)?;
         icmp::enable(&socket, addr.is_ipv6());
         socket.bind(&addr.into())?;
-        let io = UdpSocket::from_std(socket.into())?;
-        let state = UdpSocketState::new((&io).into())?;
+        let io = NotForChildren::new(UdpSocket::from_std(socket.into())?);
+        let state = UdpSocketState::new((&*io).into())?;
         Ok(Arc::new(Self {
             local: io.local_addr()?,
             io,
@@ -327,7 +328,7 @@ impl Socket {
         let mut echoed = 0;
         loop {
             let received =
-                self.io.try_io(Interest::READABLE, || self.state.recv((&self.io).into(), &mut slices, metas));
+                self.io.try_io(Interest::READABLE, || self.state.recv((&*self.io).into(), &mut slices, metas));
             match received {
                 Ok(filled) => return Ok(filled),
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(0),
@@ -337,7 +338,7 @@ impl Socket {
                     echoed += 1;
                 }
                 // A flood of forged errors must not end the member.
-                Err(_) if icmp::receive(&self.io).is_ok() => return Ok(0),
+                Err(_) if icmp::receive(&*self.io).is_ok() => return Ok(0),
                 Err(error) => return Err(error),
             }
         }
@@ -402,7 +403,7 @@ impl AsyncUdpSocket for QuicSocket {
         let Socket { io, state, counters, .. } = &*self.socket;
         let size = transmit.segment_size.unwrap_or(transmit.contents.len()).max(1);
         let datagrams = transmit.contents.len().div_ceil(size) as u64;
-        match io.try_io(Interest::WRITABLE, || retry_after_echo(|| state.try_send(io.into(), transmit))) {
+        match io.try_io(Interest::WRITABLE, || retry_after_echo(|| state.try_send((&**io).into(), transmit))) {
             Ok(()) => counters.quic_sent.add(datagrams, transmit.contents.len()),
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
                 self.socket.is_send_buffer_full.store(true, Ordering::Relaxed);
@@ -733,7 +734,7 @@ mod tests {
             src_ip: None,
         };
         if a.state.max_gso_segments() >= 3 {
-            a.state.try_send((&a.io).into(), &transmit).unwrap();
+            a.state.try_send((&*a.io).into(), &transmit).unwrap();
         } else {
             contents.chunks(8).for_each(|datagram| a.send(b.local_addr(), datagram).unwrap());
         }

@@ -10,7 +10,7 @@ use super::protocol::ProtocolChoice;
 use super::{DiagnosedStartError, Registry};
 use crate::NODE_LOG;
 use crate::driver::join_diagnosis::JoinDiagnosis;
-use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError};
+use crate::driver::{DriverCommand, DriverConfig, DriverHandle, DriverStartError, WatchedLoop};
 use crate::identity::{IdentityChoice, IdentityError};
 use crate::net::advertise::Advertise;
 use crate::net::target::{Target, TargetError};
@@ -285,7 +285,8 @@ impl Builder {
         let join = default_seed.map_or_else(|| self.join.clone(), |(seed, _)| vec![seed.to_string()]);
         self.complete_plan(&join)?;
         warn_if_insecure(&self.plan);
-        self.plan.watched = tokio::runtime::Handle::try_current().ok().filter(|_| self.has_watchdog);
+        let runtime = || tokio::runtime::Handle::try_current().ok().map(WatchedLoop::of_runtime);
+        self.plan.watched = self.plan.watched.take().or_else(runtime).filter(|_| self.has_watchdog);
         let policy = default_wait.map(JoinPolicy::Warn).or(self.policy).unwrap_or_default();
         if let JoinPolicy::Require(wait) | JoinPolicy::Warn(wait) = policy {
             self.plan.founds_after = wait;

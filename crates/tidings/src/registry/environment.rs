@@ -1,7 +1,7 @@
 //! Takes the settings of a member from the variables that the agent reads too.
 
 use std::cell::RefCell;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fmt::Display;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -59,14 +59,30 @@ impl Builder {
     /// # Errors
     /// A variable has a wrong value, names a key file that cannot be used, or needs another variable.
     pub fn from_env() -> Result<Self, EnvError> {
+        Self::from_env_with(&BTreeMap::new())
+    }
+
+    /// Like [`from_env`](Self::from_env), but these variables replace those of the environment. An empty one is unset.
+    ///
+    /// # Errors
+    /// As for `from_env`, or one of these variables has no effect.
+    pub fn from_env_with(given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
         let known = RefCell::new(BTreeSet::new());
         let read = |name: &str| {
             known.borrow_mut().insert(name.to_owned());
-            variable(name)
+            given.get(name).map_or_else(|| variable(name), |value| Some(value.trim().into()))
         };
         let builder = Variables(&read).builder();
-        super::misspelt::warn_of_variables(&known.borrow());
-        builder
+        let known = known.into_inner();
+        super::misspelt::warn_of_variables(&known);
+        match given.keys().find(|name| !known.contains(*name)).filter(|_| builder.is_ok()) {
+            Some(name) => {
+                let meant = super::misspelt::meant_by(name, &known).map(|meant| format!("; did you mean {meant}?"));
+                let meant = meant.unwrap_or_default();
+                Err(refused("settings", format!("{name} is unknown, or has no effect without another one{meant}")))
+            }
+            None => builder,
+        }
     }
 }
 

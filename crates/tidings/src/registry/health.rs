@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 
 use super::{Builder, Registration};
-use crate::driver::{CheckFn, CheckRunner, DriverCommand};
+use crate::driver::{CheckFn, CheckRunner, DriverCommand, LoopProbe, WatchedLoop};
 use tidings_core::view::StopReason;
 
 /// An async function that says whether an instance can serve; see [`Registration::set_check`].
@@ -139,6 +139,15 @@ impl Builder {
     pub fn watchdog(mut self, is_on: bool) -> Self {
         self.has_watchdog = is_on;
         self
+    }
+
+    /// Turns the [watchdog](Self::watchdog) on for an event loop other than tokio's.
+    ///
+    /// The member's thread calls `give` about twice a second, so it must not block. Pass the probe to the loop, for
+    /// example through a channel, and [answer](LoopProbe::answer) it there.
+    pub fn watch_event_loop(mut self, give: impl Fn(LoopProbe) + Send + Sync + 'static) -> Self {
+        self.plan.watched = Some(WatchedLoop::new(give));
+        self.watchdog(true)
     }
 }
 

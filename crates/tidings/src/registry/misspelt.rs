@@ -14,7 +14,7 @@ pub(super) fn warn_of_variables(known: &BTreeSet<String>) {
     }
 }
 
-fn meant_by<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a str> {
+pub(super) fn meant_by<'a>(name: &str, known: &'a BTreeSet<String>) -> Option<&'a str> {
     let upper = name.to_ascii_uppercase();
     let is_near = |one: &&String| is_within_one_error(upper.as_bytes(), one.as_bytes());
     known.iter().find(is_near).filter(|_| !known.contains(name)).map(String::as_str)

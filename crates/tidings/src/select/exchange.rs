@@ -9,7 +9,7 @@ use http_body_util::Full;
 use tokio::time::Instant;
 
 use super::failover::GiveUp;
-use super::http::REPEATED_BODY_MAX;
+use super::http_rules::{is_safe_unmarked, outcome_of_answer, warn_of_single_try};
 use super::read_ahead::ReadAhead;
 use super::request_body::{AttemptBody, Boxed, SharedRequestBody, boxed};
 use super::run::within;
@@ -35,7 +35,7 @@ impl Payload {
         warning: &Once,
     ) -> Result<Self, CallError<E>> {
         if !call.is_idempotent() {
-            if !(method.is_idempotent() && body.is_end_stream()) {
+            if !is_safe_unmarked(method.as_str(), !body.is_end_stream()) {
                 return Ok(Self::Once(SharedRequestBody::new(body)));
             }
             *call = call.clone().idempotent();
@@ -66,11 +66,9 @@ impl Payload {
 
     /// Judges a try that got a response.
     pub(super) fn answered<T, E>(&self, outcome: Outcome, answer: T) -> Tried<T, E> {
-        match (outcome, self) {
-            (Outcome::Succeeded, _) => Ok(answer),
-            // An instance that answers "unavailable" may still have done something.
-            (Outcome::TurnedAway, Self::Once(_)) => Err(Failure::Failed(Ok(answer))),
-            _ => Err(Failure::new(outcome, Ok(answer))),
+        match outcome_of_answer(outcome, matches!(self, Self::Repeatable(_))) {
+            Outcome::Succeeded => Ok(answer),
+            outcome => Err(Failure::new(outcome, Ok(answer))),
         }
     }
 
@@ -85,14 +83,6 @@ impl Payload {
             _ => Failure::new(outcome, Err(error)),
         })
     }
-}
-
-fn warn_of_single_try() {
-    tracing::warn!(
-        target: crate::NODE_LOG,
-        "an idempotent call is sent only once, because its body is a stream or has more than {REPEATED_BODY_MAX} \
-         bytes; repeat such calls in the program"
-    );
 }
 
 /// The result of a call for the caller, who gets an error response like any other response.

@@ -34,15 +34,7 @@ use super::run::{CallError, ServiceClient};
 use super::{Call, InstancePicker, Picker};
 use tidings_core::records::Endpoint;
 
-/// Maximum time to make a connection, including TLS.
-pub const CONNECT_WITHIN: Duration = Duration::from_secs(2);
-
-/// The longest body, in bytes, that is kept so that a call with [`Call::idempotent`] can be repeated. For gRPC, it
-/// includes five bytes for each message.
-///
-/// A longer body is sent once. So is a body with trailers, and a stream of unknown length that is not complete when the
-/// call begins. Each client logs a warning at the first such call.
-pub const REPEATED_BODY_MAX: usize = 64 * 1024;
+pub use super::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX};
 
 /// How long the other side of a connection may leave keepalive probes unanswered. Without this limit, calls to a
 /// machine that vanished would wait for a quarter of an hour, and for ever if no data is on the way.

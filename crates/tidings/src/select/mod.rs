@@ -42,6 +42,7 @@ mod hang;
 mod hash;
 #[cfg(feature = "http")]
 pub mod http;
+pub mod http_rules;
 #[cfg(feature = "tower")]
 pub mod layers;
 mod moving;

@@ -18,6 +18,7 @@ use tokio::time::Instant;
 
 use self::instances::InstanceClients;
 use super::exchange::{Payload, Tried, last_answer, outcome_of};
+use super::http_rules::is_service_name;
 use super::request_body::{AttemptBody, BoxError, boxed};
 use super::run::Clients;
 use super::{Call, CallError, Candidate, Failure, Outcome, ServiceClient};
@@ -165,10 +166,6 @@ fn naming_service(error: CallError<Error>, service: &str) -> Error {
         Error::Middleware(cause) => Error::Middleware(cause.context(message)),
         other => other,
     }
-}
-
-fn is_service_name(host: &str) -> bool {
-    !host.contains('.') && host != "localhost"
 }
 
 impl fmt::Debug for ByName {

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::state_file::{StateFile, private, reads_whole, restrict};
 use crate::NODE_LOG;
+use crate::host::descriptors::NotForChildren;
 pub use tidings_core::journal::DataDirError;
 use tidings_core::membership::{EPOCH_MAX, Epoch, NodeId};
 
@@ -157,12 +158,12 @@ fn make_private(path: &Path) -> io::Result<()> {
 
 /// The lock of a data directory.
 #[derive(Debug)]
-pub(crate) struct DirLock(File);
+pub(crate) struct DirLock(NotForChildren<File>);
 
 impl Drop for DirLock {
     fn drop(&mut self) {
         // Closing the file is not enough: a child process that is just being started has a copy of it.
-        let _ = fs4::FileExt::unlock(&self.0);
+        let _ = fs4::FileExt::unlock(&*self.0);
     }
 }
 
@@ -175,7 +176,7 @@ pub(crate) fn lock(dir: &Path) -> Result<DirLock, DataDirError> {
     let file = file.or_else(|error| File::open(&path).or_else(|_| File::open(dir)).map_err(|_| error));
     let file = file.map_err(io_error("open", &path))?;
     match fs4::FileExt::try_lock(&file) {
-        Ok(()) => Ok(DirLock(file)),
+        Ok(()) => Ok(DirLock(NotForChildren::new(file))),
         Err(TryLockError::WouldBlock) => Err(DataDirError::InUse { path: dir.to_owned() }),
         Err(TryLockError::Error(error)) => Err(io_error("lock", &path)(error)),
     }

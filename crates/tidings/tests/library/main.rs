@@ -1,5 +1,6 @@
 //! The library through its public API, with real members on loopback.
 
+mod blocking;
 mod clients;
 mod identities;
 mod keys;

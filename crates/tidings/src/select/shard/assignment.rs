@@ -34,6 +34,13 @@ impl ShardInstance {
     }
 }
 
+/// The healthy instance that owns a key. For many keys, [`Shards`] is faster, and gives the same owners.
+pub fn owner_of<'s>(service: &'s Service, key: &[u8]) -> Option<&'s ServiceInstance> {
+    let shards = Shards::among(service.healthy().iter().map(ShardInstance::of));
+    let owner = shards.assign(key)?;
+    service.healthy().iter().find(|offered| InstanceRef::of(offered) == *owner)
+}
+
 impl Shards {
     /// Divides keys among the healthy instances that the selector accepts. The selector's near zones and its minimum
     /// ratio of healthy instances are ignored, because all members must get the same result.

@@ -48,7 +48,7 @@ mod rules;
 mod tests;
 mod watch;
 
-pub use self::assignment::Shards;
+pub use self::assignment::{Shards, owner_of};
 pub use self::owned::{KeyChanges, OwnedKeys};
 pub use self::watch::KeyWatch;
 
