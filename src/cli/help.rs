@@ -11,7 +11,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ("Commands to run a member", &["dev", "run", "node", "demo"]),
     (
         "Commands to look things up",
-        &["get", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
+        &["get", "owner", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
     ),
     ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain", "withheld"]),
     ("Commands for values, messages and queries", &["values", "publish", "subscribe", "query", "answer"]),

@@ -15,6 +15,7 @@ mod http;
 mod identities;
 mod joining;
 mod key_confirmation;
+mod key_owner;
 mod known_deaths;
 mod lone_start;
 mod messaging;

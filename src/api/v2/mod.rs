@@ -8,6 +8,7 @@ mod forget;
 mod history;
 mod identity;
 pub(super) mod json;
+mod key_owner;
 mod measure;
 mod messaging;
 mod openapi;

@@ -99,6 +99,12 @@ pub(super) const SERVICE: Parameter = Parameter {
     schema: || json!({ "type": "string", "minLength": 1, "maxLength": 128 }),
 };
 
+pub(super) const OWNED_KEY: Parameter = Parameter {
+    name: "key",
+    description: "The key, as text in UTF-8. Without it, the status is 400.",
+    schema: || json!({ "type": "string" }),
+};
+
 pub(super) const HEALTHY: Parameter = Parameter {
     name: "healthy",
     description: "Only instances with `gets_calls`.",

@@ -8,8 +8,8 @@ use super::operation::Operation;
 use super::parameters::*;
 use super::types::*;
 use super::{
-    events, explain, forget, history, identity, livez, measure, messaging, openapi, patch, read, readyz, sources, tags,
-    withheld, write,
+    events, explain, forget, history, identity, key_owner, livez, measure, messaging, openapi, patch, read, readyz,
+    sources, tags, withheld, write,
 };
 
 /// The operations with one tag of the OpenAPI document.
@@ -139,6 +139,15 @@ fn reads() -> Vec<Operation> {
             .with(&[SERVICE, NAMESPACE, GROUP, DC, FAILOVER, HEALTHY, INSTANCE_TAG, FILTER, INDEX, WAIT])
             .answers::<ServiceJson>()
             .fails(&[404, 431, 500]),
+        Operation::new(Method::GET, "/v2/services/{service}/owner", key_owner::owner)
+            .about("owner", "The instance that owns a key.")
+            .details(
+                "Members in every language compute the same owner from the same healthy instances. Status 404 if the \
+                 service has none, or 500 if the agent has reached no other member and cannot tell.",
+            )
+            .with(&[SERVICE, OWNED_KEY, NAMESPACE, GROUP])
+            .answers::<KeyOwnerJson>()
+            .fails(&[404, 500]),
         Operation::new(Method::GET, "/v2/instances", read::instances)
             .about("instances", "All instances of all services.")
             .with(&[NAMESPACE, GROUP, DC, OF_MEMBER, HEALTHY, FILTER, INDEX, WAIT])

@@ -15,6 +15,7 @@ mod keys;
 mod maintenance_end;
 mod messaging;
 mod outages;
+mod owner;
 mod read;
 mod registration_body;
 mod rules;
@@ -49,6 +50,7 @@ pub use template::renderer::run_if_child as render_if_child;
 #[derive(Debug, clap::Subcommand)]
 pub enum ClientCommand {
     Get(read::GetArgs),
+    Owner(owner::OwnerArgs),
     Services(read::ServicesArgs),
     Members(read::MembersArgs),
     Sources(sources::SourcesArgs),
@@ -97,6 +99,7 @@ pub async fn run(command: ClientCommand, output: &Output) -> Result<(), CliFailu
         ClientCommand::Services(args) => read::services(args, output).await,
         ClientCommand::Sources(args) => sources::run(args, output).await,
         ClientCommand::Get(args) => read::get(args, output).await,
+        ClientCommand::Owner(args) => owner::run(args, output).await,
         ClientCommand::Watch(args) => watch::watch(args, output).await,
         ClientCommand::Registrations(args) => read::registrations(args, output).await,
         ClientCommand::Explain(args) => explain::explain(args, output).await,

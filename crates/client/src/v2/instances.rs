@@ -162,3 +162,14 @@ pub struct AgreementJson {
     /// The fingerprint of this member's view, as in `/v2/view`.
     pub fingerprint: String,
 }
+
+/// The instance of a service that owns a key.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "KeyOwner")]
+pub struct KeyOwnerJson {
+    /// Whether the agent's view may be out of date.
+    pub stale: bool,
+    pub service: Arc<str>,
+    pub key: String,
+    pub owner: InstanceJson,
+}
