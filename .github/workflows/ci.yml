@@ -45,4 +45,5 @@ jobs:
         with:
           persist-credentials: false
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
-      - run: cargo build --locked --workspace --all-targets --all-features
+      # On macOS, only maturin can link the module for Python.
+      - run: cargo build --locked --workspace --exclude tidings-python --all-targets --all-features

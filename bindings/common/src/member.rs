@@ -1,0 +1,107 @@
+//! Starts a member, and has its methods.
+
+use std::future::Future;
+use std::sync::{Arc, Mutex};
+
+use tidings::blocking::AsyncSource;
+use tidings::registry::{EventStream, LookupScope, LoopProbe, Status};
+use tidings::{Builder, Member, Registry};
+use tokio::sync::mpsc;
+
+use crate::arguments::Arguments;
+use crate::object::Methods;
+use crate::process::lock;
+use crate::settings::{Variables, for_worker, variables_of};
+use crate::stream::stream;
+use crate::{Error, Object, Task, Value, messaging, records, registration, service};
+
+struct RunningMember {
+    registry: Registry,
+    given: Variables,
+    /// The watchdog's probes, until a task takes them to the event loop.
+    probes: Mutex<Option<mpsc::UnboundedReceiver<LoopProbe>>>,
+}
+
+struct MemberEvents(EventStream);
+
+pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
+    let given = variables_of(arguments.take("settings")?)?;
+    let (give, probes) = mpsc::unbounded_channel();
+    // Sending fails once the loop has ended, which ends the watchdog.
+    let builder = Builder::from_env_with(&given)?.watch_event_loop(move |probe| drop(give.send(probe)));
+    let builder = builder.watchdog(arguments.take("has_event_loop")?);
+    Ok(Task::new(async move {
+        let registry = builder.start_diagnosed().await?;
+        Ok(Object::new(RunningMember { registry, given, probes: Mutex::new(Some(probes)) }))
+    }))
+}
+
+/// A task that has its own handle to the member.
+pub(crate) fn task_of<F, T>(registry: &Registry, work: impl FnOnce(Registry) -> F) -> Value
+where
+    F: Future<Output = Result<T, Error>> + Send + 'static,
+    T: Into<Value>,
+{
+    Task::new(work(registry.clone())).into()
+}
+
+impl RunningMember {
+    /// The loop that polls this task is watched. The task ends with the member.
+    fn watch_loop(&self) -> Task {
+        let probes = lock(&self.probes).take();
+        Task::new(async move {
+            let Some(mut probes) = probes else { return Ok(()) };
+            while let Some(probe) = probes.recv().await {
+                probe.answer();
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Methods for RunningMember {
+    fn call(&self, method: &str, arguments: &mut Arguments) -> Result<Value, Error> {
+        let registry = &self.registry;
+        Ok(match method {
+            "name" => registry.name().into(),
+            "address" => registry.peer().addr.to_string().into(),
+            "is_running" => (!matches!(registry.status(), Status::Stopped(_))).into(),
+            "members" => Value::list(registry.members().iter().map(|member| records::member(member))),
+            "events" => stream(MemberEvents(registry.events()), records::event).into(),
+            "worker_variables" => Value::map(for_worker(registry, &self.given)),
+            "watch_loop" => self.watch_loop().into(),
+            "register" => registration::register(registry, arguments)?,
+            "service" => {
+                let name = arguments.take("service")?;
+                let namespace: Option<String> = arguments.take("namespace")?;
+                let group: Option<String> = arguments.take("group")?;
+                service::open(registry.scoped(LookupScope::of(namespace.as_deref(), group.as_deref())), name).into()
+            }
+            "metrics" => task_of(registry, async |registry| Ok(registry.metrics().await?)),
+            "drain" => {
+                registry.begin_drain(arguments.take("timeout")?)?;
+                task_of(registry, until_drained)
+            }
+            "drained" => task_of(registry, until_drained),
+            "leave" => task_of(registry, async |registry| Ok(registry.leave().await?)),
+            _ => return messaging::call(registry, method, arguments),
+        })
+    }
+}
+
+async fn until_drained(registry: Registry) -> Result<(), Error> {
+    registry.gate().closed().await;
+    Ok(())
+}
+
+impl AsyncSource for MemberEvents {
+    type Item = (&'static str, Option<Arc<Member>>);
+
+    async fn next_item(&mut self) -> Option<Self::Item> {
+        loop {
+            if let Some(event) = records::kind_of(self.0.next().await?) {
+                return Some(event);
+            }
+        }
+    }
+}

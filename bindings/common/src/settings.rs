@@ -1,0 +1,60 @@
+//! The settings of a member, as `TIDINGS_` variables.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+
+use tidings::Registry;
+
+use crate::arguments::{Entries, wrong_type};
+use crate::{Error, Value};
+
+pub(crate) type Variables = BTreeMap<String, String>;
+
+/// Both `data_dir` and `dataDir` stand for `TIDINGS_DATA_DIR`. A setting without a value is left out.
+pub(crate) fn variables_of(settings: Entries<Value>) -> Result<Variables, Error> {
+    let given = settings.0.into_iter().filter(|(_, value)| !matches!(value, Value::Null));
+    given.map(|(name, value)| Ok((variable_name(&name), text_of(value, &name)?))).collect()
+}
+
+/// The variables for a child process that starts a member beside this one. The child has the settings of its parent,
+/// but for the name, the port and the files, and joins through it.
+pub(crate) fn for_worker(parent: &Registry, given: &Variables) -> Variables {
+    let read = |name: &str| given.get(name).cloned().or_else(|| std::env::var(name).ok()).unwrap_or_default();
+    let bound = parent.local_addr();
+    let reached = match bound.ip() {
+        ip if !ip.is_unspecified() => ip,
+        ip if ip.is_ipv4() => Ipv4Addr::LOCALHOST.into(),
+        _ => Ipv6Addr::LOCALHOST.into(),
+    };
+    let advertised = read("TIDINGS_ADVERTISE");
+    let at_bound_port = |address: SocketAddr| SocketAddr::new(address.ip(), 0).to_string();
+    let variables = [
+        ("NAME", String::new()),
+        ("DATA_DIR", String::new()),
+        ("RECORD", String::new()),
+        ("BIND", at_bound_port(bound)),
+        ("ADVERTISE", advertised.trim().parse().map_or(advertised.clone(), at_bound_port)),
+        ("JOIN", format!("{} {}", SocketAddr::new(reached, bound.port()), read("TIDINGS_JOIN"))),
+    ];
+    given.clone().into_iter().chain(variables.map(|(name, value)| (format!("TIDINGS_{name}"), value))).collect()
+}
+
+fn variable_name(setting: &str) -> String {
+    let mut name = "TIDINGS_".to_owned();
+    for letter in setting.chars() {
+        name.extend(letter.is_ascii_uppercase().then_some('_'));
+        name.push(letter.to_ascii_uppercase());
+    }
+    name
+}
+
+fn text_of(value: Value, name: &str) -> Result<String, Error> {
+    let parts: Result<Vec<_>, _> = match value {
+        Value::Text(text) => return Ok(text),
+        Value::Bool(_) | Value::Number(_) => return Ok(value.described()),
+        Value::List(items) => items.into_iter().map(|item| text_of(item, name)).collect(),
+        Value::Map(pairs) => pairs.into_iter().map(|(key, one)| Ok(format!("{key}={}", text_of(one, name)?))).collect(),
+        other => return Err(wrong_type(name, "text", &other)),
+    };
+    Ok(parts?.join(","))
+}

@@ -1,0 +1,5 @@
+//! Sets the options of the linker for a module of Node.js.
+
+fn main() {
+    napi_build::setup();
+}

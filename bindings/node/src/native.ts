@@ -1,0 +1,44 @@
+// Loads the native module, and calls it.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+
+import { fromNative } from "./errors.js";
+
+export interface NativeObject {
+  call(method: string, values: unknown[]): unknown;
+}
+
+export interface Wakeups {
+  readonly descriptor: number;
+  take(): number[];
+}
+
+/** Both ways to run a task return an array with its result, which is empty while there is none. */
+export interface Task<Result> {
+  poll(wakeups: Wakeups, number: number): [Result] | [];
+  wait(seconds: number): [Result] | [];
+  cancel(): void;
+}
+
+const platform = `${process.platform}-${process.arch}`;
+const file = join(__dirname, `tidings.${platform}.node`);
+if (!existsSync(file)) {
+  throw new Error(`this package of tidings was not built for ${platform}; run "npm pack" for it on such a machine`);
+}
+
+export const native: { root(): NativeObject; Wakeups: new () => Wakeups } = require(file);
+export const root = native.root();
+
+export function call<Result>(object: NativeObject, method: string, ...values: unknown[]): Result {
+  try {
+    return object.call(method, values) as Result;
+  } catch (error) {
+    throw fromNative(error);
+  }
+}
+
+/** The native module takes seconds, and names a value that is no number. */
+export function seconds(milliseconds: number | undefined): unknown {
+  return typeof milliseconds === "number" ? milliseconds / 1000 : milliseconds;
+}

@@ -1,0 +1,79 @@
+// Prepares the headers and the body of a request for several tries.
+
+import { buffer } from "node:stream/consumers";
+
+import type { Dispatcher } from "undici";
+
+import { call, root } from "./native.js";
+
+type Request = Dispatcher.DispatchOptions;
+type Header = [name: string, value: string];
+type Body = Request["body"];
+
+export interface RequestBody {
+  /** `null` for a stream. */
+  bytes: number | null;
+  forTry(): Body;
+  /** Whether a try has read from a stream, so that no other can send it. */
+  isTaken(): boolean;
+  /** Whether the stream itself has failed. */
+  isBroken(): boolean;
+}
+
+/** The `Host` header, and so the name in a certificate, is that of the service. */
+export function headersOf({ headers }: Request, service: string): Header[] {
+  const given = entriesOf(headers ?? {});
+  const all = given.flatMap(([name, values]) => [values ?? []].flat().map((value): Header => [name, String(value)]));
+  return valueOf(all, "host") === undefined ? [...all, ["host", service]] : all;
+}
+
+/** `fetch` passes every body as a stream. A short one is read now, if the request may be repeated. */
+export async function bodyOf(request: Request, headers: Header[], isKept: boolean): Promise<RequestBody> {
+  const body: unknown = request.body ?? null;
+  if (body === null || typeof body === "string" || body instanceof Uint8Array) {
+    return whole(body, Buffer.byteLength(body ?? ""));
+  }
+  // A form or a blob can be sent to another instance if the first has refused the connection.
+  if (!isAsyncIterable(body)) return whole(request.body, null);
+  const length = Number(valueOf(headers, "content-length"));
+  if (length === 0 || (isKept && length <= call<number>(root, "repeated_body_max"))) {
+    const data = await buffer(body);
+    return whole(data, data.length);
+  }
+  return streamed(body);
+}
+
+function whole(body: Body, bytes: number | null): RequestBody {
+  return { bytes, forTry: () => body, isTaken: () => false, isBroken: () => false };
+}
+
+function streamed(source: AsyncIterable<unknown>): RequestBody {
+  let [isTaken, isBroken] = [false, false];
+  // undici destroys a stream after any error. A generator that has not begun leaves its source alone.
+  async function* chunks(): AsyncGenerator {
+    isTaken = true;
+    try {
+      yield* source;
+    } catch (error) {
+      isBroken = true;
+      throw error;
+    }
+  }
+  return { bytes: null, forTry: () => chunks() as unknown as Body, isTaken: () => isTaken, isBroken: () => isBroken };
+}
+
+/** undici takes an object, pairs, or a flat array of names and values. */
+function entriesOf(headers: object): [string, unknown][] {
+  if (Array.isArray(headers) && !Array.isArray(headers[0])) {
+    return headers.flatMap((name, at): [string, unknown][] => (at % 2 === 0 ? [[name, headers[at + 1]]] : []));
+  }
+  return Symbol.iterator in headers ? [...(headers as Iterable<[string, unknown]>)] : Object.entries(headers);
+}
+
+function valueOf(headers: Header[], name: string): string | undefined {
+  return headers.find(([one]) => one.toLowerCase() === name)?.[1];
+}
+
+function isAsyncIterable(body: unknown): body is AsyncIterable<unknown> {
+  return typeof body === "object" && body !== null && Symbol.asyncIterator in body;
+}

@@ -1,0 +1,121 @@
+"""The part of a member that never waits, and so is the same with and without asyncio."""
+
+import asyncio
+import inspect
+import threading
+from typing import Self
+
+from tidings._errors import StoppedError, describe, unless_forked
+from tidings._native import Object
+from tidings._process import logger, process
+from tidings._service import Service
+from tidings._stream import Stream
+from tidings._types import MemberEvent, MemberInfo, MemberValue, Message, Missed, Query
+
+DRAIN_TIMEOUT = 20.0
+DISCOVER_TIMEOUT = 10.0
+
+
+class BaseMember:
+    def __init__(self, **settings: object) -> None:
+        """Prepares a member, which `start` or a `with` block starts.
+
+        It reads the `TIDINGS_` variables. A setting replaces the variable of its name: `cluster="shop"` stands for
+        `TIDINGS_CLUSTER`, and `join=["a:7900", "b:7900"]` for `TIDINGS_JOIN`.
+        """
+        self._settings = settings
+        self._started: Object | None = None
+        self._starting = threading.Lock()
+        self._starting_async = asyncio.Lock()
+
+    @property
+    def _native(self) -> Object:
+        if self._started is None:
+            raise StoppedError("the member has not been started; call start(), or use it in a with block")
+        return self._started
+
+    def _note_start(self, native: Object) -> None:
+        self._started = native
+        process().members.add(native)
+
+    def _note_leave(self) -> None:
+        process().members.discard(self._native)
+
+    def _service(self, service: str | Service) -> Object:
+        return (service if isinstance(service, Service) else self.service(service))._native
+
+    @property
+    def is_running(self) -> bool:
+        """Whether the member has started, and has neither left nor stopped by itself."""
+        return self._started is not None and self._started.call("is_running")
+
+    @property
+    def name(self) -> str:
+        """The name of this member."""
+        return str(self._native.call("name"))
+
+    @property
+    def address(self) -> str:
+        """The address through which other members can join this one."""
+        return str(self._native.call("address"))
+
+    def service(self, name: str, *, namespace: str | None = None, group: str | None = None) -> Service:
+        """A service to look up, watch and call. It need not be known yet."""
+        return Service(lambda: self._native, name, namespace, group)
+
+    def members(self) -> list[MemberInfo]:
+        """Every known member, this one too, sorted by name."""
+        return list(self._native.call("members"))
+
+    def events(self) -> Stream[MemberEvent]:
+        """The changes of members from now on."""
+        return Stream(self._native.call("events"))
+
+    def values(self, key: str) -> list[MemberValue]:
+        """The values of all members under this key."""
+        return list(self._native.call("values", key))
+
+    def values_with_prefix(self, prefix: str) -> list[MemberValue]:
+        """The values of all members whose keys begin with this."""
+        return list(self._native.call("values_with_prefix", prefix))
+
+    def watch_values(self, prefix: str) -> Stream[list[MemberValue]]:
+        """The values whose keys begin with this: at once, and then after each change."""
+        return Stream(self._native.call("watch_values", prefix))
+
+    def subscribe(self, topic: str) -> Stream[Message | Missed]:
+        """The messages of a topic from now on: each sender's once and in order, or a notice that some are missing."""
+        return Stream(self._native.call("subscribe", topic))
+
+    def worker_environment(self) -> dict[str, str]:
+        """The variables for a child process whose member joins this one, and shares no name, port or file with it."""
+        return dict(self._native.call("worker_variables"))
+
+
+class Answering:
+    """Keeps a handler answering until it is closed, or the member stops. It is also a context manager."""
+
+    def __init__(self, queries: Stream[tuple[Query, Object]]) -> None:
+        self._queries = queries
+
+    def close(self) -> None:
+        """Frees the topic. Queries that have begun are finished."""
+        self._queries.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with unless_forked():
+            self.close()
+
+
+def fail_query(reply: Object, topic: str, error: Exception) -> None:
+    logger.warning("the handler of %r has failed", topic, exc_info=error)
+    reply.call("fail", describe(error))
+
+
+def failure_of_check(result: object) -> str | None:
+    if inspect.isawaitable(result):
+        return "it has returned something to await; use an AsyncMember"
+    return "it has returned False" if result is False else None

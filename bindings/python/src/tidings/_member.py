@@ -1,0 +1,157 @@
+"""A member with plain calls."""
+
+import inspect
+import threading
+from collections.abc import Callable, Mapping, Sequence
+from typing import Self, Unpack
+
+from tidings._base_member import DISCOVER_TIMEOUT, DRAIN_TIMEOUT, Answering, BaseMember, fail_query, failure_of_check
+from tidings._errors import describe, unless_forked
+from tidings._native import Object
+from tidings._process import process
+from tidings._service import Service
+from tidings._stream import Stream
+from tidings._types import Answer, Data, Instance, InstanceChanges, InstanceFields, Query
+from tidings._waiting import wait
+
+
+class Registration:
+    """An instance of this member. It stays until it is withdrawn or the member leaves; a `with` block withdraws it."""
+
+    def __init__(self, native: Object) -> None:
+        self._native = native
+        self.id: str = native.call("id")
+
+    def update(self, **fields: Unpack[InstanceChanges]) -> None:
+        """Replaces these fields of the instance."""
+        wait(self._native.call("update", fields))
+
+    def set_check(
+        self, check: Callable[[], object], *, every: float | None = None, timeout: float | None = None
+    ) -> None:
+        """Runs a health check on a thread, in place of any earlier one: every second, with a timeout of two.
+
+        The instance is critical while the check raises an exception, returns `False` or takes too long.
+        """
+        _refuse_coroutines(check)
+        _on_thread("check", _run_checks, Stream(self._native.call("set_check", every, timeout)), check)
+
+    def drain(self, timeout: float = DRAIN_TIMEOUT) -> None:
+        """Takes this instance out of service, and returns when callers send it no more calls."""
+        wait(self._native.call("drain", timeout))
+
+    def withdraw(self) -> None:
+        """Removes the instance."""
+        wait(self._native.call("withdraw"))
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with unless_forked():
+            self.withdraw()
+
+
+class Member(BaseMember):
+    """A member of the cluster, with plain calls for any thread. A `with` block starts it, and lets it leave."""
+
+    def start(self) -> Self:
+        """Starts the member unless it runs, and returns when it has joined."""
+        with self._starting:
+            if not self.is_running:
+                self._note_start(wait(process().begin_start(self._settings, has_event_loop=False)))
+        return self
+
+    def register(self, service: str, port: int, **fields: Unpack[InstanceFields]) -> Registration:
+        """Offers an instance of a service to all members."""
+        return Registration(wait(self._native.call("register", service, port, fields)))
+
+    def discover(self, service: str | Service, timeout: float = DISCOVER_TIMEOUT) -> list[Instance]:
+        """Waits until the service has healthy instances. Raises `NoInstanceError` after the timeout."""
+        return list(wait(self._service(service).call("discover", timeout)))
+
+    def set_value(self, key: str, data: Data) -> None:
+        """Sets a value of this member, which every member can read."""
+        wait(self._native.call("set_value", key, data))
+
+    def remove_value(self, key: str) -> None:
+        """Removes a value of this member."""
+        wait(self._native.call("remove_value", key))
+
+    def publish(self, topic: str, data: Data) -> None:
+        """Sends a message to all subscribers of a topic."""
+        wait(self._native.call("publish", topic, data))
+
+    def query(
+        self,
+        topic: str,
+        data: Data = b"",
+        *,
+        service: str | None = None,
+        tags: Mapping[str, str] | None = None,
+        members: Sequence[str] | None = None,
+        timeout: float | None = None,
+    ) -> Stream[Answer]:
+        """Asks all members, or those with this service, these tags or these names. Gives one result for each."""
+        return Stream(wait(self._native.call("query", topic, data, service, tags, members, timeout)))
+
+    def answer(self, topic: str, handler: Callable[[Query], Data | None]) -> Answering:
+        """Answers the queries of a topic on a thread, one at a time. The asker gets the text of an exception."""
+        _refuse_coroutines(handler)
+        queries: Stream[tuple[Query, Object]] = Stream(self._native.call("handle_queries", topic))
+        _on_thread("handler", _answer_all, queries, handler)
+        return Answering(queries)
+
+    def metrics(self) -> str:
+        """The metrics of this member, in the text format of Prometheus."""
+        return str(wait(self._native.call("metrics")))
+
+    def drain(self, timeout: float = DRAIN_TIMEOUT) -> None:
+        """Takes all instances out of service, and returns when callers send no more calls.
+
+        Then stop the server, and leave. Until then, the member can still call other services.
+        """
+        wait(self._native.call("drain", timeout))
+
+    def wait_until_drained(self) -> None:
+        """Returns when the member should get no more calls: it was drained, also by an operator, or has stopped."""
+        wait(self._native.call("drained"))
+
+    def leave(self) -> None:
+        """Tells all members that this one leaves, and stops it. The end of the interpreter does this too."""
+        try:
+            wait(self._native.call("leave"))
+        finally:
+            self._note_leave()
+
+    def __enter__(self) -> Self:
+        return self.start()
+
+    def __exit__(self, *_: object) -> None:
+        with unless_forked():
+            self.leave()
+
+
+def _refuse_coroutines(function: object) -> None:
+    if inspect.iscoroutinefunction(function):
+        raise TypeError("a Member cannot run an async function; use an AsyncMember")
+
+
+def _on_thread(name: str, work: Callable[..., None], *arguments: object) -> None:
+    threading.Thread(target=work, args=arguments, name=f"tidings {name}", daemon=True).start()
+
+
+def _run_checks(runs: Stream[Object], check: Callable[[], object]) -> None:
+    for run in runs:
+        try:
+            run.call("finish", failure_of_check(check()))
+        except Exception as error:  # noqa: BLE001 - the member logs it
+            run.call("finish", describe(error))
+
+
+def _answer_all(queries: Stream[tuple[Query, Object]], handler: Callable[[Query], Data | None]) -> None:
+    for query, reply in queries:
+        try:
+            reply.call("answer", handler(query))
+        except Exception as error:  # noqa: BLE001 - the asker gets it
+            fail_query(reply, query.topic, error)

@@ -1,0 +1,86 @@
+"""Finds the instances of a service, and picks among them."""
+
+from collections.abc import Callable, Sequence
+from types import TracebackType
+from typing import Self
+
+from tidings._native import Object
+from tidings._stream import Stream
+from tidings._types import Data, Instance, Outcome
+
+
+class Pick:
+    """An instance that was picked for one call. Report how the call ended, so that failing instances are ejected.
+
+    As a context manager it reports by itself, unless `finish` was called: `succeeded` without an exception, `refused`
+    for `ConnectionRefusedError`, and `failed` for other errors.
+    """
+
+    __slots__ = ("_native", "address")
+
+    def __init__(self, address: str, native: Object) -> None:
+        self.address = address
+        """`host:port`, as a URL needs it."""
+        self._native = native
+
+    @property
+    def instance(self) -> Instance:
+        """All that is known of the instance."""
+        instance: Instance = self._native.call("instance")
+        return instance
+
+    def finish(self, outcome: Outcome) -> None:
+        """Reports how the call ended. Only the first report counts."""
+        self._native.call("finish", outcome)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, _: type[BaseException] | None, error: BaseException | None, __: TracebackType | None) -> None:
+        if error is None:
+            self.finish("succeeded")
+        elif isinstance(error, Exception):
+            self.finish("refused" if isinstance(error, ConnectionRefusedError) else "failed")
+        else:
+            self._native.call("cancel")
+
+
+class Service:
+    """A service, as one member sees it. No method waits: each reads the member's memory."""
+
+    def __init__(self, member: Callable[[], Object], name: str, namespace: str | None, group: str | None) -> None:
+        self.name = name
+        self._member = member
+        self._scope = (namespace, group)
+        self._opened: tuple[Object, Object] | None = None
+        self._looked_up: tuple[int | None, Sequence[Instance]] = (None, ())
+
+    @property
+    def _native(self) -> Object:
+        """It is opened at its first use, so a program can make a service before it starts its member."""
+        member = self._member()
+        if self._opened is None or self._opened[0] is not member:
+            self._opened = (member, member.call("service", self.name, *self._scope))
+            self._looked_up = (None, ())
+        return self._opened[1]
+
+    def lookup(self) -> Sequence[Instance]:
+        """The healthy instances. Raises `NoInstanceError`, with the reason, if there is none."""
+        native = self._native
+        number, instances = self._looked_up
+        if changed := native.call("lookup", number):
+            number, instances = self._looked_up = (changed[0], tuple(changed[1]))
+        return instances
+
+    def watch(self) -> Stream[list[Instance]]:
+        """The healthy instances: at once, and then after each change. The list can be empty."""
+        return Stream(self._native.call("watch"))
+
+    def pick(self, key: Data | None = None) -> Pick:
+        """Picks an instance for one call. With a key it is that key's owner, unless the owner is ejected."""
+        return Pick(*self._native.call("pick", key))
+
+    def owner(self, key: Data) -> Instance:
+        """The healthy instance that owns a key. All members with the same view agree on it."""
+        instance: Instance = self._native.call("owner", key)
+        return instance
