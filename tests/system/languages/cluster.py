@@ -1,0 +1,112 @@
+"""Runs the same service in Rust, Python and Node.js, in a network namespace of this process, with a key and no agent.
+
+Each registers an HTTP server under the name of its language, and is a copy of a cache. It reads these commands:
+
+    call PER_SECOND       calls the three services in turn, with GET and POST; reports `answered` or `lost` for each
+    stop                  ends the calls, and reports `stopped`
+    block SECONDS         holds up its event loop
+    invalidate COUNT      publishes so many messages
+    loads                 reports how many members have the value `load`
+    ask                   reports `seen` with the number of messages that each member has got
+    owners SERVICE COUNT  reports the owners of so many keys
+
+It also reports `got ID` for each call that it serves, and `sees SERVICE COUNT` at each change of a service.
+"""
+
+import contextlib
+import ctypes
+import os
+import secrets
+import selectors
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+LANGUAGES = ["rust", "python", "node"]
+CLONE_NEWNET = 0x40000000
+TIMEOUT_S = 60
+
+
+class Cluster:
+    def __init__(self, rust_service: str) -> None:
+        here = Path(__file__).parent
+        self.commands = {
+            "rust": [rust_service],
+            "python": [sys.executable, str(here / "service.py")],
+            "node": ["node", str(here / "service.mjs")],
+        }
+        self.key = secrets.token_hex(32)
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.addresses: dict[str, str] = {}
+        self.selector = selectors.DefaultSelector()
+        self.unread: dict[str, bytes] = {}
+        # The time at which each report came, its member, and its words.
+        self.reports: list[tuple[float, str, list[str]]] = []
+        self.sees: dict[tuple[str, str], int] = {}
+
+    def start(self, language: str) -> str:
+        """Starts a member at an address of its own, and returns its name."""
+        number = len(self.processes) + 1
+        name, address = f"{language}-{number}", f"127.0.1.{number}"
+        settings = {"NAME": name, "BIND": f"{address}:7900", "JOIN": "127.0.1.1:7900", "KEY": self.key}
+        environment = os.environ | {f"TIDINGS_{key}": value for key, value in settings.items()}
+        pipe = subprocess.PIPE
+        process = subprocess.Popen(self.commands[language], env=environment, bufsize=0, stdin=pipe, stdout=pipe)
+        assert process.stdout
+        self.processes[name], self.addresses[name], self.unread[name] = process, address, b""
+        self.selector.register(process.stdout, selectors.EVENT_READ, name)
+        self.until(f"{name} runs", lambda: (name, language) in self.sees)
+        return name
+
+    def tell(self, name: str, command: str) -> None:
+        stdin = self.processes[name].stdin
+        assert stdin
+        stdin.write(f"{command}\n".encode())
+
+    def ask(self, name: str, command: str, word: str) -> list[str]:
+        """Gives a command, and returns the rest of the report that begins with `word`."""
+        before = len(self.reports)
+        self.tell(name, command)
+
+        def answers() -> list[list[str]]:
+            return [words[1:] for _, who, words in self.reports[before:] if (who, words[0]) == (name, word)]
+
+        self.until(f"{name} answers {command}", answers)
+        return answers()[0]
+
+    def until_seen(self, observers: list[str], service: str, count: int) -> None:
+        self.until(f"{service} has {count}", lambda: all(self.sees.get((one, service)) == count for one in observers))
+
+    def until(self, what: str, is_so: Callable[[], object]) -> None:
+        end = time.monotonic() + TIMEOUT_S
+        while not is_so():
+            assert time.monotonic() < end, f"waited in vain until {what}"
+            self.read(0.05)
+
+    def read(self, seconds: float) -> None:
+        end = time.monotonic() + seconds
+        while (left := end - time.monotonic()) > 0:
+            for key, _ in self.selector.select(left):
+                if not (data := os.read(key.fd, 65536)):
+                    self.selector.unregister(key.fileobj)
+                *lines, self.unread[key.data] = (self.unread[key.data] + data).split(b"\n")
+                for words in (line.decode().split() for line in lines):
+                    self.reports.append((time.monotonic(), key.data, words))
+                    if words[0] == "sees":
+                        self.sees[key.data, words[1]] = int(words[2])
+
+
+@contextlib.contextmanager
+def running(rust_service: str) -> Iterator[Cluster]:
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET):
+        raise PermissionError("cannot create a network namespace: run this as root")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    cluster = Cluster(rust_service)
+    try:
+        yield cluster
+    finally:
+        for process in cluster.processes.values():
+            process.kill()
+            process.wait()
