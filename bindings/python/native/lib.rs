@@ -1,7 +1,7 @@
 //! The module `tidings._native`. It only converts between the values of Python and those of `tidings-bindings`.
 //!
-//! It runs no code that is written in Python, not even a constructor. In such code a daemon thread can be ended when the
-//! interpreter exits, and that aborts the process if Rust is on the stack.
+//! It runs no code that is written in Python, not even a constructor. In such code a daemon thread can be ended when
+//! the interpreter exits, and that aborts the process if Rust is on the stack.
 
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;

@@ -57,7 +57,8 @@ pub fn files(dir: &str, ending: &str) -> Vec<File> {
             if path.is_dir() {
                 let is_hidden = name.starts_with('.') && name != ".ci" && name != ".github";
                 let is_frozen = dir == root().join("tests/releases");
-                if name != "target" && !is_hidden && !is_frozen {
+                let is_generated = name == "target" || name == "node_modules";
+                if !is_generated && !is_hidden && !is_frozen {
                     dirs.push(path);
                 }
             } else if name.ends_with(ending) && !path.is_symlink() {

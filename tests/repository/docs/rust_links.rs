@@ -42,7 +42,9 @@ fn every_reference_to_a_rust_name_leads_to_its_source() {
     let link = Regex::new(r"\[`([\w:]+)`\][^(]").expect("it is valid");
     let names: BTreeSet<&str> = link.captures_iter(text).filter_map(|found| Some(found.get(1)?.as_str())).collect();
     let sources = ["crates/tidings/src", "crates/core/src"].iter().flat_map(|dir| files(dir, ".rs"));
-    let sources: Vec<File> = sources.filter(|file| !file.name.contains("/compat/")).collect();
+    let mut sources: Vec<File> = sources.filter(|file| !file.name.contains("/compat/")).collect();
+    // These types have the names of the async ones, which a name without a module means.
+    sources.sort_by_key(|file| file.name.contains("/blocking/"));
     let to_source = |name: &&str| {
         let source = source_of(name, &sources).unwrap_or_else(|| panic!("no source file defines {name}"));
         format!("[`{name}`]: ../../{}\n", source.name)

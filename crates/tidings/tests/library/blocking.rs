@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use tidings::select::Call;
 use tidings::{Builder, Failure, Instance, Registry, blocking};
-use tidings_test_support::PATIENCE;
+use tidings_test_support::{PATIENCE, cluster};
 
 fn two_members() -> [blocking::Registry; 2] {
-    let a = blocking::Registry::start(Registry::builder("blocking", "a")).unwrap();
-    let b = blocking::Registry::start(Registry::builder("blocking", "b").join([a.local_addr().to_string()])).unwrap();
+    let a = blocking::Registry::start(Registry::builder(cluster(), "a")).unwrap();
+    let b = blocking::Registry::start(Registry::builder(cluster(), "b").join([a.local_addr().to_string()])).unwrap();
     [a, b]
 }
 

@@ -1,5 +1,6 @@
 //! The policy for topics, and the identities of senders.
 
+use tidings::driver::unix_ms;
 use tidings::messaging::{MessagingError, MissedReason};
 use tidings_test_support::PATIENCE;
 use tidings_test_support::polling::eventually;
@@ -50,6 +51,9 @@ async fn a_revoked_sender_is_heard_again_with_a_new_certificate() {
     assert_eq!(next_text(&mut events).await.unwrap(), "before");
 
     ca.revoke("service/web", &agent).await;
+    // A revocation covers the certificates of its own second.
+    let revoked_at = unix_ms() / 1_000;
+    eventually("the next second begins", async || unix_ms() / 1_000 > revoked_at).await;
     ca.issue("service/web");
     agent.discover("web", PATIENCE).await.unwrap();
     web.publish("web", "after").await.unwrap();
