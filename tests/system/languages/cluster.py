@@ -13,10 +13,11 @@ Each registers an HTTP server under the name of its language, and is a copy of a
 It also reports `got ID` for each call that it serves, and `sees SERVICE COUNT` at each change of a service.
 """
 
+import base64
 import contextlib
 import ctypes
+import hashlib
 import os
-import secrets
 import selectors
 import subprocess
 import sys
@@ -37,7 +38,8 @@ class Cluster:
             "python": [sys.executable, str(here / "service.py")],
             "node": ["node", str(here / "service.mjs")],
         }
-        self.key = secrets.token_hex(32)
+        key = os.urandom(32)
+        self.key = "tdk1_" + base64.urlsafe_b64encode(key + hashlib.sha256(key).digest()[:4]).decode()
         self.processes: dict[str, subprocess.Popen[bytes]] = {}
         self.addresses: dict[str, str] = {}
         self.selector = selectors.DefaultSelector()
@@ -57,7 +59,8 @@ class Cluster:
         assert process.stdout
         self.processes[name], self.addresses[name], self.unread[name] = process, address, b""
         self.selector.register(process.stdout, selectors.EVENT_READ, name)
-        self.until(f"{name} runs", lambda: (name, language) in self.sees)
+        self.until(f"{name} runs", lambda: (name, language) in self.sees or process.poll() is not None)
+        assert process.poll() is None, f"{name} has ended"
         return name
 
     def tell(self, name: str, command: str) -> None:

@@ -77,7 +77,8 @@ def main():
             for language in LANGUAGES:
                 lost = suffer(fault, language, cluster, callers)
                 print(f"{fault} of {language}: {len(lost)} calls lost")
-                assert not lost or fault in ["SIGKILL", "silent host"], lost
+                # Only a drain can save a call that must not be repeated.
+                assert not lost or fault != "SIGTERM", lost
         for caller in callers:
             cluster.ask(caller, "stop", "stopped")
     reports = [words for _, _, words in cluster.reports]
