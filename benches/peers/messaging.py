@@ -148,6 +148,8 @@ def compare(system: str, program: Path) -> list[str]:
     lines = []
     with cluster_of(program) as cluster:
         for row in rows:
+            if trial(cluster, row, TRIALS + 1) == float("inf"):
+                raise TimeoutError(f"the first {row} of {system} has not arrived")
             times = [trial(cluster, row, number) for number in range(1, TRIALS + 1)]
             lines.append(f"{row:9} {system:8} median {statistics.median(times):.1f} ms, longest {max(times):.1f} ms")
         if "message" in rows:
@@ -171,14 +173,10 @@ def load(program: Path) -> None:
         delivered, notices = (
             [int(cluster.reports[name, row][0]) for name in NAMES] for row in ["delivered", "notices"]
         )
-        print(
-            f"each member got at least {min(delivered)} messages; {sum(notices)} notices; {cluster.drops} wrong verdicts"
-        )
+        print(f"each got at least {min(delivered)} messages; {sum(notices)} notices; {cluster.drops} wrong verdicts")
         print("heap of a member every 30 s, in MiB:", " ".join(f"{heap:.1f}" for heap in heaps))
         times = [time_kill(cluster, name) for name in NAMES[-KILLS:]]
-        print(
-            f"a kill under this load is known to all: median {statistics.median(times):.1f} ms, longest {max(times):.1f} ms"
-        )
+        print(f"a kill is known to all: median {statistics.median(times):.1f} ms, longest {max(times):.1f} ms")
 
 
 def time_kill(cluster: Cluster, name: str) -> float:

@@ -7,5 +7,5 @@ if (cluster.isPrimary) {
   for (let worker = 0; worker < 2; worker++) cluster.fork(member.workerEnvironment());
   await serve(member, "payments", cluster);
 } else {
-  http.createServer((request, response) => response.end(`answered by ${member.name}`)).listen(0);
+  http.createServer((request, response) => response.end(JSON.stringify({ "answered by": member.name }))).listen(0);
 }

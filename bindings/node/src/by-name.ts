@@ -29,7 +29,7 @@ interface Routes {
 
 /** The types of Node.js describe the `dispatcher` of `fetch` with a copy of undici's types, so this is both. */
 export type ByNameDispatcher = Dispatcher &
-  NonNullable<RequestInit["dispatcher"]> & {
+  (RequestInit extends { dispatcher?: infer OfFetch } ? NonNullable<OfFetch> : unknown) & {
     /** A dispatcher for calls with these options. It shares the connections of this one. */
     with(options: CallOptions): ByNameDispatcher;
   };

@@ -24,7 +24,8 @@ test("the examples call each other, and the server drains", async (t) => {
   const a = await member(t, "a");
   const server = program(t, a, "examples/payments.mjs");
   const [{ member: name }] = await a.service("payments").discover({ timeout: 30_000 });
-  assert.deepEqual(await program(t, a, "examples/shop.mjs").ended, { ...CLEAN, output: `answered by ${name}\n` });
+  const output = `{ 'answered by': '${name}' }\n`;
+  assert.deepEqual(await program(t, a, "examples/shop.mjs").ended, { ...CLEAN, output });
   await assertLosesNoCall(a, server);
 });
 

@@ -17,6 +17,18 @@ const PLAIN: u64 = 1;
 const STREAM: u64 = 2;
 const FIRST_QUERY: u64 = 1_000;
 
+/// The fields of headers and records that matter here. Others have bytes, which a JSON value cannot hold.
+#[derive(serde::Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Record {
+    seq: Option<u64>,
+    event: Option<String>,
+    r#type: Option<String>,
+    name: Option<String>,
+    #[serde(rename = "ID")]
+    id: Option<u64>,
+}
+
 fn main() -> Result<()> {
     let rpc_address = format!("{}:7373", ADDRESS.ip());
     let mut agent = Command::new("serf")
@@ -52,11 +64,11 @@ fn obey(rpc: &Rpc, line: &str) -> Result<()> {
 fn follow(rpc: &Rpc, mut stream: BufReader<TcpStream>) -> Result<()> {
     let (mut sequence, mut answers) = (0, BTreeMap::<u64, usize>::new());
     loop {
-        let record: Value = rmp_serde::from_read(&mut stream)?;
-        sequence = record["Seq"].as_u64().unwrap_or(sequence);
-        match record["Event"].as_str().or(record["Type"].as_str()) {
-            Some("user") => report(record["Name"].as_str().context("an event has a name")?, 1),
-            Some("query") => rpc.send("respond", PLAIN, &json!({"ID": record["ID"], "Payload": "here"}))?,
+        let record: Record = rmp_serde::from_read(&mut stream)?;
+        sequence = record.seq.unwrap_or(sequence);
+        match record.event.or(record.r#type).as_deref() {
+            Some("user") => report(&record.name.context("an event has a name")?, 1),
+            Some("query") => rpc.send("respond", PLAIN, &json!({"ID": record.id, "Payload": "here"}))?,
             Some("response") => {
                 let count = answers.entry(sequence).and_modify(|count| *count += 1).or_insert(1);
                 report(&format!("q{}", sequence - FIRST_QUERY), count);

@@ -1,5 +1,6 @@
 """A server of uvicorn that registers when it listens, and drains before it stops accepting."""
 
+import contextlib
 import socket
 from typing import Unpack
 
@@ -38,6 +39,11 @@ class Server(uvicorn.Server):
         self._service = service
         self._drain_timeout = drain_timeout
         self._fields = fields
+
+    def run(self, sockets: list[socket.socket] | None = None) -> None:
+        """Like `uvicorn.run`, this ends without a traceback after Ctrl-C."""
+        with contextlib.suppress(KeyboardInterrupt):
+            super().run(sockets)
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         await self._member.start()
