@@ -14,7 +14,7 @@ const GROUPS: [(&str, &[&str]); 7] = [
         &["get", "owner", "services", "members", "sources", "registrations", "top", "watch", "events", "template"],
     ),
     ("Commands to change instances", &["register", "deregister", "weight", "maint", "drain", "withheld"]),
-    ("Commands for values, messages and queries", &["values", "publish", "subscribe", "query", "answer"]),
+    ("Commands to use values, messages and queries", &["values", "publish", "subscribe", "query", "answer"]),
     ("Commands to change the cluster", &["join", "leave", "forget", "tags", "keys", "policy", "revoke"]),
     (
         "Commands to find a problem",

@@ -40,6 +40,8 @@ fn every_metric_has_an_explanation_and_every_explanation_a_metric() {
     let mut regions = library::scenario("regions-failover").expect("it is in the library");
     regions.workload.changes_per_s = 1.0;
     outcome.figures.extend(run(&regions, 1, RunOptions::default()).figures);
+    let messages = library::scenario("messages").expect("it is in the library");
+    outcome.figures.extend(run(&messages, 1, RunOptions::default()).figures);
     let explain = |name: &String| meaning(name).unwrap_or_else(|| panic!("glossary.txt lacks {name}")).explanation;
     let used: BTreeSet<&str> = outcome.figures.keys().map(explain).collect();
     let never: Vec<String> = metrics().filter(|name| !outcome.figures.contains_key(name)).collect();
