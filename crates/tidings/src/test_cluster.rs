@@ -155,7 +155,7 @@ impl TestCluster {
     }
 
     /// Waits until each running member has noticed all faults and changes: it lists the members that it can reach as
-    /// reachable and has their current instances, and it lists no other member as reachable.
+    /// reachable and has their current instances and values, and it lists no other member as reachable.
     ///
     /// # Errors
     /// [`TestClusterError::Unsettled`] after [`SETTLE_WAIT_MAX`].
@@ -231,8 +231,18 @@ impl TestMember {
             (true, true) if observer.instances_of(peer.id) != self.instances_of(peer.id) => {
                 Some(format!("the current instances of {name:?}"))
             }
+            (true, true) if observer.values_of(peer.id) != self.values_of(peer.id) => {
+                Some(format!("the current values of {name:?}"))
+            }
             _ => None,
         }
+    }
+
+    /// The values of `owner` in the view of this member.
+    fn values_of(&self, owner: NodeId) -> BTreeMap<Arc<str>, bytes::Bytes> {
+        let values = self.registry.values();
+        let owned = values.iter().filter(|value| value.member.peer.id == owner);
+        owned.map(|value| (Arc::clone(&value.key), value.data.clone())).collect()
     }
 
     /// The registered instances of `owner` in the view of this member.
