@@ -103,7 +103,7 @@ export class StandIn {
     if (this.isFrozen) return undefined;
     if (url.pathname.startsWith('/ui/')) return this.file(url.pathname.slice(4) || 'index.html', response);
     if (url.pathname === '/v2/events') return this.stream(response);
-    const told = this.tell(url.pathname);
+    const told = url.pathname === '/v2/values' ? { schema_version: 1, stale: false, values: [] } : this.tell(url.pathname);
     response.writeHead(told ? 200 : 404, { 'content-type': 'application/json' });
     return response.end(JSON.stringify(told ?? { schema_version: 1, error: { code: 'not_found', message: 'there is nothing' } }));
   }
