@@ -30,7 +30,7 @@ BEFORE_TAGS_AND_IMPORTS = "f32790b"
 BEFORE_IDENTITIES = [BEFORE_TAGS_AND_IMPORTS, "d5a7355"]
 # With identities, more messages than a member may have records.
 MESSAGES = {"keys": 500, "identities": 50_000}
-# Two policies.
+# Three policies.
 ONLY_AGENTS = '[[allow]]\nidentities = ["agent/*"]\nservices = ["*"]\nrights = ["change"]\n'
 ALSO_GUESTS = f'{ONLY_AGENTS}[[allow]]\nidentities = ["service/*"]\nservices = ["web"]\n'
 WITH_TOPICS = f'{ALSO_GUESTS}topics = ["cache"]\n'
@@ -180,6 +180,10 @@ class IdentityCluster(Cluster):
         guest.must("POST", "/v2/registrations", {**instance(name, 89), "weight": self.weight})
         self.agree(names | {name})
         self.apply(member.program, other, ONLY_AGENTS)
+        self.agree(names)
+        self.apply(member.program, other, ALSO_GUESTS)
+        self.agree(names | {name})
+        self.apply(TODAY, other, ONLY_AGENTS)
         self.agree(names)
         self.apply(TODAY, other, WITH_TOPICS)
         self.agree(names | {name})

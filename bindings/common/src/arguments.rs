@@ -20,7 +20,6 @@ pub(crate) trait FromValue: Sized {
 }
 
 /// The entries of a map.
-#[derive(Default)]
 pub(crate) struct Entries<T>(pub(crate) Vec<(String, T)>);
 
 impl Arguments {
@@ -80,7 +79,7 @@ fn whole_number(value: &Value, name: &str, max: u32) -> Result<u32, Error> {
     let &Value::Number(number) = value else { return Err(wrong_type(name, "a number", value)) };
     match number.fract() == 0.0 && (0.0..=f64::from(max)).contains(&number) {
         true => Ok(number as u32),
-        false => Err(ErrorKind::Invalid.with(format_args!("{name} must be a whole number to {max}, not {number}"))),
+        false => Err(ErrorKind::Invalid.with(format_args!("{name} must be a whole number from 0 to {max}, not {number}"))),
     }
 }
 

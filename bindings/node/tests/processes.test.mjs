@@ -46,7 +46,7 @@ test("a member leaves at process.exit, and at the end of a worker thread", async
   for (let left = 0; left < 2; ) left += (await events.next()).value.kind === "left";
 });
 
-test("a loop that stands still is critical, and its member is suspected by nobody", async (t) => {
+test("a loop that stands still is critical, and no member suspects it", async (t) => {
   const a = await member(t, "a");
   await a.register("web", 80);
   const events = a.events();

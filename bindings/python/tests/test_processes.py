@@ -148,7 +148,7 @@ class Processes(WithMembers):
         program.send_signal(signal.SIGINT)
         self.assertIn("KeyboardInterrupt", self.assert_ends(program, -signal.SIGINT))
 
-    def test_an_interpreter_that_computes_is_suspected_by_nobody(self):
+    def test_no_member_suspects_an_interpreter_that_computes(self):
         # `sleep` of the C library, called without releasing the interpreter's lock, is a computation without a pause.
         code = "import ctypes, tidings; tidings.Member(name='p').start(); ctypes.PyDLL(None).sleep(10)"
         events = self.a.events()

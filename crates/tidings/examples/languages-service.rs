@@ -22,7 +22,7 @@ static SEEN: AtomicU32 = AtomicU32::new(0);
 
 async fn call(client: HttpClient, id: String, method: Method) {
     let body = if method == Method::POST { Body::from("data") } else { Body::empty() };
-    let request = Request::builder().method(&method).uri(format!("/work/{id}")).body(body).expect("it is valid");
+    let request = Request::builder().method(&method).uri(format!("/calls/{id}")).body(body).expect("it is valid");
     let result = match client.request(request).await {
         Ok(answer) if answer.status() == 200 => answer.into_body().collect().await.map(drop).map_err(|e| e.to_string()),
         Ok(answer) => Err(answer.status().to_string()),
@@ -111,7 +111,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let work = async |Path(id): Path<String>, _: String| println!("got {id}");
     let listener = tokio::net::TcpListener::bind((registry.local_addr().ip(), 0)).await?;
     registry.register_listener("rust", &listener).await?.keep();
-    let app = Router::new().route("/work/{id}", any(work));
+    let app = Router::new().route("/calls/{id}", any(work));
     let server = axum::serve(listener, app).with_graceful_shutdown(registry.gate().closed());
     tokio::select! {
         served = registry.serve_until_signal(server, TIMEOUT) => Ok(served?),

@@ -15,7 +15,7 @@ async function call(method, id, service) {
   try {
     const body = method === "POST" ? "data" : undefined;
     const options = { method, body, dispatcher, signal: AbortSignal.timeout(30_000) };
-    const response = await fetch(`http://${service}/work/${id}`, options);
+    const response = await fetch(`http://${service}/calls/${id}`, options);
     await response.text();
     console.log(response.ok ? `answered ${method} ${id}` : `lost ${method} ${id} ${response.status}`);
   } catch (error) {

@@ -29,7 +29,7 @@ def report(line):
     sys.stdout.flush()
 
 
-@app.api_route("/work/{call}", methods=["GET", "POST"])
+@app.api_route("/calls/{call}", methods=["GET", "POST"])
 async def work(call):
     report(f"got {call}")
 
@@ -58,7 +58,7 @@ async def call_all(per_second):
             await asyncio.sleep(began + number / per_second - time.monotonic())
             is_plain, (method, body) = number % 4 < 2, [("GET", None), ("POST", b"data")][number % 2]
             call = f"{'httpx' if is_plain else 'httpx_async'}-{number}"
-            what = (method, call, f"http://{SERVICES[number % 3]}/work/{call}", body)
+            what = (method, call, f"http://{SERVICES[number % 3]}/calls/{call}", body)
             calls.append(loop.run_in_executor(threads, call_plainly, *what) if is_plain else spawn(call_async(*what)))
         await asyncio.gather(*calls)
     report("stopped")

@@ -116,7 +116,7 @@ impl Node {
         true
     }
 
-    /// Drops old messages, and gives up the gaps that nobody can fill any more.
+    /// Drops old messages, and gives up the gaps whose messages no member keeps any more.
     pub(super) fn expire_messages(&mut self, now: Time) {
         for sender in self.messaging.logs.with_gaps().clone() {
             self.advance_log(now, sender);
