@@ -79,7 +79,9 @@ fn whole_number(value: &Value, name: &str, max: u32) -> Result<u32, Error> {
     let &Value::Number(number) = value else { return Err(wrong_type(name, "a number", value)) };
     match number.fract() == 0.0 && (0.0..=f64::from(max)).contains(&number) {
         true => Ok(number as u32),
-        false => Err(ErrorKind::Invalid.with(format_args!("{name} must be a whole number from 0 to {max}, not {number}"))),
+        false => {
+            Err(ErrorKind::Invalid.with(format_args!("{name} must be a whole number from 0 to {max}, not {number}")))
+        }
     }
 }
 
