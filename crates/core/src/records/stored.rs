@@ -7,8 +7,8 @@ use crate::records::shared::IdSpace;
 use crate::records::{Instance, InstanceStatus, Key, Origin, RecordContent, Version};
 use crate::time::Time;
 use crate::wire::{
-    BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, decode_outline, has_same_known_fields,
-    instance_names, is_import, with_stale_mark,
+    BodyRef, InstanceNames, Proof, Record, content_hash, decode_content, decode_outline, encode_instance,
+    has_same_known_fields, instance_names, is_import, with_stale_mark,
 };
 
 /// One version of a record. It never changes.
@@ -302,6 +302,29 @@ impl PackedInstance {
     /// A number that is equal for two instances exactly if they are [the same](Self::is_same), while both exist.
     pub fn identity(&self) -> usize {
         Arc::as_ptr(&self.0).addr()
+    }
+
+    /// A hash of the id and the content. A packed instance is not decoded for it.
+    #[doc(hidden)]
+    pub fn content_hash(&self) -> u64 {
+        let content = match self.0.packed_bytes() {
+            Some(bytes) => content_hash(bytes),
+            None => content_hash(format!("{:?}", self.unpack()).as_bytes()),
+        };
+        content_hash(self.id().as_str().as_bytes()) ^ content
+    }
+
+    /// Packs an instance. One that no record can hold stays decoded.
+    #[doc(hidden)]
+    pub fn pack(instance: Instance) -> Self {
+        let is_exact = |bytes: &[u8]| match decode_content(&instance.id, bytes) {
+            Ok(RecordContent::Instance(decoded)) => *decoded == instance,
+            _ => false,
+        };
+        match encode_instance(&instance).ok().filter(|bytes| is_exact(bytes)) {
+            Some(bytes) => Self::of_bytes(instance.id.clone(), bytes[..].into(), PackedHealth::of(&instance)),
+            None => Arc::new(instance).into(),
+        }
     }
 
     /// Whether the id of the instance holds for the whole cluster.

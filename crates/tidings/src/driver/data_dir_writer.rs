@@ -1,5 +1,6 @@
 //! Saves the member's state in its data directory.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -19,7 +20,8 @@ use crate::identity::MemberIdentity;
 use crate::store::data_dir::{DataDir, DataDirError, SavedStart};
 use crate::store::disk_watch;
 use crate::store::saved_keyring::KeyringChoice;
-use crate::store::saved_view::SavedView;
+use crate::store::saved_view::{SAVED_INSTANCES_MAX, SavedView, VIEW_BYTES_MAX};
+use crate::store::view_saver::ViewSaver;
 use crate::trust::keys::Keyring;
 use crate::trust::rotate::Trust;
 use tidings_core::identity::{RuleBook, SignedRules};
@@ -55,6 +57,8 @@ struct DataDirState {
     ring: Option<Keyring>,
     /// Incremented whenever the view should be saved again.
     view: u64,
+    /// Whether this is the last state.
+    is_final: bool,
     rules: Arc<[SignedRules]>,
     /// Incremented whenever the rules should be saved again.
     rules_version: u64,
@@ -70,9 +74,13 @@ pub(super) struct DataDirWriter {
     saved_at: Option<Time>,
     unmet: UnmetMembers,
     figures: Arc<DataDirWriterStats>,
+    changed_services: ChangedServiceNames,
     /// How many entries of damaged files were lost at the start.
     lost: u64,
 }
+
+/// The services that have changed since the view was last saved. Its lock is never held during a write.
+type ChangedServiceNames = Arc<Mutex<BTreeSet<Arc<str>>>>;
 
 #[derive(Default, Debug)]
 struct DataDirWriterStats {
@@ -121,15 +129,22 @@ impl DataDirWriter {
             members,
             ring: None,
             view: 0,
+            is_final: false,
             rules: rules.into(),
             rules_version: 0,
         });
         let figures = Arc::new(DataDirWriterStats::default());
         figures.is_failing.store(unwritten.is_some(), Ordering::Relaxed);
-        let view = ViewSaver { view, identity: trust.identity.clone(), figures: Arc::clone(&figures) };
+        let changed_services = ChangedServiceNames::default();
+        let view = ViewWriter {
+            saver: Arc::new(Mutex::new(ViewSaver::new(&view, trust.member_id(id)))),
+            changed_services: Arc::clone(&changed_services),
+            identity: trust.identity.clone(),
+            figures: Arc::clone(&figures),
+        };
         let keep = save_changes(Arc::clone(&dir), told, configured, view);
         let task = tokio::spawn(panics.clone().fatal("writes the data directory", keep));
-        Ok((Self { path, dir, state: tell, task, saved_at: None, unmet, figures, lost }, saved))
+        Ok((Self { path, dir, state: tell, task, saved_at: None, unmet, figures, changed_services, lost }, saved))
     }
 
     pub(super) fn save_if_due(&mut self, now: Time, effects: &mut EffectRunner) {
@@ -140,7 +155,13 @@ impl DataDirWriter {
         if let Some(members) = effects.take_members() {
             self.save_members(now, members);
         }
-        if effects.take_services_changed() {
+        self.save_view(effects);
+    }
+
+    /// Saves the changes of the view, if there are any.
+    pub(super) fn save_view(&self, effects: &mut EffectRunner) {
+        if let Some(changed) = effects.take_changed_services() {
+            self.changed_services.lock().unwrap_or_else(PoisonError::into_inner).extend(changed);
             self.state.send_modify(|known| known.view += 1);
         }
     }
@@ -215,7 +236,7 @@ impl DataDirWriter {
         if let Some(members) = members {
             self.save_members(now, members);
         }
-        self.state.send_modify(|known| known.view += 1);
+        self.state.send_modify(|known| (known.view, known.is_final) = (known.view + 1, true));
         drop(self.state);
         if tokio::time::timeout(LEAVE_SAVE_MAX, self.task).await.is_err() {
             tracing::warn!(target: NODE_LOG, "the data directory is too slow: the newest members may not be saved");
@@ -266,21 +287,26 @@ fn load_saved_ring(dir: &mut DataDir, trust: &mut Trust, now: u64) -> Result<(),
 
 /// Saves what this member knows of the services of other members.
 #[derive(Clone)]
-struct ViewSaver {
-    view: ViewReader,
+struct ViewWriter {
+    saver: Arc<Mutex<ViewSaver>>,
+    changed_services: ChangedServiceNames,
     identity: Option<Arc<MemberIdentity>>,
     figures: Arc<DataDirWriterStats>,
 }
 
-impl ViewSaver {
-    fn save(&self, dir: &DataDir, me: NodeId) -> Result<(), DataDirError> {
-        let certificate_of = |id| self.identity.as_ref()?.certificate_of(id);
-        let left_out = dir.save_view(&self.view, me, certificate_of, unix_ms() / 1_000)? as u64;
+impl ViewWriter {
+    fn save(&self, dir: &DataDir, me: NodeId, is_final: bool) -> Result<(), DataDirError> {
+        let (mut saver, now) = (self.saver.lock().unwrap_or_else(PoisonError::into_inner), unix_ms() / 1_000);
+        let changed = std::mem::take(&mut *self.changed_services.lock().unwrap_or_else(PoisonError::into_inner));
+        saver.note_changed(changed);
+        saver.set_own_id(me);
+        saver.save(dir, |id| self.identity.as_ref()?.certificate_of(id), now)?;
+        let left_out = saver.left_out() as u64;
         if self.figures.left_out.swap(left_out, Ordering::Relaxed) == 0 && left_out > 0 {
-            tracing::warn!(target: NODE_LOG, left_out,
-                "the saved view has no room for all instances: those of the last services by name are left out");
+            tracing::warn!(target: NODE_LOG, left_out, "the saved view has no room for all instances: it holds \
+                {SAVED_INSTANCES_MAX}, with {} MiB in all", VIEW_BYTES_MAX >> 20);
         }
-        Ok(())
+        if is_final { saver.close(dir, now) } else { Ok(()) }
     }
 }
 
@@ -290,7 +316,7 @@ async fn save_changes(
     dir: Arc<Mutex<DataDir>>,
     mut told: watch::Receiver<DataDirState>,
     configured: Option<Keyring>,
-    view: ViewSaver,
+    view: ViewWriter,
 ) {
     let figures = Arc::clone(&view.figures);
     let mut has_failed = figures.is_failing.load(Ordering::Relaxed);
@@ -305,8 +331,18 @@ async fn save_changes(
         if !more {
             return;
         }
-        let DataDirState { id, drawn_id, epoch, address, members, ring, view: view_now, rules, rules_version } =
-            told.borrow_and_update().clone();
+        let DataDirState {
+            id,
+            drawn_id,
+            epoch,
+            address,
+            members,
+            ring,
+            view: view_now,
+            is_final,
+            rules,
+            rules_version,
+        } = told.borrow_and_update().clone();
         let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
         let dir = Arc::clone(&dir);
         let new_view = (view_now != view_kept).then(|| view.clone());
@@ -316,7 +352,7 @@ async fn save_changes(
             let rules = if rules_version == rules_kept { Ok(()) } else { dir.save_rules(&rules) };
             rules_written.send_replace((rules_version, rules.as_ref().err().map(ToString::to_string)));
             let ring = new_ring.map_or(Ok(()), |(ring, configured)| dir.save_ring(&ring, &configured));
-            let view = new_view.map_or(Ok(()), |view| view.save(&dir, id));
+            let view = new_view.map_or(Ok(()), |view| view.save(&dir, id, is_final));
             dir.save(drawn_id, epoch, address, &members).and(rules).and(ring).and(view)
         };
         let saved = tokio::task::spawn_blocking(save).await;

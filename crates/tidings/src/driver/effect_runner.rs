@@ -1,7 +1,7 @@
 //! Runs the effects that a node asks for: it sends datagrams, requests and responses, updates the view, and notifies
 //! listeners. The driver decides when the node runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -630,8 +630,8 @@ impl EffectRunner {
         self.events.services_changed()
     }
 
-    pub(super) fn take_services_changed(&mut self) -> bool {
-        self.events.take_services_changed()
+    pub(super) fn take_changed_services(&mut self) -> Option<BTreeSet<Arc<str>>> {
+        self.events.take_changed_services()
     }
 
     pub(super) fn members_changed(&self) -> bool {

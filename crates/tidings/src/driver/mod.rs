@@ -756,6 +756,7 @@ impl Driver {
     async fn end(&mut self, reason: &StopReason) {
         self.effects.close();
         if let (StopReason::Left, Some(data_dir)) = (reason, self.data_dir.take()) {
+            data_dir.save_view(&mut self.effects);
             data_dir.finish(self.shared.clock.now(), self.effects.take_members()).await;
         }
     }

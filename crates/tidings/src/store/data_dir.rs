@@ -124,13 +124,22 @@ impl DataDir {
         now: u64,
     ) -> Result<Vec<T>, DataDirError> {
         let content = file.recover(&self.path, now)?;
-        self.lost += content.lost;
+        self.note_lost(content.lost);
         Ok(content.entries)
     }
 
     /// Writes a file completely or not at all. Does nothing once the directory is closed.
     pub(crate) fn write<T: Serialize>(&self, file: StateFile, entries: &[T]) -> Result<(), DataDirError> {
-        if self.lock.is_some() { file.write(&self.path, entries) } else { Ok(()) }
+        if self.is_locked() { file.write(&self.path, entries) } else { Ok(()) }
+    }
+
+    /// Whether files may still be written.
+    pub(super) const fn is_locked(&self) -> bool {
+        self.lock.is_some()
+    }
+
+    pub(super) const fn note_lost(&mut self, entries: u64) {
+        self.lost += entries;
     }
 
     /// Returns how many entries of damaged files were lost at this start.

@@ -44,7 +44,7 @@ impl Journal {
         let content =
             self.text.recover(&bytes).map_err(|found| DataDirError::NewerFormat { path: path.clone(), found })?;
         if content.lost > 0 {
-            state_file::mend(&path, &content, now, || self.write(&self.text.whole()));
+            state_file::mend(&path, content.lost, content.entries.len(), now, || self.write(&self.text.whole()));
         } else if self.text.is_appended_format() {
             // A process may have been killed before its sync. If its client repeats the change, nothing is written.
             let _ = File::open(&path).and_then(|file| file.sync_data());

@@ -10,3 +10,5 @@ mod saved_owners;
 mod saved_rules;
 pub mod saved_view;
 pub mod state_file;
+mod view_file;
+pub(crate) mod view_saver;

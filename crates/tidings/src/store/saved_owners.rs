@@ -21,7 +21,7 @@ const OWNERS: StateFile = StateFile { name: "view-identities.jsonl", bytes_max: 
 /// A view that was saved this many seconds after a revocation has no member that it covers.
 const REVOKED_WITHIN_S: u64 = 60;
 
-#[derive(Serialize, Deserialize)]
+#[derive(PartialEq, Debug, Serialize, Deserialize)]
 pub(super) struct SavedOwner {
     pub(super) id: NodeId,
     pub(super) certified: Certified,

@@ -25,9 +25,6 @@ use zeroize::Zeroizing;
 use super::data_dir::{DataDirError, io_error};
 use crate::NODE_LOG;
 
-/// The most bytes that a line takes in addition to its entry.
-pub(crate) const LINE_OVERHEAD_BYTES: u64 = r#"{"checksum":18446744073709551615,"entry":}"#.len() as u64 + 1;
-
 /// A damaged or outdated file is kept under another name, which contains the time in seconds. This is the limit on such
 /// names for one file in one second. One more is an error.
 const SET_ASIDE_MAX: u32 = 100;
@@ -77,7 +74,7 @@ impl StateFile {
         restrict(&dir.join(self.name));
         let content = self.read(dir)?;
         if content.lost > 0 {
-            mend(&dir.join(self.name), &content, now, || self.write(dir, &content.entries));
+            mend(&dir.join(self.name), content.lost, content.entries.len(), now, || self.write(dir, &content.entries));
         }
         Ok(content)
     }
@@ -110,13 +107,8 @@ impl StateFile {
 }
 
 /// Keeps a damaged file under another name, has `write` replace it, and logs that.
-pub(crate) fn mend<T>(
-    path: &Path,
-    content: &StateFileContent<T>,
-    now: u64,
-    write: impl FnOnce() -> Result<(), DataDirError>,
-) {
-    let found = format!("{path:?} is damaged; entries lost: {}, entries used: {}", content.lost, content.entries.len());
+pub(crate) fn mend(path: &Path, lost: u64, used: usize, now: u64, write: impl FnOnce() -> Result<(), DataDirError>) {
+    let found = format!("{path:?} is damaged; entries lost: {lost}, entries used: {used}");
     let mended = copy_aside(path, "damaged", now).and_then(|original| match write() {
         Ok(()) => Ok(original),
         Err(error) => {
@@ -137,11 +129,20 @@ pub(crate) type EntryText = Zeroizing<String>;
 
 /// Replaces the file `name` of the locked directory `dir`, completely or not at all. Only the owner can read it.
 pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), DataDirError> {
+    replace_with(dir, name, |file| file.write_all(bytes))
+}
+
+/// Like [`replace`], with a function that writes the content.
+pub(super) fn replace_with(
+    dir: &Path,
+    name: &str,
+    write: impl FnOnce(&mut File) -> io::Result<()>,
+) -> Result<(), DataDirError> {
     let _watched = super::disk_watch::DiskWrite::begin(dir);
     // The temporary file always has the same name, so a crash leaves at most one. Other processes do not write it,
     // because the directory is locked.
     let (path, new) = (dir.join(name), dir.join(format!("{name}.new")));
-    let written = write_synced(&new, bytes).map_err(io_error("write", &new));
+    let written = write_synced(&new, write).map_err(io_error("write", &new));
     let replaced = written.and_then(|()| fs::rename(&new, &path).map_err(io_error("replace", &path)));
     if replaced.is_err() {
         // On a full disk, this file would take the space that the next write needs.
@@ -228,14 +229,14 @@ pub(crate) fn private() -> OpenOptions {
     options
 }
 
-fn write_synced(path: &Path, bytes: &[u8]) -> io::Result<()> {
+fn write_synced(path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<()> {
     // An existing file would keep its permissions, so it is removed first.
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
     let mut file = private().write(true).create_new(true).open(path)?;
-    file.write_all(bytes)?;
+    write(&mut file)?;
     file.sync_all()
 }
 

@@ -2,7 +2,7 @@
 
 mod lifecycle_log;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -14,6 +14,7 @@ use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Key;
 use tidings_core::sources::{ImportChanges, SourceStatus};
+use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Sizes, StopReason, View};
 
 /// How many members that are no longer listed keep their names for explanations.
@@ -33,8 +34,11 @@ pub(super) struct EventPublisher {
     departed: VecDeque<Arc<Member>>,
     /// Whether members came, went or changed since the last `take_members_changed`.
     members_changed: bool,
-    /// Whether services changed since the last `take_services_changed`.
+    /// Whether the view should be saved again, since the last `take_changed_services`.
     services_changed: bool,
+    /// The services that were published since then; `None` before the first call, which only a member with a data
+    /// directory makes.
+    changed_services: Option<BTreeSet<Arc<str>>>,
 }
 
 impl EventPublisher {
@@ -50,6 +54,7 @@ impl EventPublisher {
             departed: VecDeque::new(),
             members_changed: false,
             services_changed: false,
+            changed_services: None,
         }
     }
 
@@ -131,6 +136,9 @@ impl EventPublisher {
             let _ = done.send(result);
         }
         self.services_changed |= !services.is_empty();
+        if let Some(changed) = &mut self.changed_services {
+            changed.extend(services.iter().map(|service| Arc::clone(service.name())));
+        }
         for event in self.view.take_mass_drop_events() {
             log(&event);
             events.push(event.into());
@@ -210,8 +218,14 @@ impl EventPublisher {
         self.services_changed
     }
 
-    pub(super) fn take_services_changed(&mut self) -> bool {
-        std::mem::take(&mut self.services_changed)
+    /// The services that were published since the last call; `None` if the view need not be saved again.
+    pub(super) fn take_changed_services(&mut self) -> Option<BTreeSet<Arc<str>>> {
+        if !std::mem::take(&mut self.services_changed) {
+            return None;
+        }
+        let all = || self.shared.reader.scoped(LookupScope::all()).services();
+        let since_last_call = self.changed_services.replace(BTreeSet::new());
+        Some(since_last_call.unwrap_or_else(|| all().iter().map(|service| Arc::clone(service.name())).collect()))
     }
 
     /// The last members that have left or were forgotten.
