@@ -6,10 +6,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use tokio::sync::watch;
+use tokio::sync::{broadcast, watch};
 use tokio::time::Instant;
 
-use crate::catalog::changes::Changes;
+use crate::catalog::changes::{ChangedServices, Changes};
 use crate::catalog::index::{ChangeIndexes, ScopedSubject, WaitFor, WatchedSubject};
 use crate::catalog::index_updater::ChangeIndexUpdater;
 use crate::catalog::outages::ServiceOutages;
@@ -207,7 +207,7 @@ impl HttpState {
     }
 
     /// Starts a task that keeps these indexes current. `local` tells of changes of data that only this agent has.
-    pub(crate) fn follow(&self, indexes: &Arc<ChangeIndexes>, local: watch::Receiver<u64>) {
+    pub(crate) fn follow(&self, indexes: &Arc<ChangeIndexes>, local: Option<broadcast::Receiver<ChangedServices>>) {
         let updater = ChangeIndexUpdater::new(&self.changes, local, Arc::clone(indexes));
         tokio::spawn(self.registry.seam().panics().clone().fatal("informs HTTP clients of changes", updater.run()));
     }

@@ -9,8 +9,9 @@ use tokio::sync::broadcast::error::{RecvError, TryRecvError};
 use tokio::sync::{Notify, broadcast};
 
 use super::pace::Pace;
+use super::report_queues::{ReportQueue, ReportQueues};
 use crate::fallback::{Fallback, FallbackChanges};
-use tidings::registry::{EventStream, Registry};
+use tidings::registry::{EventStream, Lagged, Registry};
 use tidings_core::effect::{Event, Report};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
@@ -33,6 +34,8 @@ type AbroadStream = broadcast::Receiver<Arc<[Arc<str>]>>;
 pub(crate) struct Changes {
     reader: ViewReader,
     log: Mutex<(EventStream, ChangeLog)>,
+    /// Locked after `log`.
+    report_queues: Mutex<ReportQueues>,
     subscribers: Mutex<Subscribers>,
     /// The number of [`Urgency`] guards.
     urgent: AtomicUsize,
@@ -53,7 +56,7 @@ impl Drop for Urgency {
 pub(crate) struct ChangeCursor(Option<u64>);
 
 /// The services that may have changed.
-#[derive(PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum ChangedServices {
     These(BTreeSet<Arc<str>>),
     All,
@@ -64,6 +67,9 @@ pub(crate) enum ChangedServices {
 pub(crate) enum Topic {
     /// Every change of a service or a member.
     Any,
+    /// Every change that may add or remove a service. An instance that changes in its place does not.
+    #[cfg_attr(not(feature = "xds"), allow(dead_code, reason = "only xDS has such a list"))]
+    ServiceNames,
     Service(Arc<str>),
 }
 
@@ -77,6 +83,7 @@ impl Changes {
         let changes = Arc::new(Self {
             reader: registry.reader().scoped(LookupScope::all()),
             log: Mutex::new((registry.events(), ChangeLog::default())),
+            report_queues: Mutex::default(),
             subscribers: Mutex::default(),
             urgent: AtomicUsize::new(0),
             became_urgent: Notify::new(),
@@ -91,9 +98,24 @@ impl Changes {
 
     /// What has changed since the last call with this cursor. A change that a caller has just made is included.
     pub(crate) fn since(&self, cursor: &mut ChangeCursor) -> ChangedServices {
+        self.read_log(|log| cursor.0.replace(log.revision).map_or(ChangedServices::All, |seen| log.since(seen)))
+    }
+
+    /// A number that grows with each change. The view has a change a moment before the log has it.
+    pub(crate) fn revision(&self) -> u64 {
+        self.read_log(|log| log.revision)
+    }
+
+    /// The reports about one service from now on. Reports about others cost their reader nothing.
+    pub(crate) fn reports_of(self: &Arc<Self>, service: &str) -> ServiceReports {
+        let queue = self.read_log(|_| lock(&self.report_queues).open(service));
+        ServiceReports { queue, urgency: self.urgency() }
+    }
+
+    fn read_log<T>(&self, read: impl FnOnce(&ChangeLog) -> T) -> T {
         let (events, log) = &mut *lock(&self.log);
         self.note_events(events, log);
-        cursor.0.replace(log.revision).map_or(ChangedServices::All, |seen| log.since(seen))
+        read(log)
     }
 
     /// A subscription to these topics. It gets the changes from now on.
@@ -128,6 +150,8 @@ impl Changes {
     fn note_events(&self, events: &mut EventStream, log: &mut ChangeLog) {
         let mut members = BTreeSet::new();
         while let Some(report) = events.try_next_report() {
+            lock(&self.report_queues).pass_on(&report);
+            log.may_change_names |= !is_in_place(&report);
             match report {
                 Ok(Report::Up { instance, .. } | Report::Down { instance, .. }) => log.note(instance.service()),
                 Ok(Report::Changed { before, instance, .. }) => {
@@ -158,7 +182,7 @@ impl Changes {
         let log = &mut lock(&self.log).1;
         loop {
             match abroad.try_recv() {
-                Ok(names) => names.iter().for_each(|name| log.note(name)),
+                Ok(names) => log.note_abroad(&names),
                 Err(TryRecvError::Lagged(_)) => log.note_all(),
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
             }
@@ -179,7 +203,7 @@ impl Changes {
                     break;
                 },
                 names = abroad.recv() => match names {
-                    Ok(names) => names.iter().for_each(|name| lock(&self.log).1.note(name)),
+                    Ok(names) => lock(&self.log).1.note_abroad(&names),
                     Err(RecvError::Lagged(_)) => lock(&self.log).1.note_all(),
                     Err(RecvError::Closed) => break,
                 },
@@ -189,14 +213,25 @@ impl Changes {
             while events.try_next_report().is_some() {}
             self.note_abroad(&mut abroad);
             let changed = self.since(&mut cursor);
-            lock(&self.subscribers).wake(&changed);
+            let may_change_names = std::mem::take(&mut lock(&self.log).1.may_change_names);
+            lock(&self.subscribers).wake(&changed, may_change_names);
             if self.urgent.load(Ordering::SeqCst) == 0 {
                 let _ = tokio::time::timeout(UNAWAITED_WAKE_EVERY, self.became_urgent.notified()).await;
             }
         }
+        self.read_log(|_| lock(&self.report_queues).close_all());
         let mut subscribers = lock(&self.subscribers);
         subscribers.has_stopped = true;
-        subscribers.wake(&ChangedServices::All);
+        subscribers.wake(&ChangedServices::All, true);
+    }
+}
+
+impl ChangedServices {
+    pub(crate) fn add(&mut self, more: Self) {
+        match (&mut *self, more) {
+            (Self::These(names), Self::These(more)) => names.extend(more),
+            _ => *self = Self::All,
+        }
     }
 }
 
@@ -225,6 +260,25 @@ impl ChangedServices {
     }
 }
 
+/// The reports about one service.
+pub(crate) struct ServiceReports {
+    queue: ReportQueue,
+    urgency: Urgency,
+}
+
+impl ServiceReports {
+    /// `None` once the member has stopped. The future can be dropped without losing a report.
+    pub(crate) async fn next(&mut self) -> Option<Result<Report, Lagged>> {
+        self.queue.next().await
+    }
+}
+
+impl Drop for ServiceReports {
+    fn drop(&mut self) {
+        lock(&self.urgency.0.report_queues).close(&self.queue);
+    }
+}
+
 /// The wake-ups of one task.
 pub(crate) struct Subscription {
     changes: Arc<Changes>,
@@ -243,6 +297,15 @@ impl Subscription {
         }
         subscribers.by_topic.extend(topics.difference(&self.topics).map(|topic| (topic.clone(), self.id)));
         self.topics = topics;
+    }
+
+    /// Like [`Changes::since`], but services outside the topics may be left out, and then cost nothing.
+    #[cfg_attr(not(any(feature = "nacos", feature = "xds")), allow(dead_code, reason = "only these have such streams"))]
+    pub(crate) fn since(&self, cursor: &mut ChangeCursor) -> ChangedServices {
+        self.changes.read_log(|log| match cursor.0.replace(log.revision) {
+            Some(seen) => log.of_topics_since(&self.topics, seen),
+            None => ChangedServices::All,
+        })
     }
 
     /// Waits for a change since the last call. The future can be dropped without losing one.
@@ -271,11 +334,12 @@ struct Subscribers {
 }
 
 impl Subscribers {
-    fn wake(&self, changed: &ChangedServices) {
+    fn wake(&self, changed: &ChangedServices, may_change_names: bool) {
         let ChangedServices::These(names) = changed else {
             return self.by_id.values().for_each(|wake| wake.notify_one());
         };
-        for topic in names.iter().cloned().map(Topic::Service).chain([Topic::Any]) {
+        let of_all = [Topic::Any].into_iter().chain(may_change_names.then_some(Topic::ServiceNames));
+        for topic in names.iter().cloned().map(Topic::Service).chain(of_all) {
             let subscribed = self.by_topic.range((topic.clone(), 0)..=(topic, u64::MAX));
             subscribed.filter_map(|(_, id)| self.by_id.get(id)).for_each(|wake| wake.notify_one());
         }
@@ -291,6 +355,8 @@ struct ChangeLog {
     #[expect(clippy::disallowed_types, reason = "it is never listed")]
     by_service: std::collections::HashMap<Arc<str>, u64>,
     by_revision: BTreeMap<u64, Arc<str>>,
+    /// Whether a service may have come or gone since the subscribers were last woken.
+    may_change_names: bool,
 }
 
 impl ChangeLog {
@@ -308,6 +374,11 @@ impl ChangeLog {
         }
     }
 
+    fn note_abroad(&mut self, services: &[Arc<str>]) {
+        self.may_change_names = true;
+        services.iter().for_each(|name| self.note(name));
+    }
+
     fn note_all(&mut self) {
         self.revision += 1;
         self.forgotten = self.revision;
@@ -319,6 +390,27 @@ impl ChangeLog {
         }
         ChangedServices::These(self.by_revision.range(seen + 1..).map(|(_, service)| Arc::clone(service)).collect())
     }
+
+    /// Reads the changes or looks the topics up, whichever are fewer.
+    fn of_topics_since(&self, topics: &BTreeSet<Topic>, seen: u64) -> ChangedServices {
+        let has_few_changes = || self.by_revision.range(seen + 1..).nth(topics.len()).is_none();
+        let is_of_all = topics.contains(&Topic::Any) || topics.contains(&Topic::ServiceNames);
+        if seen < self.forgotten || is_of_all || has_few_changes() {
+            return self.since(seen);
+        }
+        let changed = topics.iter().filter_map(|topic| match topic {
+            Topic::Service(name) => self.by_service.get(name).is_some_and(|at| *at > seen).then(|| Arc::clone(name)),
+            Topic::Any | Topic::ServiceNames => None,
+        });
+        ChangedServices::These(changed.collect())
+    }
+}
+
+/// Whether an instance has changed, and is still in the same service, namespace and group.
+fn is_in_place(report: &Result<Report, Lagged>) -> bool {
+    let Ok(Report::Changed { before, instance, .. }) = report else { return false };
+    (before.service(), before.namespace(), before.group())
+        == (instance.service(), instance.namespace(), instance.group())
 }
 
 /// A panic of another thread leaves no half-made change, so a poisoned lock is used as it is.
@@ -345,6 +437,43 @@ mod tests {
         (1..CHANGED_SERVICES_MAX).for_each(|number| log.note(&number.to_string()));
         assert_eq!((log.since(1), log.by_service.len()), (ChangedServices::All, CHANGED_SERVICES_MAX));
         assert_ne!(log.since(2), ChangedServices::All);
+    }
+
+    #[test]
+    fn a_subscriber_that_slept_through_other_changes_does_not_read_them() {
+        let mut log = ChangeLog::default();
+        ["old", "web"].into_iter().for_each(|name| log.note(name));
+        (0..1_000).for_each(|number| log.note(&number.to_string()));
+        let topics = ["old", "web", "absent"].map(|name| Topic::Service(name.into())).into();
+        assert_eq!(log.of_topics_since(&topics, 1), these(&["web"]));
+        assert_eq!(log.of_topics_since(&[Topic::Any].into(), 1), log.since(1));
+    }
+
+    #[tokio::test]
+    async fn a_reader_of_reports_gets_only_those_of_its_service_until_the_member_stops() {
+        let a = member("a", &[]).await;
+        let changes = Changes::start(&a, &Fallback::default());
+        let _earlier = soon(a.register(web(79))).await.unwrap();
+        let [mut of_web, mut of_db] = ["web", "db"].map(|name| changes.reports_of(name));
+        let _web = soon(a.register(web(80))).await.unwrap();
+        let report = soon(of_web.next()).await.unwrap().unwrap();
+        assert!(matches!(report, Report::Up { instance, .. } if instance.unpack().address.port == 80));
+        soon(a.leave()).await.unwrap();
+        assert!(soon(of_db.next()).await.is_none());
+    }
+
+    #[tokio::test]
+    async fn the_list_of_names_is_woken_by_a_new_instance_but_not_by_a_changed_one() {
+        let a = member("a", &[]).await;
+        let changes = Changes::start(&a, &Fallback::default());
+        let of_names = changes.subscribe([Topic::ServiceNames].into());
+        let registration = soon(a.register(web(80))).await.unwrap();
+        soon(of_names.changed()).await.unwrap();
+        let [of_names, of_web] =
+            [Topic::ServiceNames, Topic::Service("web".into())].map(|one| changes.subscribe([one].into()));
+        soon(registration.update(|instance| instance.weight = 2)).await.unwrap();
+        soon(of_web.changed()).await.unwrap();
+        assert!(std::pin::pin!(of_names.changed()).poll(&mut Context::from_waker(Waker::noop())).is_pending());
     }
 
     #[tokio::test]

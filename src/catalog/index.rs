@@ -12,6 +12,7 @@ use bytes::Bytes;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::changes::Changes;
 use super::pace::{Pace, wait_until};
 use super::spellings::{Spellings, lower_case};
 use tidings_core::view::scope::{LookupRegion, LookupScope};
@@ -142,6 +143,8 @@ pub(crate) struct ChangeIndexes {
     reader: ViewReader,
     /// `Some` if services whose names differ only in case are one subject.
     spellings: Option<Arc<Spellings>>,
+    /// `Some` if the hashes of lists follow this log.
+    changes: Option<Arc<Changes>>,
     digest: Box<ResponseHash>,
     local: LocalDataSource,
     /// The highest change index that was given out so far, for any subject.
@@ -174,10 +177,42 @@ struct SubjectIndex {
     index: u64,
     hash: u64,
     versions: SourceVersions,
+    /// Held while the hash is brought up to date. Only clients of the same subject wait for that.
+    hashing: Arc<Mutex<()>>,
     news: watch::Sender<IndexNews>,
     pace: Pace,
     /// Cached responses for the current state, by kind of response.
     cached_responses: BTreeMap<u8, CachedResponse>,
+}
+
+impl SubjectIndex {
+    fn new(index: u64, hash: u64, versions: SourceVersions) -> Self {
+        Self {
+            index,
+            hash,
+            versions,
+            hashing: Arc::default(),
+            news: watch::Sender::new(IndexNews { index, answer_at: Instant::now() }),
+            pace: Pace::new(ANSWERS_AT_ONCE, ANSWER_EVERY),
+            cached_responses: BTreeMap::new(),
+        }
+    }
+
+    /// Takes the hash of a newer state. If it differs, the waiting clients get the index from `next_index`.
+    fn set_hash(&mut self, hash: u64, next_index: impl FnOnce() -> u64) {
+        self.cached_responses.clear();
+        if std::mem::replace(&mut self.hash, hash) != hash {
+            self.index = next_index();
+            self.news.send_replace(IndexNews { index: self.index, answer_at: self.pace.turn(Instant::now()) });
+        }
+    }
+}
+
+/// What an absent service keeps. Clients can only wait at an entry.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum WhenAbsent {
+    KeepEntry,
+    KeepOnlyIndex,
 }
 
 /// A change index, and when the clients that wait for it are answered.
@@ -228,6 +263,7 @@ impl ChangeIndexes {
         Self {
             reader,
             spellings: None,
+            changes: None,
             digest,
             local,
             last: AtomicU64::new(first),
@@ -241,6 +277,11 @@ impl ChangeIndexes {
     /// Gives one index to services whose names differ only in case.
     pub(crate) fn ignoring_case(self, spellings: Arc<Spellings>) -> Self {
         Self { spellings: Some(spellings), ..self }
+    }
+
+    /// Says that the hashes of lists follow this log, which has each change a moment later than the view.
+    pub(crate) fn following(self, changes: &Arc<Changes>) -> Self {
+        Self { changes: Some(Arc::clone(changes)), ..self }
     }
 
     fn key(&self, subject: ScopedSubject<'_>) -> IndexKey {
@@ -273,7 +314,10 @@ impl ChangeIndexes {
             WatchedSubject::Service(name) => {
                 SourceVersions { slots: self.slots(name, subject.scope), published: 0, local }
             }
-            _ => SourceVersions { slots: Vec::new(), published: self.reader.published(), local },
+            _ => {
+                let logged = self.changes.as_ref().map_or(0, |changes| changes.revision());
+                SourceVersions { slots: Vec::new(), published: self.reader.published() + logged, local }
+            }
         }
     }
 
@@ -303,27 +347,27 @@ impl ChangeIndexes {
 
     /// The current change index of a subject. Data that is read afterwards is at least as new.
     pub(crate) fn current(&self, subject: ScopedSubject<'_>) -> u64 {
-        let place = match self.key(subject) {
-            IndexKey::List(list) => return self.refresh(&mut self.lists()[list], subject, |_| self.next()).index,
-            IndexKey::Service(place) => place,
-        };
-        let mut services = self.services();
-        let services = &mut *services;
-        if let Some(entry) = services.known.get_mut(&place) {
-            self.update(entry, subject);
-            let (index, is_idle) = (entry.index, entry.news.receiver_count() == 0);
-            if is_idle && entry.versions.slots.is_empty() {
-                services.forget(&place);
+        self.with_current(subject, WhenAbsent::KeepOnlyIndex, |entry| entry.index).unwrap_or_else(|absent| absent)
+    }
+
+    /// Brings the entry of a subject up to date, or makes it, and calls `visit` with it. The error is the index of an
+    /// absent service that has no entry. No hash is computed under the lock of the entries.
+    fn with_current<T>(
+        &self,
+        subject: ScopedSubject<'_>,
+        when_absent: WhenAbsent,
+        visit: impl Fn(&SubjectIndex) -> T,
+    ) -> Result<T, u64> {
+        // Each further round needs another thread that has made or dropped the entry in the meantime.
+        loop {
+            let visited = match self.with_entry(subject, |entry| Arc::clone(&entry.hashing)) {
+                Some(hashing) => self.update(subject, &hashing, when_absent, &visit).map(Ok),
+                None => self.create(subject, when_absent, &visit),
+            };
+            if let Some(visited) = visited {
+                return visited;
             }
-            return index;
         }
-        if self.slots(&place.0, &place.1).is_empty() {
-            return services.absent_index(&place);
-        }
-        let mut entry = None;
-        let index = self.refresh(&mut entry, subject, |_| self.next()).index;
-        services.known.insert(place, entry.expect("it was made just now"));
-        index
     }
 
     /// The cached response of this kind with its change index. `None` if there is none, or if it is outdated.
@@ -383,29 +427,33 @@ impl ChangeIndexes {
         version.is_none_or(|version| version == (self.local.output_version)())
     }
 
-    /// Brings the entry of a subject up to date and returns it. If the subject has no entry, makes one whose change
-    /// index comes from `index`.
-    fn refresh<'e>(
+    /// Makes the entry of a subject; `None` if another thread has made one in the meantime.
+    fn create<T>(
         &self,
-        entry: &'e mut Option<SubjectIndex>,
         subject: ScopedSubject<'_>,
-        index: impl FnOnce(&SourceVersions) -> u64,
-    ) -> &'e mut SubjectIndex {
-        if let Some(entry) = entry {
-            self.update(entry, subject);
-            return entry;
-        }
+        when_absent: WhenAbsent,
+        visit: impl Fn(&SubjectIndex) -> T,
+    ) -> Option<Result<T, u64>> {
         let seen = self.source_versions(subject);
-        let hash = self.hash(subject, &seen);
-        let index = index(&seen);
-        entry.insert(SubjectIndex {
-            index,
-            hash,
-            versions: seen,
-            news: watch::Sender::new(IndexNews { index, answer_at: Instant::now() }),
-            pace: Pace::new(ANSWERS_AT_ONCE, ANSWER_EVERY),
-            cached_responses: BTreeMap::new(),
-        })
+        let place = match self.key(subject) {
+            IndexKey::Service(place) => place,
+            IndexKey::List(list) => {
+                let hash = self.hash(subject, &seen);
+                let entry = &mut self.lists()[list];
+                return entry.is_none().then(|| Ok(visit(entry.insert(SubjectIndex::new(self.next(), hash, seen)))));
+            }
+        };
+        let is_absent = seen.slots.is_empty();
+        let hash = (!is_absent || when_absent == WhenAbsent::KeepEntry).then(|| self.hash(subject, &seen));
+        let mut services = self.services();
+        // A service that has appeared since must not get the index with which it is absent.
+        if services.known.contains_key(&place) || is_absent != self.slots(&place.0, &place.1).is_empty() {
+            return None;
+        }
+        // While clients wait for an absent service, its entry must have the change index that they were given.
+        let index = if is_absent { services.absent_index(&place) } else { self.next() };
+        let Some(hash) = hash else { return Some(Err(index)) };
+        Some(Ok(visit(services.known.entry(place).or_insert(SubjectIndex::new(index, hash, seen)))))
     }
 
     /// The hash for the state in `seen`. A service that was absent in `seen` is hashed as absent, even if it has
@@ -416,23 +464,36 @@ impl ChangeIndexes {
         (self.digest)(if is_nobodys { ABSENT_SERVICE } else { subject })
     }
 
-    fn update(&self, entry: &mut SubjectIndex, subject: ScopedSubject<'_>) {
+    /// Brings the entry up to date that has this lock; `None` if it was dropped in the meantime.
+    fn update<T>(
+        &self,
+        subject: ScopedSubject<'_>,
+        hashing: &Arc<Mutex<()>>,
+        when_absent: WhenAbsent,
+        visit: impl Fn(&SubjectIndex) -> T,
+    ) -> Option<T> {
+        let _turn = hashing.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_it = |entry: &SubjectIndex| Arc::ptr_eq(&entry.hashing, hashing);
         let seen = self.source_versions(subject);
-        if entry.versions.is_same(&seen) {
-            return;
+        let compare = |entry: &mut SubjectIndex| (entry.versions.is_same(&seen), entry.versions.is_same_view(&seen));
+        let (is_same, is_same_view) = self.with_entry(subject, compare)?;
+        let may_differ = !is_same && (!is_same_view || (self.local.has_local_data)(subject));
+        let hash = may_differ.then(|| self.hash(subject, &seen));
+        let is_absent = seen.slots.is_empty();
+        let visited = self.with_entry(subject, |entry| {
+            is_it(entry).then(|| {
+                entry.versions = seen;
+                hash.into_iter().for_each(|hash| entry.set_hash(hash, || self.next()));
+                visit(entry)
+            })
+        })??;
+        if is_absent
+            && when_absent == WhenAbsent::KeepOnlyIndex
+            && let IndexKey::Service(place) = self.key(subject)
+        {
+            self.services().forget_if(&place, |entry| is_it(entry) && entry.news.receiver_count() == 0);
         }
-        let is_others = entry.versions.is_same_view(&seen) && !(self.local.has_local_data)(subject);
-        let hash = if is_others { entry.hash } else { self.hash(subject, &seen) };
-        entry.versions = seen;
-        if is_others {
-            return;
-        }
-        entry.cached_responses.clear();
-        if hash != entry.hash {
-            entry.hash = hash;
-            entry.index = self.next();
-            entry.news.send_replace(IndexNews { index: entry.index, answer_at: entry.pace.turn(Instant::now()) });
-        }
+        Some(visited)
     }
 
     /// Updates the change indexes for which clients wait: those of `services`, which may have changed, and those of all
@@ -447,8 +508,9 @@ impl ChangeIndexes {
             }
         }
         for (list, subject) in EVERY_LIST.iter().enumerate() {
-            if let Some(entry) = self.lists()[list].as_mut().filter(|entry| entry.news.receiver_count() > 0) {
-                self.update(entry, *subject);
+            let is_awaited = self.lists()[list].as_ref().is_some_and(|entry| entry.news.receiver_count() > 0);
+            if is_awaited {
+                self.current(*subject);
             }
         }
     }
@@ -502,25 +564,8 @@ impl ChangeIndexes {
     }
 
     fn waiter<'a>(&'a self, subject: ScopedSubject<'a>) -> ChangeWaiter<'a> {
-        let news = match self.key(subject) {
-            IndexKey::Service(place) => {
-                let mut services = self.services();
-                if let Some(entry) = services.known.get(&place) {
-                    entry.news.subscribe()
-                } else {
-                    // While clients wait for an absent service, its entry must have the change index that they were
-                    // given.
-                    let index = |seen: &SourceVersions| seen.slots.is_empty().then(|| services.absent_index(&place));
-                    let mut entry = None;
-                    let made = self.refresh(&mut entry, subject, |seen| index(seen).unwrap_or_else(|| self.next()));
-                    let news = made.news.subscribe();
-                    services.known.insert(place, entry.expect("it was made just now"));
-                    news
-                }
-            }
-            IndexKey::List(list) => self.refresh(&mut self.lists()[list], subject, |_| self.next()).news.subscribe(),
-        };
-        ChangeWaiter { index: self, subject, news }
+        let news = self.with_current(subject, WhenAbsent::KeepEntry, |entry| entry.news.subscribe());
+        ChangeWaiter { index: self, subject, news: news.expect("even an absent service gets an entry") }
     }
 
     #[cfg(test)]
@@ -543,8 +588,11 @@ impl ServiceIndexes {
         of_name.map(|((_, scope), entry)| (scope.clone(), entry.news.receiver_count() > 0)).collect()
     }
 
-    /// Drops the entry of an absent service that no client waits for. Only its change index is remembered.
-    fn forget(&mut self, place: &ScopedServiceName) {
+    /// Drops the entry of an absent service if `is_unused`. Only its change index is remembered.
+    fn forget_if(&mut self, place: &ScopedServiceName, is_unused: impl FnOnce(&SubjectIndex) -> bool) {
+        if !self.known.get(place).is_some_and(|entry| entry.versions.slots.is_empty() && is_unused(entry)) {
+            return;
+        }
         let Some((place, entry)) = self.known.remove_entry(place) else { return };
         if entry.index <= self.absent_index {
             return;
@@ -575,11 +623,7 @@ struct ChangeWaiter<'a> {
 impl Drop for ChangeWaiter<'_> {
     fn drop(&mut self) {
         let IndexKey::Service(place) = self.index.key(self.subject) else { return };
-        let mut services = self.index.services();
-        let is_last = |entry: &SubjectIndex| entry.news.receiver_count() == 1 && entry.versions.slots.is_empty();
-        if services.known.get(&place).is_some_and(is_last) {
-            services.forget(&place);
-        }
+        self.index.services().forget_if(&place, |entry| entry.news.receiver_count() == 1);
     }
 }
 
@@ -887,5 +931,40 @@ mod tests {
         tokio::task::yield_now().await;
         lab.closing.send_replace(true);
         assert_eq!(poll.await.unwrap(), BOOT, "an agent that ends answers");
+    }
+
+    #[test]
+    fn a_service_is_not_held_up_by_the_hash_of_another() {
+        let mut view = View::new();
+        view.apply(&Event::MemberUp(member(1)));
+        for name in ["slow", "quick"] {
+            view.apply(&Event::ServiceUp { owner: NodeId(1), instance: web(name, 80) });
+        }
+        view.publish();
+        let (entered, has_entered) = std::sync::mpsc::channel();
+        let (release, released) = std::sync::mpsc::channel::<()>();
+        let released = Mutex::new(released);
+        let digest = move |subject: ScopedSubject<'_>| {
+            if subject.subject == WatchedSubject::Service("slow") {
+                entered.send(()).unwrap();
+                released
+                    .lock()
+                    .unwrap()
+                    .recv_timeout(Duration::from_secs(10))
+                    .expect("the other service has its index");
+            }
+            0
+        };
+        let indexes = ChangeIndexes::new(view.reader(), BOOT, Box::new(digest), LocalDataSource::none());
+        for port in [81, 82] {
+            view.apply(&Event::ServiceUp { owner: NodeId(1), instance: web("slow", port) });
+            view.publish();
+            std::thread::scope(|threads| {
+                threads.spawn(|| indexes.current(plain("slow")));
+                has_entered.recv().unwrap();
+                assert!(indexes.current(plain("quick")) > BOOT);
+                release.send(()).unwrap();
+            });
+        }
     }
 }

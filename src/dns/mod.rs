@@ -9,6 +9,7 @@ mod aliases;
 mod answer;
 mod config;
 mod counters;
+mod draw_list;
 mod lookup;
 mod name;
 mod random;

@@ -26,12 +26,23 @@ impl RandomNumbers {
         (((self.next() >> 32) * count as u64) >> 32) as usize
     }
 
-    /// Draws `count` of the entries, and puts them first, in a random order.
-    pub(super) fn shuffle_first<T>(&mut self, all: &mut [T], count: usize) {
-        for at in 0..count.min(all.len()) {
-            let other = at + self.below(all.len() - at);
-            all.swap(at, other);
+    /// Draws `count` different entries, or all, in a random order.
+    pub(super) fn draw<'e, T>(&mut self, all: &'e [T], count: usize) -> Vec<&'e T> {
+        if all.len() <= 2 * count {
+            let mut drawn: Vec<_> = all.iter().collect();
+            for at in 0..count.min(all.len()) {
+                drawn.swap(at, at + self.below(all.len() - at));
+            }
+            drawn.truncate(count);
+            return drawn;
         }
+        // More than half of the entries are always free, so two tries find one on average.
+        let mut taken = vec![0_u64; all.len().div_ceil(64)];
+        let mut is_free = |at: &usize| {
+            let word = &mut taken[at / 64];
+            std::mem::replace(word, *word | 1 << (at % 64)) != *word
+        };
+        std::iter::repeat_with(|| self.below(all.len())).filter(&mut is_free).take(count).map(|at| &all[at]).collect()
     }
 }
 
@@ -44,11 +55,21 @@ mod tests {
         let mut random = RandomNumbers(7);
         let mut counts = std::collections::BTreeMap::new();
         for _ in 0..6_000 {
-            let mut order = [0, 1, 2];
-            random.shuffle_first(&mut order, 3);
-            *counts.entry(order).or_insert(0) += 1;
+            *counts.entry(random.draw(&[0, 1, 2], 3)).or_insert(0) += 1;
         }
         assert_eq!(counts.len(), 6);
         assert!(counts.values().all(|count| (850..1_150).contains(count)), "{counts:?}");
+    }
+
+    #[test]
+    fn a_few_of_many_are_different_and_each_comes_up_about_as_often() {
+        let (mut random, all) = (RandomNumbers(7), Vec::from_iter(0..100));
+        let mut counts = [0; 100];
+        for _ in 0..2_000 {
+            let drawn: std::collections::BTreeSet<_> = random.draw(&all, 30).into_iter().collect();
+            assert_eq!(drawn.len(), 30);
+            drawn.into_iter().for_each(|one| counts[*one] += 1);
+        }
+        assert!(counts.iter().all(|count| (510..690).contains(count)), "{counts:?}");
     }
 }

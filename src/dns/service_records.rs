@@ -8,10 +8,11 @@ use hickory_proto::rr::rdata::{CNAME, SRV};
 use hickory_proto::rr::{Name, RData, Record, RecordType};
 
 use super::aliases::SRV_HOSTS_MAX;
+use super::draw_list::{InstanceHost, RecordKind, WeightedInstance};
 use super::lookup::{ANSWERS_MAX, LookupResult, QueryContext};
 use super::random::RandomNumbers;
 use super::record_data::{address_data, instance_text};
-use super::selection::{InstanceHost, InstanceSelection, Ranked, SelectionRequest};
+use super::selection::{InstanceSelection, SelectionRequest};
 use super::wire::AddressRecords;
 use super::zone::{MembersByName, is_plain_label, prepend_label};
 use tidings_core::view::scope::LookupRegion;
@@ -53,55 +54,57 @@ impl<'a> AnswerInstances<'a> {
 
     /// Whether any of the instances gets calls.
     pub(super) fn have_weight(&self) -> bool {
-        self.selection.highest_weight > 0
+        self.selection.highest_weight() > 0
     }
 
     /// Whether these are the last known good instances, because no healthy one is left.
     pub(super) fn are_stale(&self) -> bool {
-        self.selection.is_stale
+        self.selection.is_stale()
     }
 
     /// TXT records about the instances. An instance is left out if every text about it is too long.
     pub(super) fn text_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
-        let instances = self.drawn(&self.selection.all, random).into_iter();
-        let texts = instances.filter_map(|(_, one)| Some(self.query.record(ttl, instance_text(&one.offered)?)));
+        let instances = self.drawn(RecordKind::Text, random).into_iter();
+        let texts = instances.filter_map(|one| Some(self.query.record(ttl, instance_text(&one.offered)?)));
         LookupResult::Records(texts.collect(), Vec::new())
     }
 
     /// A and AAAA records, or a CNAME record. Instances with weight 0 are left out, because these records have no
     /// weights.
     pub(super) fn address_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
-        let hosts = self.selection.hosts();
-        if hosts.v4.is_empty() && hosts.v6.is_empty() {
+        if [RecordKind::Ipv4, RecordKind::Ipv6].iter().all(|kind| self.selection.list(*kind).is_empty()) {
             // A name with a CNAME record can have no other record (RFC 1034 section 3.6.2), so one host name is chosen.
-            let alias = self.drawn(&hosts.names, random).first().and_then(|(_, name)| Name::from_ascii(name).ok());
+            let alias = self.drawn(RecordKind::HostName, random).first().and_then(|one| match one.host() {
+                InstanceHost::Name(name) => Name::from_ascii(name).ok(),
+                InstanceHost::Ip(_) => None,
+            });
             let record = alias.map(|mut alias| {
                 alias.set_fqdn(true);
                 self.query.record(ttl, RData::CNAME(CNAME(alias)))
             });
             return LookupResult::Records(record.into_iter().collect(), Vec::new());
         }
-        let ips: &[_] = match self.query.question.kind() {
-            RecordType::A => &hosts.v4,
-            RecordType::AAAA => &hosts.v6,
-            _ => &[],
+        let drawn = match self.query.question.kind() {
+            RecordType::A => self.drawn(RecordKind::Ipv4, random),
+            RecordType::AAAA => self.drawn(RecordKind::Ipv6, random),
+            _ => Vec::new(),
         };
-        if ips.is_empty() {
+        if drawn.is_empty() {
             // The name has addresses, but no records of the queried type.
             return LookupResult::NoData;
         }
-        let ips = self.drawn(ips, random).into_iter().map(|(_, ip)| *ip).collect();
+        let ip = |one: &WeightedInstance| if let InstanceHost::Ip(ip) = one.host() { Some(ip) } else { None };
+        let ips = drawn.into_iter().filter_map(ip).collect();
         LookupResult::Addresses(AddressRecords { ttl, ips })
     }
 
     /// SRV records, and in the additional section the addresses of their hosts.
     pub(super) fn srv_records(&self, ttl: u32, random: &mut RandomNumbers) -> LookupResult {
         let people = self.query.zone.members();
-        let places = self.drawn(self.selection.places(), random);
+        let places = self.drawn(RecordKind::Srv, random);
         let (mut answers, mut additional) = (Vec::with_capacity(places.len()), Vec::with_capacity(places.len()));
         let (mut told, mut hosts) = (BTreeSet::new(), Vec::new());
-        for &(rank, at) in places {
-            let (_, one) = &self.selection.all[at];
+        for one in places {
             let place = one.host();
             let target = match place {
                 InstanceHost::Ip(ip) => self.target(ip, &one.offered, &people),
@@ -119,8 +122,8 @@ impl<'a> AnswerInstances<'a> {
                 _ => {}
             }
             // Clients that follow priorities use farther zones only if no nearer instance answers (RFC 2782).
-            let priority = PRIORITY.saturating_add(rank);
-            let weight = srv_weight(one.weight, self.selection.highest_weight);
+            let priority = PRIORITY.saturating_add(one.rank);
+            let weight = srv_weight(one.weight, self.selection.highest_weight());
             let data = SRV::new(priority, weight, one.offered.instance.address.port, target);
             answers.push(self.query.record(ttl, RData::SRV(data)));
         }
@@ -151,20 +154,18 @@ impl<'a> AnswerInstances<'a> {
     }
 
     /// As many entries as the response can have: the lowest ranks first, and in random order within a rank.
-    fn drawn<'e, T>(&self, all: &'e [Ranked<T>], random: &mut RandomNumbers) -> Vec<&'e Ranked<T>> {
+    fn drawn(&self, kind: RecordKind, random: &mut RandomNumbers) -> Vec<&WeightedInstance> {
+        let all = self.selection.list(kind);
         if all.len() > ANSWERS_MAX && self.query.most == ANSWERS_MAX {
             self.query.zone.counts.0.capped.increment();
         }
         let mut drawn = Vec::new();
         let mut rest = all;
-        while let Some((nearest, _)) = rest.first().filter(|_| drawn.len() < self.query.most) {
-            let (of_rank, farther) = rest.split_at(rest.partition_point(|(rank, _)| rank == nearest));
-            let start = drawn.len();
-            drawn.extend(of_rank);
-            random.shuffle_first(&mut drawn[start..], self.query.most - start);
+        while let Some(nearest) = rest.first().filter(|_| drawn.len() < self.query.most) {
+            let (of_rank, farther) = rest.split_at(rest.partition_point(|one| one.rank == nearest.rank));
+            drawn.extend(random.draw(of_rank, self.query.most - drawn.len()).into_iter().map(Arc::as_ref));
             rest = farther;
         }
-        drawn.truncate(self.query.most);
         drawn
     }
 }

@@ -20,7 +20,7 @@ use super::seen_names::{NewNames, SeenNames};
 use super::selection::SelectionCache;
 use super::zone_ranks::ZoneRanks;
 use crate::catalog::regions::{UnknownRegion, region_named};
-use crate::catalog::summaries::ServiceSummaries;
+use crate::catalog::summaries::{PartSummary, ServiceSummaries};
 use crate::services::ExternalNode;
 use tidings::driver::LoopPulse;
 use tidings::registry::{IdReader, WeakRegistry};
@@ -136,6 +136,8 @@ struct ServiceAddresses {
     ips: Vec<IpAddr>,
     external: Vec<(Arc<str>, Option<IpAddr>)>,
 }
+
+impl PartSummary for ServiceAddresses {}
 
 impl ServiceAddresses {
     fn of(service: &Arc<Service>) -> Self {
@@ -264,7 +266,7 @@ impl DnsZone {
             heard: ArcSwap::from_pointee(SeenNames::of(&reader)),
             people: ArcSwap::from_pointee(MembersByName::new(reader.members())),
             survey: ArcSwap::default(),
-            addresses: ServiceSummaries::new(&reader),
+            addresses: ServiceSummaries::new(&reader, None),
             config,
             reader,
         };

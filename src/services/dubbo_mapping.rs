@@ -10,6 +10,7 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use super::access::MAPPING_GROUP;
@@ -60,6 +61,8 @@ pub(crate) struct DubboMapping {
     changes: Arc<Changes>,
     reader: ViewReader,
     pairs: Mutex<MappingPairs>,
+    /// The number of pairs.
+    growth: watch::Sender<usize>,
     /// Held from reading a record until its successor is published.
     publishing: tokio::sync::Mutex<()>,
 }
@@ -73,6 +76,7 @@ impl DubboMapping {
             services,
             changes: Arc::clone(changes),
             pairs: Mutex::default(),
+            growth: watch::Sender::new(0),
             publishing: tokio::sync::Mutex::default(),
         });
         let wakes = changes.subscribe([Topic::Any].into());
@@ -90,6 +94,12 @@ impl DubboMapping {
     #[cfg(feature = "nacos")]
     pub(crate) fn pairs_len(&self) -> usize {
         self.pairs().in_order.len()
+    }
+
+    /// Tells when there are new pairs.
+    #[cfg(feature = "nacos")]
+    pub(crate) fn growth(&self) -> watch::Receiver<usize> {
+        self.growth.subscribe()
     }
 
     /// The interfaces that have got an application since the last call with this cursor.
@@ -199,6 +209,7 @@ impl DubboMapping {
         for service in changed.peek(&self.reader) {
             pairs.read(&service);
         }
+        self.growth.send_if_modified(|told| std::mem::replace(told, pairs.in_order.len()) != *told);
         pairs
     }
 }

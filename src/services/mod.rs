@@ -361,6 +361,20 @@ impl LocalServices {
         self.shared.signals.revision.subscribe()
     }
 
+    /// Tells which services the [changes](Self::changes) from now on concern.
+    pub(crate) fn changed_services(
+        &self,
+    ) -> tokio::sync::broadcast::Receiver<crate::catalog::changes::ChangedServices> {
+        self.shared.signals.changed_services.subscribe()
+    }
+
+    /// A hash of what only this agent knows of an instance and of its member.
+    pub(crate) fn local_state_hash(&self, id: &Key) -> u64 {
+        let mut hasher = xxhash_rust::xxh3::Xxh3Default::new();
+        self.shared.with(|writes| [None, Some(id)].into_iter().for_each(|of| writes.hash_local_state(of, &mut hasher)));
+        hasher.digest()
+    }
+
     /// A number that is incremented when the output of a check changes.
     pub(crate) fn output_revision(&self) -> u64 {
         self.shared.signals.output_revision.load(Ordering::Relaxed)

@@ -13,6 +13,7 @@ use super::LocalServiceError;
 use super::check_tasks::CheckTasks;
 use super::local_instance::failed_checks;
 use super::saver::{ServicesSaver, keep_saving};
+use crate::catalog::index_updater::LocalChanges;
 use crate::formats::consul_original::ConsulOriginal;
 use tidings::driver::unix_ms;
 use tidings::host::panics::Panics;
@@ -46,6 +47,7 @@ pub(super) struct LocalServicesInner {
 #[derive(Default, Debug)]
 pub(super) struct WriteSignals {
     pub(super) revision: watch::Sender<u64>,
+    pub(super) changed_services: LocalChanges,
     pub(super) output_revision: AtomicU64,
     pub(super) save_is_due: Notify,
     pub(super) strays: Notify,
@@ -226,6 +228,7 @@ impl RunningWrites {
         self.checks.update(&self.runtime, &self.services, &self.panics, writes.take_redefined_checks());
         signals.output_revision.store(writes.output_revision(), Ordering::Relaxed);
         signals.revision.send_if_modified(|told| std::mem::replace(told, writes.revision()) != *told);
+        signals.changed_services.tell(writes.take_changed_services());
         if writes.ledger_mut().take_news_of_strays() {
             signals.strays.notify_one();
         }

@@ -1,5 +1,6 @@
 //! A check with its definition and its current state.
 
+use std::hash::{Hash as _, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -124,6 +125,13 @@ impl CheckState {
     /// Lets the instance stay although this check has been critical for too long.
     pub(crate) const fn waive_deregistration(&mut self) {
         self.critical_since = None;
+    }
+
+    /// Hashes the definition, the level and the output, as far as lists of checks show them.
+    pub(crate) fn hash_shown(&self, hasher: &mut impl Hasher) {
+        let Check { id, name, notes, kind, interval, timeout, .. } = &*self.check;
+        (id, name, notes, kind.as_str(), interval, timeout).hash(hasher);
+        (self.level().as_str(), self.since_ms, &self.output).hash(hasher);
     }
 
     pub(crate) fn to_saved_level(&self) -> SavedLevel {

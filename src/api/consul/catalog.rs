@@ -11,19 +11,19 @@ use serde_json::Value;
 
 use super::conversion::{ConsulShapes, is_on_external_node, uuid};
 use super::filter::{INSTANCES, NODES, ROWS};
+use super::health::CATALOG_ROWS;
 use super::query::ConsulQuery;
 use super::shape::{CatalogService, ConsulNode, ConsulService, ServiceEntry};
 use super::summaries::TaggedName;
 use super::{ConsulApi, register};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
-use crate::catalog::listing::{listed, services_with};
+use crate::catalog::listing::{ListedInstance, listed, services_with};
 use crate::catalog::regions::other_regions;
 use crate::checks::{Check, CheckKind};
 use crate::formats::consul_original::nearest_name;
 use crate::http::body::JsonBody;
 use crate::http::error_response::ErrorResponse;
-use crate::http::query::QueryString;
 use crate::http::request_json::RequestJson;
 use crate::services::owner::InstanceChange;
 use crate::services::{EXTERNAL_NODE, ExistingInstance, ExternalNode, LocalInstance, LocalServiceError};
@@ -59,21 +59,22 @@ pub(super) async fn service(
     let filter = query.filter(&ROWS)?;
     let name = nearest_name(&name);
     let (index, is_stale) = api.wait_for_service(&name, &query).await?;
-    let services = api.services_named(&name, &query);
-    let rows = services
-        .iter()
-        .flat_map(|service| api.shapes.entries(service))
-        .filter(|entry| query.meets_node_meta(&entry.node) && has_tags(entry, &query.parameters))
-        .map(CatalogService::from)
-        .filter(|row| filter.matches(row));
-    let rows: Vec<_> = rows.collect();
-    if is_stale { query.stale_answer(&api, index, &rows) } else { Ok(query.answer(index, &rows)) }
-}
-
-/// Whether an instance has all requested tags. As in Consul, upper and lower case do not matter.
-pub(super) fn has_tags(entry: &ServiceEntry<'_>, query: &QueryString) -> bool {
-    let has = |tag: &str| entry.service.tags.iter().any(|own| own.eq_ignore_ascii_case(tag));
-    query.values("tag").all(has)
+    let matches =
+        |entry: ServiceEntry<'_>| query.meets_node_meta(&entry.node) && filter.matches(&CatalogService::from(entry));
+    if is_stale || query.is_pretty {
+        let services = api.services_named(&name, &query);
+        let entries = services.iter().flat_map(|service| api.shapes.entries(service));
+        let wanted = entries.filter(|entry| query.has_tags(&entry.service.tags) && matches(entry.clone()));
+        let rows: Vec<_> = wanted.map(CatalogService::from).collect();
+        return if is_stale { query.stale_answer(&api, index, &rows) } else { Ok(query.answer(index, &rows)) };
+    }
+    let takes_all = filter.is_absent() && !query.asks_for_node_meta();
+    let has_tags = query.tag_filter();
+    Ok(query.shared_answer(&api, WatchedSubject::Service(&name), CATALOG_ROWS, index, || {
+        let is_wanted =
+            |one: ListedInstance<'_>| has_tags(&one.instance) && (takes_all || matches(api.shapes.entry(one)));
+        api.shapes.catalog_text(&api.services_named(&name, &query), is_wanted)
+    }))
 }
 
 pub(super) async fn nodes(State(api): State<ConsulApi>, query: ConsulQuery) -> Result<Response, ErrorResponse> {

@@ -8,9 +8,11 @@ use std::sync::Arc;
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::shape::{ConsulCheck, ConsulNode, ConsulService, ServiceEntry};
-use super::summaries::ConsulSummaries;
+use super::summaries::{ConsulSummaries, ExternalInstances};
+use super::texts::ConsulTexts;
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
 use crate::catalog::listing::{ListedInstance, listed, services_with};
+use crate::catalog::memo::InstanceMemo;
 use crate::catalog::regions::region_of;
 use crate::catalog::spellings::Spellings;
 use crate::formats::consul_instance::{MEMBER_CHECK, MEMBER_MAINTENANCE, SERVICE_MAINTENANCE, consul_meta};
@@ -32,6 +34,8 @@ pub(super) struct ConsulShapes {
     pub(super) reader: ViewReader,
     pub(super) spellings: Arc<Spellings>,
     pub(super) summaries: ConsulSummaries,
+    pub(super) texts: ConsulTexts,
+    pub(super) entry_hashes: InstanceMemo<u64>,
     pub(super) services: LocalServices,
     pub(super) datacenter: Arc<str>,
 }
@@ -143,22 +147,34 @@ impl ConsulShapes {
         listed(service).map(|offered| self.entry(offered)).collect()
     }
 
-    /// Like [`entries`](Self::entries), for clients that choose an instance to call. They skip one with a
-    /// critical check, so the checks of a kept instance pass. Other lists show its failures, for alerts.
+    /// Like [`entries`](Self::entries), for clients that choose an instance to call.
     pub(super) fn entries_for_callers<'a>(&'a self, service: &'a Arc<Service>) -> Vec<ServiceEntry<'a>> {
-        let why = match service.kept() {
+        listed(service).map(|listed| self.entry_for_callers(listed, service.kept())).collect()
+    }
+
+    /// Callers skip an instance with a critical check, so the checks of a kept one pass. Other lists show its failures,
+    /// for alerts.
+    pub(super) fn entry_for_callers<'a>(
+        &'a self,
+        listed: ListedInstance<'a>,
+        kept: Option<KeepReason>,
+    ) -> ServiceEntry<'a> {
+        let why = match kept {
             Some(KeepReason::Saved) => "Stale: the agent reaches no other member",
             _ => "Kept as last known good: no healthy instance is left",
         };
-        let for_callers = |listed: ListedInstance<'a>| {
-            let mut entry = self.entry(listed);
-            for check in entry.checks.iter_mut().filter(|check| listed.is_last_resort() && check.status == "critical") {
-                check.status = "passing";
-                check.output = Cow::Borrowed(why);
-            }
-            entry
-        };
-        listed(service).map(for_callers).collect()
+        let mut entry = self.entry(listed);
+        for check in entry.checks.iter_mut().filter(|check| listed.is_last_resort() && check.status == "critical") {
+            check.status = "passing";
+            check.output = Cow::Borrowed(why);
+        }
+        entry
+    }
+
+    /// Gives a hash of what the [entry](Self::entry) of an instance has from this agent alone.
+    pub(super) fn local_state_hasher(&self) -> impl Fn(ListedInstance<'_>) -> u64 {
+        let own = self.own_id();
+        move |listed| if listed.member.peer.id == own { self.services.local_state_hash(&listed.instance.id) } else { 0 }
     }
 
     pub(super) fn entry<'a>(&'a self, listed: ListedInstance<'a>) -> ServiceEntry<'a> {
@@ -252,10 +268,8 @@ impl ConsulShapes {
 
     /// The services that have an instance on an external node.
     pub(super) fn external_services(&self) -> Vec<Arc<Service>> {
-        let name_if_external =
-            |part: &Arc<Service>| part.packed().any(is_on_external_node).then(|| Arc::clone(part.name()));
-        let names = self.summaries.external.within(self.reader.scope(), name_if_external);
-        let names: BTreeSet<_> = names.iter().filter_map(|name| name.as_deref()).collect_tree();
+        let parts = self.summaries.external.within(self.reader.scope(), ExternalInstances::of);
+        let names: BTreeSet<_> = parts.iter().filter_map(|part| Some(&part.0.as_ref()?.0)).collect_tree();
         names.into_iter().filter_map(|name| self.reader.peek(name)).collect()
     }
 

@@ -6,17 +6,16 @@ use std::io;
 use std::sync::Arc;
 
 use serde::Serialize;
-use xxhash_rust::xxh3::{Xxh3, Xxh3Default};
+use xxhash_rust::xxh3::Xxh3Default;
 
 use super::conversion::ConsulShapes;
 use super::shape::{ConsulCheck, ServiceEntry};
-use super::summaries::EntryHashes;
+use super::summaries::{ExternalInstances, ShownHash};
 use crate::catalog::index::{ScopedSubject, WatchedSubject};
-use crate::catalog::listing::listed;
+use crate::catalog::listing::{ListedInstance, listed};
 use crate::catalog::regions::abroad_hash;
 use crate::formats::consul_original::ConsulOriginal;
-use tidings_core::view::scope::LookupScope;
-use tidings_core::view::{Service, ServiceInstance, ViewReader};
+use tidings_core::view::{Members, Service, ServiceInstance, ViewReader};
 
 /// A hash of the response about a subject. Leaves out the output of checks, so that a change of the output wakes no
 /// client.
@@ -24,48 +23,63 @@ use tidings_core::view::{Service, ServiceInstance, ViewReader};
 /// The lists of services and of checks also count every registration, as in Consul. APISIX and fabio watch only these
 /// two, and read the instances again when one changes.
 pub(super) fn digest(shapes: &ConsulShapes, ScopedSubject { subject, scope }: ScopedSubject<'_>) -> u64 {
-    let mut hasher = ResponseHasher { shapes, hash: Xxh3::new() };
+    let mut hasher = ResponseHasher { shapes, hash: Xxh3Default::new() };
     let reader = shapes.reader.scoped(scope.clone());
     match subject {
         WatchedSubject::Service(name) => {
             for service in shapes.spellings.services(name, scope) {
-                hasher.add_entries(&service);
-                hasher.add(&listed(&service).map(|listed| listed.is_last_resort()).collect::<Vec<_>>());
+                let hash = |one: ListedInstance<'_>| {
+                    let mut hasher = ResponseHasher { shapes, hash: Xxh3Default::new() };
+                    hasher.add(&(without_output(shapes.entry(one)), one.is_last_resort()));
+                    hasher.hash.finish()
+                };
+                let hashes = shapes.entry_hashes.values(&service, listed(&service), shapes.local_state_hasher(), hash);
+                hashes.hash(&mut hasher.hash);
             }
         }
-        WatchedSubject::Services => {
-            let hashes = shapes.summaries.registration_hashes.within(scope, registrations_hash);
-            hashes.iter().for_each(|hash| hasher.hash.write_u64(**hash));
-        }
-        WatchedSubject::Members => hasher.add_nodes(),
+        WatchedSubject::Services => return shapes.summaries.registration_hashes.hash(scope, registrations_hash),
+        WatchedSubject::Members => return nodes_hash(shapes),
         WatchedSubject::Abroad => return abroad_hash(&reader),
         WatchedSubject::Checks => {
             hasher.add_member_checks(&reader);
-            entry_hashes(shapes, scope).iter().for_each(|hashes| hasher.hash.write_u64(hashes.checks));
+            let of_part = |part: &Arc<Service>| {
+                let checks = shown_hash(shapes, part, |hasher, entry| hasher.add(&(&entry.checks, entry.gets_calls)));
+                ShownHash { hash: checks.hash ^ registrations_hash(part), ..checks }
+            };
+            hasher.hash.write_u64(shapes.summaries.check_hashes.hash(scope, of_part));
         }
         WatchedSubject::All => {
-            hasher.add_nodes();
+            hasher.hash.write_u64(nodes_hash(shapes));
             hasher.add_member_checks(&reader);
-            entry_hashes(shapes, scope).iter().for_each(|hashes| hasher.hash.write_u64(hashes.entries));
+            let of_part =
+                |part: &Arc<Service>| shown_hash(shapes, part, |hasher, entry| hasher.add(&(entry, entry.gets_calls)));
+            hasher.hash.write_u64(shapes.summaries.entry_hashes.hash(scope, of_part));
         }
     }
     hasher.hash.finish()
 }
 
-fn entry_hashes(shapes: &ConsulShapes, scope: &LookupScope) -> Vec<Arc<EntryHashes>> {
-    let hash = |part: &Arc<Service>| {
-        let mut entries = ResponseHasher { shapes, hash: Xxh3::new() };
-        let mut checks = ResponseHasher { shapes, hash: Xxh3::new() };
-        checks.hash.write_u64(registrations_hash(part));
-        for entry in entries_without_output(shapes, part) {
-            entries.add(&(&entry, entry.gets_calls));
-            checks.add(&(&entry.checks, entry.gets_calls));
-        }
-        let own = shapes.own_id();
-        let is_local = part.packed().any(|one| one.member.peer.id == own);
-        EntryHashes { entries: entries.hash.finish(), checks: checks.hash.finish(), is_local }
-    };
-    shapes.summaries.entry_hashes.renewing(scope, |hashes| hashes.is_local, hash)
+/// A hash of what `add` takes from each entry.
+fn shown_hash(
+    shapes: &ConsulShapes,
+    part: &Arc<Service>,
+    add: impl Fn(&mut ResponseHasher<'_>, &ServiceEntry<'_>),
+) -> ShownHash {
+    let mut hasher = ResponseHasher { shapes, hash: Xxh3Default::new() };
+    listed(part).for_each(|one| add(&mut hasher, &without_output(shapes.entry(one))));
+    let own = shapes.own_id();
+    ShownHash { hash: hasher.hash.finish(), is_local: part.packed().any(|one| one.member.peer.id == own) }
+}
+
+fn nodes_hash(shapes: &ConsulShapes) -> u64 {
+    let external = shapes.summaries.external.hash(shapes.reader.scope(), ExternalInstances::of);
+    let is_same = |a: &(Arc<Members>, u64), b: &(Arc<Members>, u64)| Arc::ptr_eq(&a.0, &b.0) && a.1 == b.1;
+    shapes.summaries.nodes_hash.of((shapes.reader.members(), external), is_same, |(members, _)| {
+        let mut hasher = ResponseHasher { shapes, hash: Xxh3Default::new() };
+        members.iter().for_each(|member| hasher.add(&shapes.member(member)));
+        hasher.add(&shapes.external_nodes(&shapes.external_services()));
+        hasher.hash.finish()
+    })
 }
 
 /// A sum, because the order of the instances changes with their health.
@@ -73,16 +87,9 @@ fn registrations_hash(service: &Arc<Service>) -> u64 {
     listed(service).map(|listed| registration_hash(listed.one)).fold(0, u64::wrapping_add)
 }
 
-fn entries_without_output<'a>(
-    shapes: &'a ConsulShapes,
-    service: &'a Arc<Service>,
-) -> impl Iterator<Item = ServiceEntry<'a>> {
-    shapes.entries(service).into_iter().map(|mut entry| {
-        for check in &mut entry.checks {
-            check.output = Cow::Borrowed("");
-        }
-        entry
-    })
+fn without_output(mut entry: ServiceEntry<'_>) -> ServiceEntry<'_> {
+    entry.checks.iter_mut().for_each(|check| check.output = Cow::Borrowed(""));
+    entry
 }
 
 /// A hash of what was registered for an instance, and where. The status is left out.
@@ -98,20 +105,12 @@ fn registration_hash(ServiceInstance { instance, member, .. }: &ServiceInstance)
 /// Computes a hash of JSON objects.
 struct ResponseHasher<'s> {
     shapes: &'s ConsulShapes,
-    hash: Xxh3,
+    hash: Xxh3Default,
 }
 
 impl ResponseHasher<'_> {
     fn add(&mut self, object: &impl Serialize) {
         serde_json::to_writer(self, object).expect("keys are text, and hashing never fails");
-    }
-
-    fn add_nodes(&mut self) {
-        let shapes = self.shapes;
-        for member in shapes.reader.members().iter() {
-            self.add(&shapes.member(member));
-        }
-        self.add(&shapes.external_nodes(&shapes.external_services()));
     }
 
     fn add_member_checks(&mut self, reader: &ViewReader) {
@@ -123,10 +122,6 @@ impl ResponseHasher<'_> {
                 self.add(&ConsulCheck { output: Cow::Borrowed(""), ..check });
             }
         }
-    }
-
-    fn add_entries(&mut self, service: &Arc<Service>) {
-        entries_without_output(self.shapes, service).for_each(|entry| self.add(&entry));
     }
 }
 

@@ -5,7 +5,7 @@ use axum::response::Response;
 use serde::ser::{Serialize, SerializeSeq as _, Serializer};
 
 use super::ConsulApi;
-use super::catalog::{has_tags, on_node, services_on};
+use super::catalog::{on_node, services_on};
 use super::conversion::uuid;
 use super::filter::{CHECKS, ENTRIES, RequestFilter};
 use super::query::ConsulQuery;
@@ -17,6 +17,9 @@ use crate::http::error_response::ErrorResponse;
 /// Kind of a cached response: all instances of a service. The next constant is the kind with passing instances only.
 const ALL: u8 = 0;
 const PASSING: u8 = 1;
+
+/// The same for the rows of the catalog, which have the same index.
+pub(super) const CATALOG_ROWS: u8 = 2;
 
 /// The states by which checks are listed. The position of each is the kind of its cached response.
 const STATES: [&str; 4] = ["any", "passing", "warning", "critical"];
@@ -31,21 +34,19 @@ pub(super) async fn service(
     let kind = if is_passing { PASSING } else { ALL };
     let name = nearest_name(&name);
     let (index, is_stale) = api.wait_for_service(&name, &query).await?;
-    let is_wanted = |entry: &ServiceEntry<'_>| {
-        (!is_passing || entry.checks.iter().all(|check| check.status == "passing"))
-            && query.meets_node_meta(&entry.node)
-            && has_tags(entry, &query.parameters)
-            && filter.matches(entry)
-    };
-    if is_stale {
+    let matches = |entry: &ServiceEntry<'_>| query.meets_node_meta(&entry.node) && filter.matches(entry);
+    if is_stale || query.is_pretty {
         let services = api.services_named(&name, &query);
-        let entries = services.iter().flat_map(|service| api.shapes.entries_for_callers(service));
-        return query.stale_answer(&api, index, &entries.filter(is_wanted).collect::<Vec<_>>());
+        let mut entries: Vec<_> = services.iter().flat_map(|service| api.shapes.entries_for_callers(service)).collect();
+        entries.retain(|one| (!is_passing || one.is_passing()) && query.has_tags(&one.service.tags) && matches(one));
+        return if is_stale { query.stale_answer(&api, index, &entries) } else { Ok(query.answer(index, &entries)) };
     }
+    let takes_all = filter.is_absent() && !query.asks_for_node_meta();
+    let has_tags = query.tag_filter();
     Ok(query.shared_answer(&api, WatchedSubject::Service(&name), kind, index, || {
-        let services = api.services_named(&name, &query);
-        let entries = services.iter().flat_map(|service| api.shapes.entries_for_callers(service));
-        query.json(&entries.filter(is_wanted).collect::<Vec<_>>())
+        api.shapes.health_text(&api.services_named(&name, &query), is_passing, |one, service| {
+            has_tags(&one.instance) && (takes_all || matches(&api.shapes.entry_for_callers(one, service.kept())))
+        })
     }))
 }
 

@@ -15,6 +15,7 @@ mod query;
 mod register;
 mod shape;
 mod summaries;
+mod texts;
 mod warnings;
 
 use std::borrow::Cow;
@@ -30,6 +31,7 @@ use bytes::Bytes;
 
 use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, ScopedSubject, WatchedSubject};
+use crate::catalog::memo::InstanceMemo;
 use crate::catalog::spellings::Spellings;
 use crate::http::error_response::{ErrorResponse, check_service, with_type};
 pub use check_definition::{consul_check, consul_check_ignored};
@@ -67,11 +69,13 @@ impl ConsulApi {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         let (reader, services) = (http.reader.clone(), http.services.clone());
         let spellings = Arc::new(Spellings::new(&reader, Arc::clone(&http.changes)));
-        let summaries = ConsulSummaries::new(&reader);
+        let summaries = ConsulSummaries::new(&reader, &http.changes);
         let shapes = ConsulShapes {
             reader,
             spellings,
             summaries,
+            texts: texts::ConsulTexts::default(),
+            entry_hashes: InstanceMemo::default(),
             services: services.clone(),
             datacenter: Arc::clone(&http.datacenter),
         };
@@ -83,9 +87,9 @@ impl ConsulApi {
             has_local_data: Box::new(move |subject| local.is_local(subject)),
         };
         let hash = Box::new(move |subject: ScopedSubject<'_>| digest(&hashed, subject));
-        let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, local);
+        let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, local).following(&http.changes);
         let indexes = Arc::new(indexes.ignoring_case(Arc::clone(&shapes.spellings)));
-        http.follow(&indexes, http.services.changes());
+        http.follow(&indexes, Some(http.services.changed_services()));
         Self { events: events::collect(&http), http, shapes, indexes, warnings: Arc::default(), turns: Arc::default() }
     }
 

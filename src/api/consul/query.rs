@@ -1,5 +1,7 @@
 //! The query parameters that requests to `/v1` have in common, and the responses in the format that they ask for.
 
+use std::borrow::Cow;
+
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode};
@@ -12,8 +14,10 @@ use super::shape::ConsulNode;
 use super::{ConsulApi, JSON, NAMESPACE_DEFAULT};
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::regions::region_named;
+use crate::formats::consul_original::ConsulOriginal;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{BlockingQuery, QueryString};
+use tidings_core::records::Instance;
 use tidings_core::view::scope::{LookupRegion, LookupScope};
 
 /// The query string of a request to `/v1`.
@@ -22,7 +26,7 @@ pub(super) struct ConsulQuery {
     /// The scope of the requested instances.
     pub(super) scope: LookupScope,
     pub(super) blocking: BlockingQuery,
-    is_pretty: bool,
+    pub(super) is_pretty: bool,
 }
 
 /// The routes that answer from the fallback, also while the agent is joining.
@@ -131,6 +135,17 @@ impl ConsulQuery {
             let (key, value) = pair.split_once(':').unwrap_or((pair, ""));
             node.meta.get(key).is_some_and(|found| found == value)
         })
+    }
+
+    /// Whether these are all requested tags, in any case.
+    pub(super) fn has_tags(&self, tags: &[Cow<'_, str>]) -> bool {
+        self.parameters.values("tag").all(|tag| tags.iter().any(|own| own.eq_ignore_ascii_case(tag)))
+    }
+
+    /// Like [`has_tags`](Self::has_tags), for the tags of an instance. They are read only if the request names one.
+    pub(super) fn tag_filter(&self) -> impl Fn(&Instance) -> bool {
+        let takes_all = self.parameters.values("tag").next().is_none();
+        move |instance| takes_all || self.has_tags(&ConsulOriginal::of(instance).tags(instance))
     }
 
     pub(super) fn asks_for_node_meta(&self) -> bool {

@@ -84,6 +84,10 @@ pub(super) struct ServiceEntry<'a> {
 }
 
 impl<'a> ServiceEntry<'a> {
+    pub(super) fn is_passing(&self) -> bool {
+        self.checks.iter().all(|check| check.status == "passing")
+    }
+
     /// The checks of the instance for a list in which each check stands alone, without those of the node.
     ///
     /// Clients such as fabio call an instance if any one of them passes. So all are critical if it gets no calls.

@@ -3,37 +3,71 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::conversion::is_on_external_node;
+use crate::catalog::changes::Changes;
 use crate::catalog::listing::{ListedInstance, listed};
-use crate::catalog::summaries::ServiceSummaries;
+use crate::catalog::summaries::{LastHash, PartSummary, ServiceSummaries};
 use crate::formats::consul_original::ConsulOriginal;
-use tidings_core::view::{Service, ViewReader};
+use tidings_core::view::{Members, Service, ViewReader};
 
 pub(super) struct ConsulSummaries {
     pub(super) tags: ServiceSummaries<Vec<TaggedName>>,
-    /// The name of each service that has an instance on an external node.
-    pub(super) external: ServiceSummaries<Option<Arc<str>>>,
+    pub(super) external: ServiceSummaries<ExternalInstances>,
     pub(super) registration_hashes: ServiceSummaries<u64>,
-    pub(super) entry_hashes: ServiceSummaries<EntryHashes>,
+    pub(super) entry_hashes: ServiceSummaries<ShownHash>,
+    pub(super) check_hashes: ServiceSummaries<ShownHash>,
+    /// The hash of all nodes, for these members and this hash of `external`.
+    pub(super) nodes_hash: LastHash<(Arc<Members>, u64)>,
 }
 
 impl ConsulSummaries {
-    pub(super) fn new(reader: &ViewReader) -> Self {
+    pub(super) fn new(reader: &ViewReader, changes: &Arc<Changes>) -> Self {
         Self {
-            tags: ServiceSummaries::new(reader),
-            external: ServiceSummaries::new(reader),
-            registration_hashes: ServiceSummaries::new(reader),
-            entry_hashes: ServiceSummaries::new(reader),
+            tags: ServiceSummaries::new(reader, Some(changes)),
+            external: ServiceSummaries::new(reader, Some(changes)),
+            registration_hashes: ServiceSummaries::new(reader, Some(changes)),
+            entry_hashes: ServiceSummaries::new(reader, Some(changes)),
+            check_hashes: ServiceSummaries::new(reader, Some(changes)),
+            nodes_hash: LastHash::default(),
         }
     }
 }
 
-/// Hashes of the instances of a service as `/v1` shows them.
-pub(super) struct EntryHashes {
-    pub(super) entries: u64,
-    pub(super) checks: u64,
-    /// Whether the hashes include checks that only this agent knows.
+/// The name and the revision of a service, if it has an instance on an external node.
+pub(super) struct ExternalInstances(pub(super) Option<(Arc<str>, u64)>);
+
+impl ExternalInstances {
+    pub(super) fn of(part: &Arc<Service>) -> Self {
+        Self(part.packed().any(is_on_external_node).then(|| (Arc::clone(part.name()), part.revision())))
+    }
+}
+
+impl PartSummary for ExternalInstances {
+    fn hash(&self) -> u64 {
+        self.0.as_ref().map_or(0, |(name, revision)| xxh3_64_with_seed(name.as_bytes(), *revision))
+    }
+}
+
+/// A hash of the instances of a service as `/v1` shows them.
+pub(super) struct ShownHash {
+    pub(super) hash: u64,
+    /// Whether it includes checks that only this agent knows.
     pub(super) is_local: bool,
 }
+
+impl PartSummary for ShownHash {
+    fn hash(&self) -> u64 {
+        self.hash
+    }
+
+    fn is_volatile(&self) -> bool {
+        self.is_local
+    }
+}
+
+impl PartSummary for Vec<TaggedName> {}
 
 /// The name of a service as it was registered, with the tags of its instances.
 pub(super) struct TaggedName {

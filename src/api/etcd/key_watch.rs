@@ -119,6 +119,14 @@ impl KeyWatch {
         }
     }
 
+    /// Passes over the revisions up to this one, in which no key of the range has changed.
+    pub(super) fn skip_to(&mut self, revision: i64) {
+        if self.deadline().is_none() && self.sent_until == self.hashed_at && revision > self.hashed_at {
+            self.hashed_at = revision;
+            self.note_sent(revision);
+        }
+    }
+
     /// The next events, or the cancellation.
     pub(super) fn next_response(&mut self, id: i64, keyspace: &mut Keyspace, now: Instant) -> Option<WatchResponse> {
         let has_news =

@@ -6,10 +6,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::{BitXor, Bound, RangeBounds};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use tokio::sync::watch;
-
 use super::messages::{KeyValue, ResponseHeader};
 use super::revision::{self, KeySetHash, KeySetStamp, RevisionClock};
+use super::watched_ranges::WatchedRanges;
 use crate::api::state::HttpState;
 use crate::catalog::changes::{Changes, Topic};
 use crate::catalog::lazy_store::{DerivedEntry, EntryStore, LazyStore};
@@ -47,7 +46,6 @@ pub(super) struct SharedKeyspace {
     reader: ViewReader,
     view_changes: Arc<Changes>,
     keyspace: Mutex<LazyStore<Keyspace>>,
-    revision: watch::Sender<i64>,
 }
 
 impl SharedKeyspace {
@@ -61,12 +59,10 @@ impl SharedKeyspace {
         // Watchers from before a restart must learn which of their keys were deleted in the meantime.
         let saved = http.registry.saved_view().map(|saved| saved.reader().scoped(LookupScope::all()).services());
         keyspace.restore(saved.unwrap_or_default(), http.reader.services(), http.registry.id());
-        let revision = watch::Sender::new(0);
         let shared = Arc::new(Self {
             reader: http.reader.clone(),
             view_changes: Arc::clone(&http.changes),
             keyspace: Mutex::new(keyspace),
-            revision,
         });
         let following = Arc::clone(&shared);
         let wakes = http.changes.subscribe([Topic::Any].into());
@@ -84,7 +80,6 @@ impl SharedKeyspace {
     pub(super) fn read(&self) -> MutexGuard<'_, LazyStore<Keyspace>> {
         let mut keyspace = self.keyspace.lock().unwrap_or_else(PoisonError::into_inner);
         keyspace.follow(&self.view_changes, &self.reader);
-        self.revision.send_if_modified(|known| std::mem::replace(known, keyspace.revision()) != *known);
         keyspace
     }
 
@@ -93,11 +88,6 @@ impl SharedKeyspace {
         let mut keyspace = self.read();
         keyspace.load_range(&range.start, range.bounds().1);
         keyspace
-    }
-
-    /// A receiver that is notified of each new revision.
-    pub(super) fn changes(&self) -> watch::Receiver<i64> {
-        self.revision.subscribe()
     }
 }
 
@@ -150,6 +140,7 @@ pub(super) struct Keyspace {
     /// The first revision of this start.
     started_at: i64,
     clock: RevisionClock,
+    pub(super) watched: WatchedRanges,
 }
 
 impl Keyspace {
@@ -279,6 +270,7 @@ impl Keyspace {
             stored.is_generated = is_generated;
             return;
         }
+        self.watched.note_change(key, self.header.revision);
         let previous = self.remove(key).filter(|stored| !stored.is_deleted).map(|stored| stored.kv);
         let revision = self.next_revision((previous.is_some() != content.is_some()).then_some(key));
         let mut kv = KeyValue { key: key.to_vec(), mod_revision: revision, ..KeyValue::default() };
@@ -394,6 +386,7 @@ fn has_its_key(listed: &ListedInstance<'_>) -> bool {
 }
 
 /// A range of keys.
+#[derive(Clone)]
 pub(super) struct KeyRange {
     start: Vec<u8>,
     end: Bound<Vec<u8>>,
@@ -414,6 +407,12 @@ impl KeyRange {
 
     pub(super) fn contains(&self, key: &[u8]) -> bool {
         RangeBounds::<[u8]>::contains(&self.bounds(), key)
+    }
+
+    /// The bytes with which all keys of the range begin.
+    pub(super) fn common_prefix(&self) -> &[u8] {
+        let (Bound::Included(end) | Bound::Excluded(end)) = &self.end else { return &[] };
+        &self.start[..self.start.iter().zip(end).take_while(|(a, b)| a == b).count()]
     }
 
     /// Whether the key sorts after all keys of the range.

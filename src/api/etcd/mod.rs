@@ -19,6 +19,7 @@ pub mod messages;
 mod removed_keys;
 mod revision;
 mod watch;
+mod watched_ranges;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

@@ -19,7 +19,7 @@ use tonic::Status;
 use super::NacosApi;
 use super::config::MAPPING_GROUP;
 use super::connection_instances::ConnectionInstances;
-use super::listing::{HostQuery, NacosHost};
+use super::listing::{HostQuery, KeptHost, with_json_field};
 use super::messages::NacosPayload;
 use super::ref_time::RefTime;
 use crate::catalog::changes::{ChangeCursor, ChangedServices, Topic};
@@ -126,8 +126,8 @@ impl NacosConnection {
         if wishes.subscriptions.len() >= SUBSCRIPTIONS_MAX && begins {
             return Err(api.limited("subscriptions on a connection", SUBSCRIPTIONS_MAX));
         }
-        let (time, hosts) = api.listing.discover(&query)?;
-        let info = api.listing.service_info(&query, time, &hosts);
+        let (time, hosts) = api.listing.discover_kept(&query)?;
+        let info = api.listing.service_info(&query, time, &KeptHost::copies(&hosts));
         if begins {
             let push_again_at = Some(Instant::now() + PUSH_AGAIN_AFTER);
             wishes
@@ -157,12 +157,11 @@ impl NacosConnection {
 
     fn topics(&self) -> BTreeSet<Topic> {
         let wishes = self.wishes();
-        let services = wishes.subscriptions.keys().map(|query| Topic::Service(Arc::clone(&query.name.service)));
-        services.chain((!wishes.interfaces.is_empty()).then_some(Topic::Any)).collect_tree()
+        wishes.subscriptions.keys().map(|query| Topic::Service(Arc::clone(&query.name.service))).collect_tree()
     }
 
     /// The lists of the subscriptions that have changed, or are due again.
-    fn due_lists(&self, api: &NacosApi, changed: &ChangedServices) -> Vec<Value> {
+    fn due_lists(&self, api: &NacosApi, changed: &ChangedServices) -> Vec<Vec<u8>> {
         let mut lists = Vec::new();
         for (query, subscription) in &mut self.wishes().subscriptions {
             if subscription.push_again_at.take_if(|at| *at <= Instant::now()).is_some() {
@@ -176,9 +175,9 @@ impl NacosConnection {
             let Some(hosts) = hosts else { continue };
             if subscription.sent.replace(hash_of(&hosts)) != subscription.sent {
                 let last = api.listing.last_host(query).filter(|_| hosts.is_empty());
-                for hosts in last.map(|last| vec![last]).into_iter().chain([hosts]) {
+                for hosts in last.map(|last| vec![last.into()]).into_iter().chain([hosts]) {
                     let time = api.listing.clock.for_push(&mut subscription.pushed_at);
-                    lists.push(api.listing.service_info(query, time, &hosts));
+                    lists.push(api.listing.service_info_text(query, time, &hosts));
                 }
             }
         }
@@ -190,8 +189,8 @@ impl NacosConnection {
     }
 }
 
-fn hash_of(hosts: &[NacosHost]) -> u64 {
-    xxhash_rust::xxh3::xxh3_64(&serde_json::to_vec(hosts).expect("they have only text and numbers"))
+fn hash_of(hosts: &[KeptHost]) -> u64 {
+    xxhash_rust::xxh3::xxh3_64(&hosts.iter().flat_map(|host| host.hash.to_le_bytes()).collect::<Vec<_>>())
 }
 
 pub(super) async fn open_stream(
@@ -230,6 +229,7 @@ impl NacosStream {
     /// Returns `Ok` if the client has ended the stream itself.
     async fn run(&mut self) -> Result<(), Status> {
         let mut wakes = self.api.http.changes.subscribe(BTreeSet::new());
+        let mut mapping_growth = self.api.mapping.growth();
         let mut pace = Pace::new(1, READ_WISHES_EVERY);
         let mut ticks = interval_at(Instant::now() + RENEW_EVERY, RENEW_EVERY);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -242,14 +242,15 @@ impl NacosStream {
                     }
                     None => return Ok(()),
                 },
-                () = self.connection.wishes_changed.notified() => {
-                    pace.wait().await;
-                    wakes.set_topics(self.connection.topics());
-                }
+                () = self.connection.wishes_changed.notified() => pace.wait().await,
                 changed = wakes.changed() => changed.map_err(|_| Status::unavailable("the agent's member has stopped"))?,
+                Ok(()) = mapping_growth.changed() => {}
                 _ = ticks.tick() => self.renew().await?,
             }
-            self.push_changes().await?;
+            // After any wake-up, or the cursor could pass over the change of a service that was subscribed just now.
+            wakes.set_topics(self.connection.topics());
+            let changed = wakes.since(&mut self.cursor);
+            self.push_changes(&changed).await?;
         }
     }
 
@@ -270,11 +271,11 @@ impl NacosStream {
         Ok(())
     }
 
-    async fn push_changes(&mut self) -> Result<(), Status> {
-        let changed = self.api.http.changes.since(&mut self.cursor);
-        for info in self.connection.due_lists(&self.api, &changed) {
+    async fn push_changes(&mut self, changed: &ChangedServices) -> Result<(), Status> {
+        for info in self.connection.due_lists(&self.api, changed) {
             self.api.http.counters.nacos_pushes.fetch_add(1, Ordering::Relaxed);
-            self.push("NotifySubscriberRequest", json!({ "serviceInfo": info })).await?;
+            let body = with_json_field(&self.with_push_fields(json!({})), "serviceInfo", &info);
+            self.stream.send(&NacosPayload::of_text("NotifySubscriberRequest", body)).await?;
         }
         for interface in self.api.mapping.grown_since(&mut self.mapping_cursor) {
             let Some(tenant) = self.connection.wishes().interfaces.get(&interface).cloned() else { continue };
@@ -284,12 +285,17 @@ impl NacosStream {
         Ok(())
     }
 
-    async fn push(&mut self, kind: &str, mut body: Value) -> Result<(), Status> {
+    async fn push(&mut self, kind: &str, body: Value) -> Result<(), Status> {
+        let body = self.with_push_fields(body);
+        self.stream.send(&NacosPayload::new(kind, &body)).await
+    }
+
+    fn with_push_fields(&mut self, mut body: Value) -> Value {
         self.pushes += 1;
         // The client for Rust requires this field.
         body["headers"] = json!({});
         body["requestId"] = self.pushes.to_string().into();
-        self.stream.send(&NacosPayload::new(kind, &body)).await
+        body
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_64;
 
 use super::instance::{DEFAULT_CLUSTER, NacosDetails, exact_weight};
 use super::name::{NacosName, parse_group, parse_namespace};
@@ -12,6 +13,7 @@ use super::ref_time::{RefClock, RefTime};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, has_lost_its_lease, listed};
+use crate::catalog::memo::{InstanceMemo, MemoValue, json_text};
 use crate::catalog::metadata::client_meta;
 use crate::formats::dubbo::{DubboRole, is_application, is_provider, provider_parameters};
 use crate::http::error_response::ErrorResponse;
@@ -66,6 +68,10 @@ pub(super) struct NacosHost {
 }
 
 impl NacosHost {
+    fn can_be_called(&self) -> bool {
+        self.healthy && self.weight > 0.0
+    }
+
     pub(super) fn of(listed: ListedInstance<'_>, name: &NacosName) -> Self {
         let instance = &listed.one.instance;
         let details = NacosDetails::of(instance);
@@ -87,6 +93,42 @@ impl NacosHost {
 
     fn identity(&self) -> (&str, Option<&String>) {
         (&self.instance_id, self.metadata.get("protocol"))
+    }
+}
+
+/// A host with its text and the hash of that.
+#[derive(Clone)]
+pub(super) struct KeptHost {
+    host: Arc<NacosHost>,
+    pub(super) text: Arc<[u8]>,
+    pub(super) hash: u64,
+}
+
+impl KeptHost {
+    pub(super) fn copies(hosts: &[Self]) -> Vec<NacosHost> {
+        hosts.iter().map(|kept| NacosHost::clone(kept)).collect()
+    }
+}
+
+impl From<NacosHost> for KeptHost {
+    fn from(host: NacosHost) -> Self {
+        let text = json_text(&host);
+        Self { host: Arc::new(host), hash: xxh3_64(&text), text }
+    }
+}
+
+impl std::ops::Deref for KeptHost {
+    type Target = NacosHost;
+
+    fn deref(&self) -> &NacosHost {
+        &self.host
+    }
+}
+
+impl MemoValue for KeptHost {
+    /// The host has the same texts again, and a node of its map of metadata.
+    fn heap_bytes(&self) -> usize {
+        2 * self.text.len() + size_of::<NacosHost>() + 512
     }
 }
 
@@ -113,28 +155,35 @@ fn metadata(instance: &Instance, name: &NacosName, is_of_nacos: bool) -> BTreeMa
 pub(super) struct NacosListing {
     http: Arc<HttpState>,
     pub(super) clock: RefClock,
+    kept_hosts: InstanceMemo<KeptHost>,
     last_hosts: Mutex<BTreeMap<HostQuery, ServiceInstance>>,
 }
 
 impl NacosListing {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
-        Self { http, clock: RefClock::new(), last_hosts: Mutex::default() }
+        Self { http, clock: RefClock::new(), kept_hosts: InstanceMemo::default(), last_hosts: Mutex::default() }
     }
 
     /// The [`hosts`](Self::hosts) for an answer, with its time. Counts the request.
     pub(super) fn discover(&self, query: &HostQuery) -> Result<(RefTime, Vec<NacosHost>), ErrorResponse> {
+        self.discover_kept(query).map(|(time, hosts)| (time, KeptHost::copies(&hosts)))
+    }
+
+    pub(super) fn discover_kept(&self, query: &HostQuery) -> Result<(RefTime, Vec<KeptHost>), ErrorResponse> {
         self.http.note_discovery(WatchedSubject::Service(&query.name.service));
         Ok((self.clock.for_answer(), self.hosts(query)?))
     }
 
     /// The hosts that are enabled, each address once.
-    pub(super) fn hosts(&self, query: &HostQuery) -> Result<Vec<NacosHost>, ErrorResponse> {
+    pub(super) fn hosts(&self, query: &HostQuery) -> Result<Vec<KeptHost>, ErrorResponse> {
         if self.http.knows_nothing() {
             return Err(self.http.cannot_tell());
         }
-        let service = self.http.reader.service(&query.name.service);
-        let instances = service.iter().flat_map(listed).filter(|one| query.name.takes(&one.instance));
-        let hosts = instances.map(|listed| (NacosHost::of(listed, &query.name), listed.one));
+        let Some(service) = self.http.reader.service(&query.name.service) else { return Ok(Vec::new()) };
+        let instances: Vec<_> = listed(&service).filter(|one| query.name.takes(&one.instance)).collect();
+        let (name, make) = (xxh3_64(query.name.with_group().as_bytes()), |one| NacosHost::of(one, &query.name).into());
+        let hosts = self.kept_hosts.values(&service, instances.iter().copied(), |_| name, make);
+        let hosts = hosts.into_iter().zip(instances.iter().map(|listed| listed.one));
         let mut hosts: Vec<_> = hosts.filter(|(host, _)| query.takes(host)).collect();
         hosts.sort_by(|(a, _), (b, _)| (a.identity(), b.healthy, b.enabled).cmp(&(b.identity(), a.healthy, a.enabled)));
         hosts.dedup_by(|(a, _), (b, _)| a.identity() == b.identity());
@@ -164,9 +213,18 @@ impl NacosListing {
             "lastRefTime": time,
             "checksum": "",
             // Without this, the client for Rust ignores a list that has nothing to call.
-            "allIPs": !hosts.iter().any(|host| host.healthy && host.weight > 0.0),
+            "allIPs": !hosts.iter().any(NacosHost::can_be_called),
             "reachProtectionThreshold": false,
         })
+    }
+
+    /// Like [`service_info`](Self::service_info), as JSON that is joined from the texts of the hosts.
+    pub(super) fn service_info_text(&self, query: &HostQuery, time: RefTime, hosts: &[KeptHost]) -> Vec<u8> {
+        let mut info = self.service_info(query, time, &[]);
+        info["allIPs"] = (!hosts.iter().any(|host| host.can_be_called())).into();
+        info.as_object_mut().expect("it is an object").remove("hosts");
+        let texts: Vec<_> = hosts.iter().map(|host| &*host.text).collect();
+        with_json_field(&info, "hosts", &[b"[", &texts.join(&b',')[..], b"]"].concat())
     }
 
     /// The number of services in a namespace and a group, and the names on one page. Pages count from 1.
@@ -203,4 +261,10 @@ impl NacosListing {
         }
         last_hosts.insert(query.clone(), one.clone());
     }
+}
+
+/// The text of an object that is not empty, with a further field whose value is JSON already.
+pub(super) fn with_json_field(object: &Value, key: &str, value: &[u8]) -> Vec<u8> {
+    let others = object.to_string();
+    [format!("{{{key:?}:").as_bytes(), value, b",", &others.as_bytes()[1..]].concat()
 }

@@ -32,9 +32,13 @@ pub struct PayloadBody {
 
 impl NacosPayload {
     pub fn new(kind: &str, body: &Value) -> Self {
+        Self::of_text(kind, body.to_string().into())
+    }
+
+    pub(super) fn of_text(kind: &str, json: Vec<u8>) -> Self {
         Self {
             metadata: Some(PayloadMetadata { kind: kind.to_owned(), headers: BTreeMap::new() }),
-            body: Some(PayloadBody { json: body.to_string().into() }),
+            body: Some(PayloadBody { json }),
         }
     }
 

@@ -9,6 +9,7 @@ use super::event_stream::{self, EventSource, EventStreamPlace};
 use super::json::{member_json, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
 use crate::api::state::HttpState;
+use crate::catalog::changes::ServiceReports;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
@@ -18,27 +19,18 @@ use tidings_core::records::Instance;
 
 /// The events that a client asks for.
 struct EventFilter {
-    service: Option<String>,
     names: Vec<String>,
 }
 
 impl EventFilter {
-    /// Whether the report is about an instance of another service, so that it need not be decoded.
+    /// Whether the client wants none of the events about instances, so that they need not be decoded.
     fn excludes(&self, report: &Report) -> bool {
-        self.service.as_deref().is_some_and(|service| match report {
-            Report::Event(_) => false,
-            Report::Up { instance, .. } | Report::Down { instance, .. } => instance.service() != service,
-            Report::Changed { before, instance, .. } => before.service() != service && instance.service() != service,
-        })
+        let is_of_instances = |name: &String| name.starts_with("service_");
+        !matches!(report, Report::Event(_)) && !self.names.is_empty() && !self.names.iter().any(is_of_instances)
     }
 
-    fn matches(&self, name: &str, services: &[&str]) -> bool {
-        let is_named = self.names.is_empty() || self.names.iter().any(|wanted| wanted == name) || name == "lagged";
-        let is_of = match &self.service {
-            None => true,
-            Some(service) => services.contains(&service.as_str()) || name == "lagged",
-        };
-        is_named && is_of
+    fn matches(&self, name: &str) -> bool {
+        self.names.is_empty() || self.names.iter().any(|wanted| wanted == name)
     }
 }
 
@@ -48,19 +40,32 @@ pub(super) async fn events(State(http): State<Arc<HttpState>>, query: QueryStrin
         let known = EVENT_NAMES.join(", ");
         return Err(ErrorResponse::bad_request(format!("there is no event {wrong:?}; there are {known}")));
     }
-    let wish = EventFilter { service: query.value("service").map(str::to_owned), names };
-    Ok(EventStreamPlace::take(&http)?.respond(WantedEvents { events: http.registry.events(), wish }))
+    let place = EventStreamPlace::take(&http)?;
+    let reports = match query.value("service") {
+        Some(service) => ReportSource::OneService(http.changes.reports_of(service)),
+        None => ReportSource::All(http.registry.events()),
+    };
+    Ok(place.respond(WantedEvents { reports, wish: EventFilter { names } }))
+}
+
+enum ReportSource {
+    All(EventStream),
+    OneService(ServiceReports),
 }
 
 struct WantedEvents {
-    events: EventStream,
+    reports: ReportSource,
     wish: EventFilter,
 }
 
 impl EventSource for WantedEvents {
     async fn next(&mut self, http: &HttpState) -> Option<String> {
         loop {
-            let text = match self.events.next_report().await? {
+            let report = match &mut self.reports {
+                ReportSource::All(events) => events.next_report().await?,
+                ReportSource::OneService(reports) => reports.next().await?,
+            };
+            let text = match report {
                 Ok(report) if self.wish.excludes(&report) => None,
                 Ok(report) => event_text(http, &report.into_event(), &self.wish),
                 Err(lagged) => Some(line(EventJson { lost: Some(lagged.0), ..named("lagged") })),
@@ -75,12 +80,7 @@ impl EventSource for WantedEvents {
 /// The event as text for the stream; `None` if the client did not ask for it.
 fn event_text(http: &HttpState, event: &Event, wish: &EventFilter) -> Option<String> {
     let shown = event_json(http, event);
-    let former_service = match event {
-        Event::ServiceChanged { before, .. } => Some(&*before.service),
-        _ => None,
-    };
-    let services: Vec<&str> = shown.service.as_deref().into_iter().chain(former_service).collect();
-    wish.matches(&shown.event, &services).then(|| line(shown))
+    wish.matches(&shown.event).then(|| line(shown))
 }
 
 fn event_json(http: &HttpState, event: &Event) -> EventJson {

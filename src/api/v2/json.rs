@@ -30,7 +30,7 @@ pub(in crate::api) fn ok(body: &impl Serialize) -> Response {
 }
 
 /// The time in milliseconds since a member was last heard from; `None` for this agent's own member.
-fn evidence_ms(http: &HttpState, member: &Member) -> Option<u64> {
+pub(super) fn evidence_ms(http: &HttpState, member: &Member) -> Option<u64> {
     if member.peer.id == http.registry.id() { None } else { http.registry.age(&member.last_heard).map(millis) }
 }
 

@@ -43,6 +43,7 @@ use super::operations::join::{JOIN_WAIT, addresses, join_addresses};
 use super::operations::{drain_all, member};
 use super::state::HttpState;
 use crate::catalog::index::{ChangeIndexes, LocalDataSource, WatchedSubject};
+use crate::catalog::memo::InstanceMemo;
 use crate::catalog::summaries::ServiceSummaries;
 use crate::http::error_response::{ErrorResponse, with_type};
 use crate::http::query::{QueryError, QueryString};
@@ -82,6 +83,7 @@ pub(super) struct V2Api {
     /// The last response with the whole view. Locked while a new one is made, so that concurrent requests share it.
     shared_view: Arc<Mutex<Option<SharedView>>>,
     summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
+    instance_texts: Arc<InstanceMemo<Arc<[u8]>>>,
     kept_events: history::KeptEvents,
     open_queries: Arc<messaging::OpenQueries>,
 }
@@ -95,17 +97,18 @@ impl FromRef<V2Api> for Arc<HttpState> {
 impl V2Api {
     pub(super) fn new(http: Arc<HttpState>) -> Self {
         http.registry.seam().time_stalls_closely();
-        let hash = digest::digest(http.reader.clone());
-        let indexes =
-            Arc::new(ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, LocalDataSource::none()));
+        let hash = digest::digest(http.reader.clone(), &http.changes);
+        let indexes = ChangeIndexes::new(http.reader.clone(), http.first_index(), hash, LocalDataSource::none());
+        let indexes = Arc::new(indexes.following(&http.changes));
         // No response of `/v2` with an index has data that only this agent has.
-        http.follow(&indexes, tokio::sync::watch::channel(0).1);
-        let summaries = Arc::new(ServiceSummaries::new(&http.reader));
+        http.follow(&indexes, None);
+        let summaries = Arc::new(ServiceSummaries::new(&http.reader, Some(&http.changes)));
         Self {
             kept_events: history::KeptEvents::start(&http),
             http,
             indexes,
             summaries,
+            instance_texts: Arc::default(),
             shared_view: Arc::default(),
             open_queries: Arc::default(),
         }

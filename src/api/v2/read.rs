@@ -28,7 +28,9 @@ use super::{V2Api, member as find};
 use crate::api::state::HttpState;
 use crate::catalog::index::WatchedSubject;
 use crate::catalog::listing::{ListedInstance, listed};
+use crate::catalog::memo::json_text;
 use crate::catalog::packed::unpack_by_member;
+use crate::catalog::summaries::PartSummary;
 use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
 use crate::http::query::QueryString;
 use tidings_core::membership::MemberState;
@@ -37,7 +39,10 @@ use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::{Service, Status};
 
 pub(super) fn with_index(index: u64, value: &impl Serialize) -> Response {
-    let mut response = ok(value);
+    add_index(index, ok(value))
+}
+
+fn add_index(index: u64, mut response: Response) -> Response {
     response.headers_mut().insert("x-tidings-index", HeaderValue::from(index));
     response
 }
@@ -149,6 +154,8 @@ pub(super) async fn services(State(api): State<V2Api>, query: V2Query) -> Result
     Ok(with_index(index, &ServicesJson { stale, services, outages }))
 }
 
+impl PartSummary for ServiceSummaryJson {}
+
 fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
     let mut summary = ServiceSummaryJson {
         service: Arc::clone(part.name()),
@@ -187,9 +194,7 @@ pub(super) async fn service(
                  namespace=* asks for all"
             ),
         };
-        let mut response = ErrorResponse::not_found(known).into_response();
-        response.headers_mut().insert("x-tidings-index", HeaderValue::from(index));
-        return Ok(response);
+        return Ok(add_index(index, ErrorResponse::not_found(known).into_response()));
     };
     let is_wanted = |offered: &ListedInstance<'_>| {
         (!query.is_healthy || offered.gets_calls)
@@ -202,11 +207,32 @@ pub(super) async fn service(
     let regions = api.http.within(&query.scope).failover_regions();
     let elsewhere = regions.iter().filter_map(|region| region.service(&name));
     let service = [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service);
-    let instances: Vec<_> =
-        listed(&service).filter(is_wanted).map(|offered| json::instance_json(&api.http, offered)).collect();
-    let stale = api.http.why_outdated().is_some();
-    let kept = json::keep_reason(&service);
-    Ok(with_index(index, &ServiceJson { stale, service: Arc::clone(service.name()), kept, instances }))
+    let instances: Vec<_> = listed(&service).filter(is_wanted).collect();
+    Ok(add_index(index, with_type(StatusCode::OK, "application/json", service_text(&api, &service, &instances))))
+}
+
+/// Joins the kept texts of the instances. Each lacks only the age of its evidence, which changes all the time.
+fn service_text(api: &V2Api, service: &Service, instances: &[ListedInstance<'_>]) -> Vec<u8> {
+    const AGE_BYTES: usize = 24;
+    let without_age = |one| json_text(&InstanceJson { evidence_ms: None, ..json::instance_json(&api.http, one) });
+    let texts = api.instance_texts.values(service, instances.iter().copied(), |_| 0, without_age);
+    let (stale, kept) = (api.http.why_outdated().is_some(), json::keep_reason(service));
+    let frame =
+        versioned_text(&ServiceJson { stale, service: Arc::clone(service.name()), kept, instances: Vec::new() });
+    let head = frame.strip_suffix(b"]}").expect("the instances come last");
+    let mut body = Vec::with_capacity(frame.len() + texts.iter().map(|text| text.len() + AGE_BYTES).sum::<usize>());
+    body.extend_from_slice(head);
+    for (one, text) in instances.iter().zip(&texts) {
+        body.extend((body.len() > head.len()).then_some(b','));
+        body.extend_from_slice(text.strip_suffix(b"}").expect("an instance is an object"));
+        if let Some(age) = json::evidence_ms(&api.http, &one.member) {
+            body.extend_from_slice(b",\"evidence_ms\":");
+            serde_json::to_writer(&mut body, &age).expect("writing to memory cannot fail");
+        }
+        body.push(b'}');
+    }
+    body.extend_from_slice(b"]}");
+    body
 }
 
 pub(super) async fn instances(State(api): State<V2Api>, query: V2Query) -> Result<Response, ErrorResponse> {

@@ -3,6 +3,7 @@
 //!
 //! The module is public only for tests and fuzzing.
 
+mod built_endpoints;
 pub mod messages;
 mod resources;
 pub mod session;
@@ -17,9 +18,11 @@ use axum::response::Response;
 use axum::routing::post;
 use tonic::Status;
 
+use self::built_endpoints::BuiltEndpoints;
 use self::messages::{DeltaDiscoveryRequest, DiscoveryRequest};
 use self::session::{XDS_NAMES_MAX, XdsProblem, XdsRequest, XdsSession};
 use super::state::HttpState;
+use crate::catalog::changes::ChangeCursor;
 use crate::connections::ClientOrigin;
 use crate::http::config::HTTP_LOG;
 use crate::http::grpc::{self, GrpcStream};
@@ -29,11 +32,13 @@ pub(super) fn router() -> Router<Arc<HttpState>> {
     Router::new()
         .route(&format!("{service}/StreamAggregatedResources"), post(call::<DiscoveryRequest>))
         .route(&format!("{service}/DeltaAggregatedResources"), post(call::<DeltaDiscoveryRequest>))
+        .route_layer(Extension(Arc::<BuiltEndpoints>::default()))
 }
 
 async fn call<R: XdsRequest>(
     State(http): State<Arc<HttpState>>,
     origin: Extension<ClientOrigin>,
+    Extension(built): Extension<Arc<BuiltEndpoints>>,
     body: Body,
 ) -> Response {
     let refusal = match http.apis.xds_client_authority {
@@ -41,7 +46,7 @@ async fn call<R: XdsRequest>(
         None if !origin.is_loopback => "xDS serves only clients on loopback; start the agent with --xds-client-ca",
         _ => {
             return grpc::stream(http.transport(), body, crate::http::BODY_BYTES_MAX, |stream| {
-                serve::<R>(http, stream)
+                serve::<R>(http, XdsSession::sharing(built), stream)
             });
         }
     };
@@ -49,15 +54,22 @@ async fn call<R: XdsRequest>(
     Status::permission_denied(refusal).into_http()
 }
 
-async fn serve<R: XdsRequest>(http: Arc<HttpState>, mut stream: GrpcStream) -> Result<(), Status> {
-    let (mut session, mut has_warned) = (XdsSession::default(), false);
+async fn serve<R: XdsRequest>(
+    http: Arc<HttpState>,
+    mut session: XdsSession,
+    mut stream: GrpcStream,
+) -> Result<(), Status> {
+    let mut has_warned = false;
     let mut wakes = http.changes.subscribe(session.topics());
+    let mut cursor = ChangeCursor::default();
     loop {
         let handled = tokio::select! {
             request = stream.receive::<R>() => {
                 let Some(request) = request? else { return Ok(()) };
                 let handled = session.handle(request);
-                wakes.set_topics(session.topics());
+                if session.take_has_new_names() {
+                    wakes.set_topics(session.topics());
+                }
                 handled
             }
             changed = wakes.changed() => Ok(changed.map_err(|_| Status::unavailable("the member has stopped"))?),
@@ -76,7 +88,7 @@ async fn serve<R: XdsRequest>(http: Arc<HttpState>, mut stream: GrpcStream) -> R
             }
         }
         if !http.knows_nothing() {
-            for response in session.responses::<R>(&http.reader) {
+            for response in session.responses_after::<R>(&wakes.since(&mut cursor), &http.reader) {
                 stream.send(&response).await?;
             }
         }

@@ -21,7 +21,7 @@ use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Service, ViewReader};
 
 /// The name of the route configuration that has a virtual host for each service. No service can have this name.
-const ALL_ROUTES: &str = "/services";
+pub(super) const ALL_ROUTES: &str = "/services";
 
 /// Tells a client to fetch a resource over the same stream.
 const ADS: Option<ConfigSource> = Some(ConfigSource { ads: Some(()), resource_api_version: 2 });
@@ -55,7 +55,7 @@ impl ResourceType {
     /// The changes of the view that can change the resource with this name.
     pub(super) fn topic(self, name: &str) -> Option<Topic> {
         match self {
-            Self::Routes if name == ALL_ROUTES => Some(Topic::Any),
+            Self::Routes if name == ALL_ROUTES => Some(Topic::ServiceNames),
             Self::Endpoints => parse_name(name).map(|(service, _)| Topic::Service(service.into())),
             Self::Cluster | Self::Listener | Self::Routes => None,
         }
@@ -123,9 +123,17 @@ fn parse_name(name: &str) -> Option<(&str, LookupScope)> {
 /// The services without a namespace and group whose names can be host names, also those that only failover finds. Envoy
 /// rejects a whole response for one name that it cannot use.
 fn service_names(reader: &ViewReader) -> Vec<Arc<str>> {
-    let is_host = |name: &&Arc<str>| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
     let services = reader.scoped(LookupScope::new().failover()).services();
-    services.iter().map(|service| service.name()).filter(is_host).cloned().collect()
+    services.iter().map(|service| service.name()).filter(|name| is_host(name)).cloned().collect()
+}
+
+/// Whether [`service_names`] has this one.
+pub(super) fn is_listed_service(name: &str, reader: &ViewReader) -> bool {
+    is_host(name) && reader.scoped(LookupScope::new().failover()).service(name).is_some()
+}
+
+fn is_host(name: &str) -> bool {
+    name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
 fn listener(name: &str) -> Listener {

@@ -2,16 +2,20 @@
 //! of connections.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{BuildHasher as _, RandomState};
+use std::ops::Bound;
+use std::sync::Arc;
 
 use prost::Message;
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::built_endpoints::BuiltEndpoints;
 use super::messages::{
     DeltaDiscoveryRequest, DeltaDiscoveryResponse, DiscoveryRequest, DiscoveryResponse, ErrorDetail, Resource,
 };
-use super::resources::ResourceSource;
 pub use super::resources::ResourceType;
-use crate::catalog::changes::Topic;
+use super::resources::{ALL_ROUTES, ResourceSource, is_listed_service};
+use crate::catalog::changes::{ChangedServices, Topic};
 use tidings_core::records::limits::NAME_BYTES_MAX;
 use tidings_core::view::ViewReader;
 
@@ -36,10 +40,16 @@ pub enum XdsProblem {
 
 #[derive(Default, Debug)]
 pub struct XdsSession {
+    built: Arc<BuiltEndpoints>,
     subscriptions: BTreeMap<ResourceType, XdsSubscription>,
 }
 
 impl XdsSession {
+    /// A session that shares the endpoints which it builds with other ones.
+    pub(super) fn sharing(built: Arc<BuiltEndpoints>) -> Self {
+        Self { built, subscriptions: BTreeMap::new() }
+    }
+
     /// Applies a request of the client.
     ///
     /// # Errors
@@ -51,7 +61,11 @@ impl XdsSession {
         let is_first = !self.subscriptions.contains_key(&kind);
         let subscription = self.subscriptions.entry(kind).or_default();
         let rejection = request.apply(subscription, is_first);
-        subscription.names.retain(|name| name.len() <= RESOURCE_NAME_BYTES_MAX);
+        subscription.has_new_names |= is_first;
+        if subscription.has_new_names {
+            subscription.names.retain(|name| name.len() <= RESOURCE_NAME_BYTES_MAX);
+            subscription.is_all_due = true;
+        }
         if subscription.names.len() > XDS_NAMES_MAX {
             return Err(XdsProblem::TooManyNames);
         }
@@ -63,23 +77,40 @@ impl XdsSession {
         let mut topics = BTreeSet::new();
         for (kind, subscription) in &self.subscriptions {
             topics.extend(subscription.names.iter().filter_map(|name| kind.topic(name)));
-            topics.extend((*kind == ResourceType::Cluster && subscription.is_wildcard()).then_some(Topic::Any));
+            topics
+                .extend((*kind == ResourceType::Cluster && subscription.is_wildcard()).then_some(Topic::ServiceNames));
         }
         topics
     }
 
+    /// Whether the [topics](Self::topics) may have changed since the last call.
+    pub(super) fn take_has_new_names(&mut self) -> bool {
+        self.subscriptions.values_mut().map(|one| usize::from(std::mem::take(&mut one.has_new_names))).sum::<usize>()
+            > 0
+    }
+
     /// The responses that bring the client up to date.
     pub fn responses<R: XdsRequest>(&mut self, reader: &ViewReader) -> Vec<R::Response> {
+        self.responses_after::<R>(&ChangedServices::All, reader)
+    }
+
+    /// Like [`responses`](Self::responses), if only these services may have changed since the last call.
+    pub(super) fn responses_after<R: XdsRequest>(
+        &mut self,
+        changed: &ChangedServices,
+        reader: &ViewReader,
+    ) -> Vec<R::Response> {
         let (mut responses, mut new_clusters) = (Vec::new(), Vec::new());
         for (kind, subscription) in self.subscriptions.iter_mut() {
             if *kind == ResourceType::Endpoints {
                 // Envoy uses a new cluster only when its endpoints follow, even if they were sent before.
-                new_clusters.iter().for_each(|name| drop(subscription.sent.remove(name)));
+                new_clusters.iter().for_each(|name: &String| subscription.forget_sent(name));
             }
+            subscription.note_changes(*kind, changed, reader);
             if subscription.is_paused {
                 continue;
             }
-            let changes = subscription.update(*kind, reader);
+            let changes = subscription.update(*kind, reader, &self.built);
             if *kind == ResourceType::Cluster {
                 new_clusters = changes.changed.iter().map(|cluster| cluster.name.clone()).collect();
             }
@@ -104,6 +135,13 @@ pub struct XdsSubscription {
     nonce: u64,
     /// Whether the last request had an old nonce. The client is about to answer the last response with newer names.
     is_paused: bool,
+    has_new_names: bool,
+    /// A hash of the names in the last request. An acknowledgement repeats them.
+    names_hash: u64,
+    hasher: RandomState,
+    /// The resources that may differ from those that were sent.
+    due: BTreeSet<String>,
+    is_all_due: bool,
 }
 
 #[derive(Default, Debug)]
@@ -126,29 +164,68 @@ impl XdsSubscription {
         self.is_unnamed || self.names.contains(WILDCARD)
     }
 
-    fn update(&mut self, kind: ResourceType, reader: &ViewReader) -> ResourceChanges {
-        let all = if self.is_wildcard() { kind.wildcard_names(reader) } else { Vec::new() };
-        let named = self.names.iter().map(String::as_str).filter(|name| *name != WILDCARD);
-        let wanted: BTreeSet<&str> = all.iter().map(|name| &**name).chain(named).collect();
-        let removed = self.sent.keys().filter(|name| !wanted.contains(name.as_str())).cloned().collect();
-        self.sent.retain(|name, _| wanted.contains(name.as_str()));
-        let mut changes = ResourceChanges { changed: Vec::new(), removed };
-        for name in wanted {
-            let (source, sent) = (kind.source(name, reader), self.sent.get(name));
+    fn forget_sent(&mut self, name: &str) {
+        self.sent.remove(name);
+        self.due.extend(self.names.get(name).cloned());
+    }
+
+    fn note_changes(&mut self, kind: ResourceType, changed: &ChangedServices, reader: &ViewReader) {
+        let ChangedServices::These(services) = changed else {
+            self.is_all_due = true;
+            return;
+        };
+        for service in services {
+            if kind == ResourceType::Endpoints {
+                self.due.extend(resources_of(&self.names, service).cloned());
+            } else if let Some(was_listed) = self.lists(kind, service) {
+                self.is_all_due |= was_listed != is_listed_service(service, reader);
+            }
+        }
+    }
+
+    /// Whether the client has a service in its list of all; `None` if it gets no such list, or has named the service.
+    fn lists(&self, kind: ResourceType, service: &str) -> Option<bool> {
+        if kind == ResourceType::Cluster {
+            return (self.is_wildcard() && !self.names.contains(service)).then(|| self.sent.contains_key(service));
+        }
+        match self.sent.get(ALL_ROUTES)?.source.as_ref()? {
+            ResourceSource::ServiceNames(names) => Some(names.binary_search_by(|name| (**name).cmp(service)).is_ok()),
+            _ => None,
+        }
+    }
+
+    fn update(&mut self, kind: ResourceType, reader: &ViewReader, built: &BuiltEndpoints) -> ResourceChanges {
+        let (mut changes, mut due) = (ResourceChanges::default(), std::mem::take(&mut self.due));
+        if std::mem::take(&mut self.is_all_due) {
+            let all = if self.is_wildcard() { kind.wildcard_names(reader) } else { Vec::new() };
+            let named = self.names.iter().filter(|name| *name != WILDCARD).cloned();
+            due = all.iter().map(ToString::to_string).chain(named).collect();
+            changes.removed = self.sent.keys().filter(|name| !due.contains(*name)).cloned().collect();
+            self.sent.retain(|name, _| due.contains(name));
+        }
+        for name in due {
+            let (source, sent) = (kind.source(&name, reader), self.sent.get(&name));
             if source.as_ref().zip(sent.and_then(|sent| sent.source.as_ref())).is_some_and(|(a, b)| a.is_same(b)) {
                 continue;
             }
-            let resource = source.as_ref().map(|source| kind.build(name, source));
+            let resource = source.as_ref().map(|source| built.resource(kind, &name, source));
             let version = resource.as_ref().map(|any| format!("{:016x}", xxh3_64(&any.value))).unwrap_or_default();
             match resource {
                 _ if sent.is_some_and(|sent| sent.version == version) => {}
-                Some(_) => changes.changed.push(Resource { name: name.to_owned(), version: version.clone(), resource }),
-                None => changes.removed.push(name.to_owned()),
+                Some(_) => changes.changed.push(Resource { name: name.clone(), version: version.clone(), resource }),
+                None => changes.removed.push(name.clone()),
             }
-            self.sent.insert(name.to_owned(), SentResource { version, source });
+            self.sent.insert(name, SentResource { version, source });
         }
         changes
     }
+}
+
+/// The names of the resources of a service: its own, and those with a namespace or a group.
+fn resources_of<'n>(names: &'n BTreeSet<String>, service: &str) -> impl Iterator<Item = &'n String> + use<'n> {
+    let (first, end) = (format!("{service}/"), format!("{service}0"));
+    let scoped = names.range::<String, _>((Bound::Included(first), Bound::Excluded(end)));
+    names.get(service).filter(|name| *name != WILDCARD).into_iter().chain(scoped)
 }
 
 /// A request of one of the two variants of xDS: state of the world, or incremental.
@@ -173,7 +250,12 @@ impl XdsRequest for DiscoveryRequest {
     fn apply(self, subscription: &mut XdsSubscription, is_first: bool) -> Option<ErrorDetail> {
         subscription.is_unnamed = (is_first || subscription.is_unnamed) && self.resource_names.is_empty();
         subscription.is_paused = subscription.nonce > 0 && self.response_nonce != subscription.nonce.to_string();
+        let hash = subscription.hasher.hash_one(&self.resource_names);
+        if std::mem::replace(&mut subscription.names_hash, hash) == hash {
+            return self.error_detail;
+        }
         let names: BTreeSet<String> = self.resource_names.into_iter().collect();
+        subscription.has_new_names |= names != subscription.names;
         for name in names.symmetric_difference(&subscription.names) {
             subscription.sent.remove(name);
         }
@@ -211,6 +293,8 @@ impl XdsRequest for DeltaDiscoveryRequest {
         if is_first && self.resource_names_subscribe.is_empty() {
             subscription.names.insert(WILDCARD.to_owned());
         }
+        subscription.has_new_names |=
+            !(self.resource_names_subscribe.is_empty() && self.resource_names_unsubscribe.is_empty());
         for name in self.resource_names_unsubscribe {
             subscription.sent.remove(&name);
             if subscription.names.remove(&name) && subscription.is_wildcard() {
@@ -283,6 +367,34 @@ mod tests {
         assert_eq!(ask(&["a", "b"], "1", None), Some(2));
         assert_eq!(ask(&["a", "b"], "2", Some(ErrorDetail::default())), None);
         assert_eq!(ask(&[], "2", None), None, "after names, an empty list is no wildcard");
+    }
+
+    #[test]
+    fn after_a_change_only_the_resources_of_its_service_are_looked_at() {
+        let mut session = XdsSession::default();
+        session.handle(delta(ResourceType::Cluster)).unwrap();
+        let names = ["a", "a/test", "ab", "b"].map(str::to_owned).into();
+        session
+            .handle(DeltaDiscoveryRequest { resource_names_subscribe: names, ..delta(ResourceType::Endpoints) })
+            .unwrap();
+        session.responses::<DeltaDiscoveryRequest>(&view(&["a", "b"]));
+        assert!(session.take_has_new_names());
+        let mut after = |changed: &str, instances: &[Instance]| {
+            session.handle(delta(ResourceType::Endpoints)).unwrap();
+            assert!(!session.take_has_new_names());
+            let (changed, view) = (ChangedServices::These([changed.into()].into()), InMemory::of(instances.to_vec()));
+            let responses = session.responses_after::<DeltaDiscoveryRequest>(&changed, &view.unwrap().reader());
+            let names = responses.iter().flat_map(|one| {
+                let removed = one.removed_resources.iter().map(|name| format!("-{name}"));
+                one.resources.iter().map(|resource| resource.name.clone()).chain(removed)
+            });
+            names.collect::<Vec<_>>().join(" ")
+        };
+        // The view differs in more than the session is told, so that each further look would show.
+        let mut all = ["a", "b", "c"].map(|name| instance(name, "10.0.0.2:80")).to_vec();
+        all.push(instance("a", "10.0.0.3:81").with_namespace("test"));
+        assert_eq!([after("a", &all), after("other", &all), after("c", &all)], ["a a/test", "", "c"]);
+        assert_eq!(after("c", &all[..2]), "-c");
     }
 
     #[test]

@@ -67,6 +67,15 @@ impl<T> Sorted<T> {
         None
     }
 
+    /// The entries that another version of this list may lack. It has all others, because it shares their chunks.
+    #[doc(hidden)]
+    pub fn unshared_with(&self, other: &Self) -> impl Iterator<Item = &T> + use<'_, T> {
+        let mut shared: Vec<usize> = other.chunks.iter().map(|chunk| Arc::as_ptr(chunk).addr()).collect();
+        shared.sort_unstable();
+        let own = self.chunks.iter().filter(move |chunk| shared.binary_search(&Arc::as_ptr(chunk).addr()).is_err());
+        own.flat_map(|chunk| chunk.iter())
+    }
+
     /// The entries from the place of one on. `order` compares an entry of the list with that one.
     pub(crate) fn from<O: Fn(&T) -> Ordering>(&self, order: O) -> impl Iterator<Item = &T> + use<'_, T, O> {
         let (at, Ok(index) | Err(index)) = self.place(order);

@@ -244,7 +244,7 @@ impl AgentWrites {
         }
         self.saving.save_soon(self.now());
         self.counts.level_changes += 1;
-        self.revision += 1;
+        self.note_revision(of.as_ref());
         self.update_health(of.as_ref());
     }
 

@@ -23,6 +23,8 @@ mod taking_on;
 mod tests;
 mod withholding;
 
+use std::collections::BTreeSet;
+use std::hash::{Hash as _, Hasher};
 use std::sync::Arc;
 
 pub use answers::WriteTicket;
@@ -102,6 +104,8 @@ pub struct AgentWrites {
     free_records: usize,
     stopped: Option<StopReason>,
     revision: u64,
+    /// The services of the instances that have changed since they were last taken; `None` stands for the member.
+    changed_services: BTreeSet<Option<Arc<str>>>,
     serial: u64,
     counts: WriteCounts,
 }
@@ -128,6 +132,7 @@ impl AgentWrites {
             free_records: usize::MAX,
             stopped: None,
             revision: 0,
+            changed_services: BTreeSet::new(),
             serial: 0,
             counts: WriteCounts::default(),
         };
@@ -168,6 +173,21 @@ impl AgentWrites {
     /// Is incremented at each change of instances, checks, levels and maintenance.
     pub const fn revision(&self) -> u64 {
         self.revision
+    }
+
+    /// The services whose instances have changed the [revision](Self::revision) since the last call. `None` stands for
+    /// a change of the member, which concerns all of them.
+    pub fn take_changed_services(&mut self) -> BTreeSet<Option<Arc<str>>> {
+        std::mem::take(&mut self.changed_services)
+    }
+
+    /// Hashes what the record of an instance does not tell: its checks, its maintenance and its stated status. With
+    /// `None`, the same of the member.
+    pub fn hash_local_state(&self, of: Option<&Key>, hasher: &mut impl Hasher) {
+        let own = of.and_then(|id| self.own.get(id));
+        let maintenance = own.map_or(self.own.member_maintenance(), |own| own.changes.maintenance.as_ref());
+        (own.map(|own| own.stated().status.as_str()), maintenance.map(|one| &one.reason)).hash(hasher);
+        self.table.checks_of(of).into_iter().flatten().for_each(|(_, check)| check.hash_shown(hasher));
     }
 
     /// Whether the node has a record of all that the agent holds and states.
@@ -272,10 +292,11 @@ impl AgentWrites {
     }
 
     fn remove_instance(&mut self, id: &Key) {
+        self.note_revision(Some(id));
         self.replace_entry(id, None);
         self.own.remove(id);
         self.saving.forget_copy(id);
-        self.note_changed(Some(id));
+        self.saving.note_entry(Some(id));
     }
 
     fn replace_entry(&mut self, id: &Key, entry: Option<RegisteredInstance>) {
@@ -291,8 +312,14 @@ impl AgentWrites {
 
     /// Notes a change of an instance, or with `None` of the member, that readers must see and the disk must get.
     fn note_changed(&mut self, id: Option<&Key>) {
-        self.revision += 1;
+        self.note_revision(id);
         self.saving.note_entry(id);
+    }
+
+    fn note_revision(&mut self, id: Option<&Key>) {
+        self.revision += 1;
+        let own = id.and_then(|id| self.own.get(id));
+        self.changed_services.insert(own.map(|own| Arc::clone(&own.stated().service)));
     }
 
     fn end_due_maintenance(&mut self) {
