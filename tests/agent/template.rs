@@ -120,6 +120,44 @@ fn a_file_is_made_at_every_change_and_the_command_runs_once_for_each() {
 }
 
 #[test]
+fn changes_of_services_that_no_template_reads_cause_no_request() {
+    let folder = Folder::new(LIST);
+    let _agent = agent(&folder.http);
+    let template = folder.start(&["--settle", "1ms"]);
+    template.says("ran sh");
+    definition(&folder.http, "w1", "");
+    template.says("ran sh");
+    let runs = || {
+        let (_, metrics) = request(&folder.http, "GET", "/metrics", "", &json!(null)).expect("the agent answers");
+        let of_runs = metrics.lines().filter(|line| line.starts_with("tidings_http_requests_total"));
+        let counts = of_runs
+            .filter(|line| line.contains("/v2/view") || line.contains("/v2/members"))
+            .filter_map(|line| line.rsplit(' ').next());
+        counts.map(|count| count.parse::<u32>().expect("a number")).sum::<u32>()
+    };
+    let before = runs();
+    for port in 1..=20 {
+        ask(&folder.http, &["register", &format!("name=db,addr=127.0.0.1:{port}")]);
+    }
+    // The runs after the start and after the last change may still have been under way.
+    assert!(before > 0 && runs() <= before + 3, "{before} and {}", runs());
+}
+
+#[test]
+fn a_template_follows_a_service_that_it_begins_to_read_later() {
+    let folder = Folder::new("{% for i in instances('web') %}{{ instances(i.meta.next) | length }}{% endfor %};");
+    let _agent = agent(&folder.http);
+    ask(&folder.http, &["register", "name=db,id=d1,addr=127.0.0.1:5432"]);
+    let template = folder.start(&[]);
+    template.says("ran sh");
+    definition(&folder.http, "w1", ",meta.next=db");
+    template.says("ran sh");
+    ask(&folder.http, &["register", "name=db,id=d2,addr=127.0.0.1:5433"]);
+    template.says("ran sh");
+    assert_eq!(folder.text("runs"), ";1;2;", "no file was made without the service");
+}
+
+#[test]
 fn the_file_stays_while_the_agent_is_gone_and_is_updated_afterwards() {
     let folder = Folder::new(LIST);
     let first = agent(&folder.http);

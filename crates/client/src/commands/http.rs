@@ -179,15 +179,16 @@ impl AgentClient {
         path: &str,
         index: Option<u64>,
     ) -> Result<(Option<u64>, T), CliFailure> {
-        let (path, patience) = match index {
-            None => (path.to_owned(), Duration::ZERO),
-            Some(index) => {
-                let joint = if path.contains('?') { '&' } else { '?' };
-                (format!("{path}{joint}index={index}&wait={}s", LONG_POLL.as_secs()), LONG_POLL * 2)
-            }
-        };
+        let (path, patience) = blocking_query(path, index);
         let answer = self.send_checked(Method::GET, &path, None, patience).await?;
         Ok((answer.index, self.json(&answer.body)?))
+    }
+
+    /// Like [`get_newer`](Self::get_newer), but fetches only the change index. An absent service has one too.
+    pub(super) async fn newer_index(&self, path: &str, index: Option<u64>) -> Result<u64, CliFailure> {
+        let (path, patience) = blocking_query(path, index);
+        let answer = self.send_any_status(Method::HEAD, &path, None, patience).await?;
+        answer.index.ok_or_else(|| self.status_failure(answer.status, &answer.body))
     }
 
     /// Sends a request and returns the JSON body. `patience` is added to the usual time limit.
@@ -391,6 +392,13 @@ fn tls_advice(error: &std::io::Error) -> &'static str {
 
 /// How long a request for a newer state waits at the agent. After that, the client sends it again.
 const LONG_POLL: Duration = Duration::from_secs(60);
+
+/// The path that waits for another index than this one, and how much longer than usual its answer may take.
+fn blocking_query(path: &str, index: Option<u64>) -> (String, Duration) {
+    let Some(index) = index else { return (path.to_owned(), Duration::ZERO) };
+    let joint = if path.contains('?') { '&' } else { '?' };
+    (format!("{path}{joint}index={index}&wait={}s", LONG_POLL.as_secs()), LONG_POLL * 2)
+}
 
 /// A stream of server-sent events.
 #[derive(Debug)]

@@ -1,10 +1,12 @@
 //! `tidings template`: creates files from templates and the view of an agent, again at every change, and runs a command
-//! after a file changed. An event only starts a new run: each run reads the whole view.
+//! after a file changed. A change only starts a new run: each run fetches all that the templates read.
 
+mod agent_view;
 mod atomic_file;
 mod command;
 mod file_check;
 mod names;
+mod reads;
 mod render;
 pub(super) mod renderer;
 mod resolver;
@@ -17,16 +19,18 @@ use std::time::Duration;
 use sd_notify::NotifyState;
 use tidings::host::signals::{Hangup, Signals};
 use tokio::sync::watch;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::http::{AgentClient, ApiArgs};
 use crate::exit::{CliFailure, Exit};
 use crate::output::Output;
 use crate::output::jsonl;
 use crate::spec::parse_span;
-use crate::v2::{AgentJson, ViewJson};
+use agent_view::{AgentView, ViewError, read_view, tell_of_changes};
 use file_check::FileCheck;
-use renderer::{AgentView, TemplateRenderer};
+use reads::ServicesRead;
+use render::RenderError;
+use renderer::TemplateRenderer;
 
 /// The maximum number of templates of one command line.
 const TEMPLATES_MAX: usize = 64;
@@ -202,7 +206,10 @@ impl Job {
         renderer: &mut TemplateRenderer,
     ) -> Result<Option<usize>, UpdateError> {
         let rendered = renderer.render(&self.spec.file, view).await;
-        let rendered = rendered.map_err(|error| UpdateError::Rejected(error.to_string()))?;
+        let rendered = rendered.map_err(|error| match error {
+            RenderError::NeedsServices => UpdateError::NeedsServices,
+            error => UpdateError::Rejected(error.to_string()),
+        })?;
         let staged = atomic_file::stage_if_changed(&self.spec.out, &rendered).map_err(UpdateError::Io)?;
         let Some(staged) = staged else { return Ok(None) };
         for check in args.check.iter().filter(|check| check.out == self.spec.out) {
@@ -225,6 +232,8 @@ enum UpdateError {
     /// The template has an error, or the new file has failed a check.
     Rejected(String),
     Io(std::io::Error),
+    /// The template reads more services than at its last run.
+    NeedsServices,
 }
 
 pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFailure> {
@@ -243,6 +252,10 @@ pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFa
         output,
         jobs,
         changes: news.subscribe(),
+        news: news.clone(),
+        read: ServicesRead::All,
+        following: None,
+        lacks_services: false,
         renderer: TemplateRenderer::new(ending.clone()),
         ending,
         is_first: true,
@@ -251,7 +264,7 @@ pub(super) async fn run(args: TemplateArgs, output: &Output) -> Result<(), CliFa
     if args.once || args.dry {
         return desk.once(&args, &api).await;
     }
-    let _listening = Task(tokio::spawn(watch_for_changes(args.api.clone(), news, hangup)));
+    let _listening = Task(tokio::spawn(tell_of_hangups(hangup, news)));
     desk.run_until_signal(&args, api).await
 }
 
@@ -296,65 +309,12 @@ impl Drop for Task {
     }
 }
 
-/// Increases the counter in `news` whenever the files may have to be created again: after an event, after a new
-/// connection to the agent, and after SIGHUP.
-async fn watch_for_changes(args: ApiArgs, news: watch::Sender<u64>, mut hangup: Hangup) {
-    let tell = || news.send_modify(|count| *count += 1);
-    let heard = async {
-        let mut failures = 0;
-        loop {
-            // A new client for each attempt reads the token again, which may have changed.
-            let ended = match AgentClient::of(&args) {
-                Ok(api) => follow_events(&api, &tell, &mut failures).await,
-                Err(failure) => failure,
-            };
-            failures += 1;
-            tracing::debug!(target: LOG, %ended, "the event stream ended");
-            sleep(AGENT_PAUSE.after(failures)).await;
-        }
-    };
-    let asked = async {
-        loop {
-            hangup.next().await;
-            tell();
-        }
-    };
-    tokio::join!(heard, asked);
-}
-
-/// Calls `tell` after every event, until the stream ends. Returns the reason for the end.
-async fn follow_events(api: &AgentClient, tell: &impl Fn(), failures: &mut u32) -> CliFailure {
-    let mut events = match api.events("/v2/events").await {
-        Ok(events) => events,
-        Err(failure) => return failure,
-    };
-    *failures = 0;
-    // Events may have been missed before the stream was open, so the view must be read again.
-    tell();
+/// Increases the counter in `news` after each SIGHUP.
+async fn tell_of_hangups(mut hangup: Hangup, news: watch::Sender<u64>) {
     loop {
-        match events.next().await {
-            Ok(_) => tell(),
-            Err(failure) => return failure,
-        }
+        hangup.next().await;
+        news.send_modify(|count| *count += 1);
     }
-}
-
-/// Why there is no view to create files from.
-enum ViewError {
-    /// The request to the agent failed.
-    Failed(CliFailure),
-    /// The agent has not joined yet, is isolated or has stopped, so its view may be out of date.
-    Stale,
-}
-
-async fn read_view(api: &AgentClient) -> Result<AgentView, ViewError> {
-    let (agent, view) = tokio::join!(api.read::<AgentJson>("/v2/agent"), api.read::<ViewJson>("/v2/view"));
-    let (agent, view) = (agent.map_err(ViewError::Failed)?, view.map_err(ViewError::Failed)?);
-    if view.stale {
-        return Err(ViewError::Stale);
-    }
-    template_data::warn_of_invalid_addresses(&view);
-    Ok(AgentView { agent, view })
 }
 
 /// Creates the files and runs the commands.
@@ -363,6 +323,13 @@ struct TemplateRunner<'a> {
     api: ApiArgs,
     jobs: Vec<Job>,
     changes: watch::Receiver<u64>,
+    news: watch::Sender<u64>,
+    /// The services that the next run fetches: those that the last one has read.
+    read: ServicesRead,
+    /// The task that waits for the changes of some services.
+    following: Option<(ServicesRead, Task)>,
+    /// Whether the last run has left a file out, because its template has read services that were not fetched.
+    lacks_services: bool,
     ending: watch::Receiver<bool>,
     is_first: bool,
     renderer: TemplateRenderer,
@@ -373,7 +340,7 @@ impl TemplateRunner<'_> {
         let deadline = Instant::now() + args.within;
         let mut failures = 0;
         let scene = loop {
-            let last = match read_view(api).await {
+            let last = match read_view(api, &ServicesRead::All).await {
                 Ok(scene) => break scene,
                 Err(ViewError::Failed(failure))
                     if failure.exit != Exit::Unreachable && failure.exit != Exit::Timeout =>
@@ -441,7 +408,7 @@ impl TemplateRunner<'_> {
             // Changes from here on may be missing in the view that is read next, so they must start another run.
             self.changes.mark_unchanged();
             let looked = tokio::select! {
-                looked = read_view(&api) => looked,
+                looked = read_view(&api, &self.read) => looked,
                 _ = self.ending.wait_for(|is_ending| *is_ending) => return Ok(()),
             };
             let now = Instant::now();
@@ -452,9 +419,22 @@ impl TemplateRunner<'_> {
                     }
                     failures = 0;
                     self.make(args, &scene).await;
-                    self.run_due(args).await;
-                    self.notify_ready();
-                    Some(Instant::now() + READ_EVERY)
+                    let mut read = self.renderer.take_read();
+                    self.lacks_services = !scene.services.covers(&read);
+                    if !self.lacks_services {
+                        // A template with an error may have ended before it read its services.
+                        if self.jobs.iter().any(|job| job.rejection.is_some()) {
+                            self.following.iter().for_each(|(followed, _)| read.add_all_of(followed));
+                        }
+                        self.follow(read);
+                        self.run_due(args).await;
+                        self.notify_ready();
+                        Some(Instant::now() + READ_EVERY)
+                    } else {
+                        // The template may read even more once it has these. Commands wait until all files are made.
+                        self.read = ServicesRead::All;
+                        Some(now)
+                    }
                 }
                 Err(ViewError::Stale) => {
                     self.run_due_without_view(args).await;
@@ -472,6 +452,15 @@ impl TemplateRunner<'_> {
                 }
             };
         }
+    }
+
+    /// From now on, changes of these services start a run.
+    fn follow(&mut self, read: ServicesRead) {
+        if self.following.as_ref().is_none_or(|(followed, _)| *followed != read) {
+            let task = tokio::spawn(tell_of_changes(self.api.clone(), read.clone(), self.news.clone()));
+            self.following = Some((read.clone(), Task(task)));
+        }
+        self.read = read;
     }
 
     fn log_once(&self, said: &mut Option<String>, text: &str) {
@@ -519,6 +508,7 @@ impl TemplateRunner<'_> {
                     let _ = self.output.line(text).await;
                 }
                 Err(UpdateError::Rejected(trouble)) => job.reject(trouble),
+                Err(UpdateError::NeedsServices) => {}
                 Err(UpdateError::Io(error)) => {
                     if job.again.is_none_or(|again| again <= Instant::now()) {
                         job.failed(format!("{}: {error}", job.spec.out.display()));
@@ -530,8 +520,8 @@ impl TemplateRunner<'_> {
 
     /// Runs the commands that are due. If several templates have the same command, it runs only once.
     async fn run_due(&mut self, args: &TemplateArgs) {
-        if self.renderer.was_interrupted() {
-            // A proxy must not load only some of its new files. The commands stay due for the next start.
+        if self.renderer.was_interrupted() || self.lacks_services {
+            // A proxy must not load only some of its new files. The commands stay due for the next run or start.
             return;
         }
         let now = Instant::now();

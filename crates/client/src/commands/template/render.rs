@@ -33,6 +33,8 @@ pub(super) enum RenderError {
     Failed(String),
     #[error("the template needs the addresses of host names")]
     NeedsAddresses,
+    #[error("the template reads services that were not fetched")]
+    NeedsServices,
 }
 
 impl RenderError {

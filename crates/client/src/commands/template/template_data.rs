@@ -2,7 +2,7 @@
 //! that change all the time, such as ages, are left out. The data comes from answers of the API `/v2`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Serialize;
 use tidings_core::collect::CollectTree as _;
@@ -10,6 +10,7 @@ use tidings_core::records::Endpoint;
 use tidings_core::view::scope::LookupScope;
 
 use super::LOG;
+use super::reads::ServicesRead;
 use super::resolver::ResolvedHosts;
 use crate::compat::json::OldInstanceKeys;
 use crate::v2::{AgentJson, InstanceJson, MemberJson, ViewJson};
@@ -25,6 +26,8 @@ pub(super) struct TemplateData {
     pub(super) instances: Vec<TemplateInstance>,
     /// `None` if the host names have not been resolved.
     pub(super) resolved: Option<ResolvedHosts>,
+    /// The services that the template has asked for.
+    pub(super) read: Arc<Mutex<ServicesRead>>,
 }
 
 /// A member, as templates see it.
@@ -98,11 +101,13 @@ impl TemplateData {
             members,
             instances,
             resolved: None,
+            read: Arc::default(),
         }
     }
 
     /// Returns the instances of one service or of all, in the namespace and group of `scope`.
     pub(super) fn within(&self, service: Option<&str>, scope: &LookupScope) -> impl Iterator<Item = &TemplateInstance> {
+        self.read.lock().unwrap_or_else(PoisonError::into_inner).add(service);
         let all = &self.instances[..];
         let of_service = service.map_or(all, |service| {
             let rest = &all[all.partition_point(|one| one.service.as_str() < service)..];
