@@ -114,7 +114,8 @@ insert 0 "$simulator" /usr/bin/tidings-sim
 insert 0 dist/LICENCES.txt /usr/share/doc/tidings/copyright
 insert "$IMAGE_USER" "$stage/data" /var/lib/tidings
 umoci config --image "$image:tidings:$version" --created "$date" --history.created "$date" --architecture amd64 \
-    --os linux --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings
+    --os linux --config.user "$IMAGE_USER:$IMAGE_USER" --config.entrypoint /usr/bin/tidings \
+    --config.env TIDINGS_DEFAULT_OUTPUT=quiet
 umoci gc --layout "$image"
 # `docker load` reads this file; other programs read index.json.
 manifest="$(jq --raw-output '.manifests[0].digest | ltrimstr("sha256:")' "$image/index.json")"

@@ -58,6 +58,8 @@ spec:
           image: tidings:0.1.4
           command: [/usr/bin/tidings, node]
           env:
+            - name: TIDINGS_DEFAULT_OUTPUT
+              value: quiet
             - name: TIDINGS_KUBERNETES
               value: "true"
             - name: TIDINGS_NAME

@@ -24,6 +24,8 @@ spec:
           restartPolicy: Always
           command: [/usr/bin/tidings, node]
           env:
+            - name: TIDINGS_DEFAULT_OUTPUT
+              value: quiet
             - name: TIDINGS_NAME
               valueFrom:
                 fieldRef:

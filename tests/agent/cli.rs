@@ -44,6 +44,26 @@ fn the_version_names_the_release_and_the_commit_of_the_checkout() {
 }
 
 #[test]
+fn a_quiet_node_prints_members_but_no_instances_and_a_setting_wins_over_that_default() {
+    let (b, addr) = Process::node("b", &["--service", "name=web,addr=127.0.0.1:80"]);
+    let joining = |name| {
+        let mut command =
+            tidings(&["node", "--name", name, "--cluster", cluster(), "--bind", ANY_PORT, "--join", &addr]);
+        command.env("TIDINGS_DEFAULT_OUTPUT", "quiet");
+        command
+    };
+    let quiet = Process::start(&mut joining("a"));
+    let mut lines = vec![quiet.line()];
+    let json = Process::start(joining("c").env("TIDINGS_OUTPUT", "jsonl"));
+    json.until("service_up", |_| true);
+    b.say("leave");
+    while !lines.last().is_some_and(|line| line.contains("left")) {
+        lines.push(quiet.line());
+    }
+    assert!(!lines.iter().any(|line| line.contains("web")), "{lines:#?}");
+}
+
+#[test]
 fn help_and_version_are_no_errors() {
     let commands = [&["--help"][..], &["--version"], &["node", "--help"], &["demo", "--help"], &["man", "--help"]];
     for arguments in commands {

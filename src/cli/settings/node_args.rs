@@ -241,7 +241,9 @@ pub(crate) struct NodeArgs {
     remote_changes: bool,
 
     /// How the view is printed
-    #[arg(long, env = "TIDINGS_OUTPUT", value_enum, default_value_t = NodeOutputFormat::Table)]
+    ///
+    /// The variable TIDINGS_DEFAULT_OUTPUT replaces the default. The systemd unit and the image set it to quiet.
+    #[arg(long, env = "TIDINGS_OUTPUT", value_enum, default_value = default_output())]
     #[arg(help_heading = None::<&str>)]
     output: NodeOutputFormat,
 
@@ -322,6 +324,7 @@ impl NodeArgs {
             && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
         match self.output {
             NodeOutputFormat::Jsonl => PrintMode::Jsonl,
+            NodeOutputFormat::Quiet => PrintMode::Quiet,
             NodeOutputFormat::Table if is_screen => PrintMode::Screen,
             NodeOutputFormat::Table => PrintMode::Lines,
         }
@@ -348,12 +351,19 @@ impl From<JoinPolicyOption> for JoinPolicyKind {
     }
 }
 
+/// A package cannot set `TIDINGS_OUTPUT`, because that would win over the user's configuration file.
+fn default_output() -> std::ffi::OsString {
+    super::spelling::variable("TIDINGS_DEFAULT_OUTPUT").unwrap_or_else(|| "table".into())
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 enum NodeOutputFormat {
     /// A table on a terminal, changes as lines of text elsewhere
     Table,
     /// Changes as JSON, one object per line
     Jsonl,
+    /// Lines about members and problems, but none about instances; for an agent whose output goes to a log
+    Quiet,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]

@@ -41,6 +41,8 @@ pub enum PrintMode {
     Lines,
     /// Lines for a person who reads along, without what the log contains.
     Brief,
+    /// Lines about members and problems, but none about instances.
+    Quiet,
     Jsonl,
 }
 
@@ -91,7 +93,7 @@ impl<'a> Printer<'a> {
 
     /// Whether each change of an instance gets a line. The table is drawn from the view.
     fn prints_instances(&self) -> bool {
-        self.mode != PrintMode::Screen
+        !matches!(self.mode, PrintMode::Screen | PrintMode::Quiet)
     }
 
     /// Prints the estimate of how soon a crash is detected and what an idle member sends. With a table on the screen,
@@ -103,7 +105,7 @@ impl<'a> Printer<'a> {
                 self.output.line(line.clone()).await?;
                 self.output.line(compat::lines::old_estimate(line)).await
             }
-            PrintMode::Lines => self.output.line(table::estimate(promise)).await,
+            PrintMode::Lines | PrintMode::Quiet => self.output.line(table::estimate(promise)).await,
             PrintMode::Screen | PrintMode::Brief => {
                 tracing::info!("{promise}; {}", table::ESTIMATE_NOTE);
                 Ok(())
@@ -175,7 +177,7 @@ impl<'a> Printer<'a> {
     async fn print_change(&mut self, change: &ClusterChange) -> Result<(), Closed> {
         match self.mode {
             PrintMode::Jsonl => self.add_line(jsonl::change(self.me, change)).await,
-            PrintMode::Lines => self.add_line(table::line(&jsonl::now(), change)).await,
+            PrintMode::Lines | PrintMode::Quiet => self.add_line(table::line(&jsonl::now(), change)).await,
             PrintMode::Brief => match change {
                 ClusterChange::Error { .. } => Ok(()),
                 _ => {
@@ -222,7 +224,9 @@ impl<'a> Printer<'a> {
                     PrintMode::Jsonl => {
                         self.output.line(compat::lines::with_old_keys(jsonl::reloaded(&reloaded))).await
                     }
-                    PrintMode::Lines | PrintMode::Brief => self.output.line(table::reloaded(&reloaded)).await,
+                    PrintMode::Lines | PrintMode::Brief | PrintMode::Quiet => {
+                        self.output.line(table::reloaded(&reloaded)).await
+                    }
                     PrintMode::Screen => {
                         self.notice = Some(format!("reloaded: {reloaded}"));
                         self.idle = REDRAWS_IDLE;
