@@ -114,15 +114,28 @@ impl<'a> ScenarioCluster<'a> {
             self.world.run_until(begin + moment);
             self.start_one()?;
         }
+        if self.scenario.topology.preloaded {
+            let layout = self.world.layout();
+            let firsts = (0..nodes).filter(|host| layout.hosts(layout.of(*host)).next() == Some(*host));
+            for first in firsts {
+                let hosts: Vec<_> = layout.hosts(layout.of(first)).take_while(|host| *host < nodes).collect();
+                self.world.preload_members(&hosts, &self.seeds_of(first));
+            }
+        }
         Ok(())
     }
 
     fn start_one(&mut self) -> Result<(), String> {
-        let (layout, next) = (self.world.layout(), self.world.host_count());
-        let seeds: Vec<HostIndex> = layout.hosts(layout.of(next)).take(self.scenario.topology.seeds).collect();
-        let is_only_seed = seeds == [next];
-        let host = self.world.add_node(if is_only_seed { &[] } else { &seeds });
+        let (next, topology) = (self.world.host_count(), &self.scenario.topology);
+        let seeds = self.seeds_of(next);
+        let starts_alone = seeds == [next] || (topology.preloaded && next < topology.nodes);
+        let host = self.world.add_node(if starts_alone { &[] } else { &seeds });
         self.programs.start(host, &mut self.world)
+    }
+
+    fn seeds_of(&self, host: HostIndex) -> Vec<HostIndex> {
+        let layout = self.world.layout();
+        layout.hosts(layout.of(host)).take(self.scenario.topology.seeds).collect()
     }
 
     /// Plans the timeline, which begins now.
@@ -412,5 +425,57 @@ impl<'a> ScenarioCluster<'a> {
         let free = truth.running().filter(|(host, node)| node.as_tidings().is_some() && truth.runs_normally(*host));
         let free: Vec<HostIndex> = free.map(|(host, _)| host).collect();
         free.choose(&mut self.rng).copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::run::{RunOptions, run};
+
+    fn scenario(more: &str, is_preloaded: bool) -> Scenario {
+        let topology = format!("[topology]\nnodes = 24\nseeds = 2\npreloaded = {is_preloaded}");
+        Scenario::parse(&format!("lasts = \"40s\"\n{topology}\n[workload]\ninstances = 2\n{more}"), "a test").unwrap()
+    }
+
+    /// What each member knows and holds a while after the start, with hosts in place of the ids that a run draws.
+    fn states(scenario: &Scenario) -> Vec<String> {
+        let mut cluster = ScenarioCluster::new(scenario, 1);
+        cluster.start_all().unwrap();
+        cluster.world.run_until_settled(Duration::from_secs(60)).unwrap();
+        cluster.world.run_for(Duration::from_secs(30));
+        let hosts: BTreeMap<_, _> = cluster.world.running().map(|(host, node)| (node.peer().id, host)).collect();
+        let state = |node: &tidings_core::node::Node| {
+            let members: BTreeSet<_> = node.live_members().iter().map(|peer| hosts[&peer.id]).collect();
+            let records = node.live_records().into_iter().map(|(owner, key, version)| (hosts[&owner.id], key, version));
+            let watermarks = node.watermarks().into_iter().map(|(owner, version)| (hosts[&owner.id], version));
+            let known = (members, BTreeSet::from_iter(records), BTreeSet::from_iter(watermarks));
+            let queues = node.queues();
+            let held = (queues.members, queues.rumors, queues.orphan_records, queues.suspicions, queues.tombstones);
+            format!("{:?}", (node.is_ready(), known, held, node.neighbours().count(), node.swim_group().count() > 0))
+        };
+        cluster.world.running().map(|(_, node)| state(node.as_tidings().unwrap())).collect()
+    }
+
+    #[test]
+    fn preloaded_members_have_the_state_of_members_that_have_joined() {
+        for more in ["", "[identities]\nmode = \"refuse\""] {
+            assert_eq!(states(&scenario(more, true)), states(&scenario(more, false)), "{more}");
+        }
+    }
+
+    #[test]
+    fn preloaded_members_send_as_much_and_notice_crashes_as_soon() {
+        let crashes = "[[timeline]]\nat = \"2.3s\"\nevery = \"4.23s\"\ntimes = 6\ncrash = \"any 1\"";
+        let [preloaded, joined] = [true, false].map(|is_preloaded| {
+            let runs = (0..8).map(|seed| run(&scenario(crashes, is_preloaded), seed, RunOptions::default()));
+            let runs: Vec<_> = runs.inspect(|run| assert!(run.is_pass(), "{:?}", run.failures)).collect();
+            ["detect_last_mean_ms", "detect_last_max_ms", "packets_per_s_mean"]
+                .map(|name| runs.iter().map(|run| run.figures[name]).sum::<f64>())
+        });
+        let is_near = |(a, b): (&f64, &f64)| (0.8..1.25).contains(&(a / b));
+        assert!(preloaded.iter().zip(&joined).all(is_near), "{preloaded:?} and {joined:?}");
     }
 }

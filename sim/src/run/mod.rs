@@ -27,7 +27,7 @@ use tidings_core::time::Time;
 use crate::fault::WorldFault;
 use crate::glossary;
 use crate::report::panic_message;
-use crate::scenario::Scenario;
+use crate::scenario::{ModeName, Scenario};
 use crate::timeline::Step;
 use crate::units::Span;
 use crate::world::World;
@@ -200,12 +200,13 @@ impl<'a> Runner<'a> {
     fn start_cluster(&mut self) -> Result<(), String> {
         let topology = &self.scenario.topology;
         let joins_before = topology.join_within.0 > Duration::ZERO;
-        if topology.preloaded {
+        let is_preloaded_foca = topology.preloaded && self.scenario.mode == ModeName::Foca;
+        if is_preloaded_foca {
             self.cluster.world.add_preloaded(topology.nodes, topology.start_within.0);
         } else if joins_before {
             self.cluster.start_all()?;
         }
-        if joins_before && !topology.preloaded {
+        if joins_before && !is_preloaded_foca {
             let last = self.cluster.world.now();
             let joined = self
                 .cluster
@@ -217,7 +218,7 @@ impl<'a> Runner<'a> {
         self.cluster.world.run_until(self.cluster.world.now() + topology.rests.0);
         self.cluster.plan_timeline();
         self.cluster.choose_groups()?;
-        if !joins_before {
+        if !joins_before && !is_preloaded_foca {
             // The chart begins with the timeline.
             self.take_frame();
             self.run_steps_at_zero()?;

@@ -68,9 +68,6 @@ fn check_topology(scenario: &Scenario) -> Checked {
     within("topology.nodes", topology.nodes, 1, SCENARIO_HOSTS_MAX)?;
     within("topology.seeds", topology.seeds, 1, topology.nodes)?;
     within("topology.forget_faster", topology.forget_faster, 0, FACTOR_MAX)?;
-    if topology.preloaded && scenario.mode == ModeName::Tidings {
-        return Err(mistake("topology.preloaded", "preloaded needs mode = \"foca\": members of tidings must join"));
-    }
     let network = scenario.network();
     check_link("topology.link", &network.base)?;
     for (index, pair) in topology.pairs.iter().enumerate() {

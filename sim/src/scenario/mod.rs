@@ -115,7 +115,7 @@ pub struct Topology {
     /// Pause between the end of the join and the timeline, in which the gossip of the join ends.
     #[serde(default, skip_serializing_if = "Span::is_zero")]
     pub rests: Span,
-    /// Whether all members know each other from the start. Works with plain foca only.
+    /// Whether all members know each other from the start, without a join.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(deserialize_with = "crate::words::boolean")]
     pub preloaded: bool,

@@ -10,6 +10,7 @@
 //! | `host_table` | all hosts, by number and by address |
 //! | `machine` | processors and timers, if all processes share one machine |
 //! | `lifecycle` | start, wake-ups and end of the process on a host |
+//! | `preload` | members that know each other without a join |
 //! | `transport` | the simulated time, and how datagrams and streams get from host to host |
 //! | `host_probes` | the TCP connections that tell a paused process from a silent host |
 //! | `identities`, `authority` | the certificates of the members, and the members that lie |
@@ -37,6 +38,7 @@ mod identities;
 mod invariants;
 mod lifecycle;
 mod messaging;
+mod preload;
 pub mod reachability_log;
 mod regions;
 pub mod report_log;
@@ -51,7 +53,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 use tidings_core::effect::{DeliveryResult, Event, Fatal, Input, InputError, Outbox};
-use tidings_core::membership::{NodeId, Peer};
+use tidings_core::membership::NodeId;
 use tidings_core::node::Node;
 use tidings_core::records::interner::Interner;
 use tidings_core::records::{Instance, Key};
@@ -129,6 +131,12 @@ pub struct World {
     interner: Interner,
 }
 
+/// The parts of the world that a node needs while it acts.
+struct SharedByNodes<'w> {
+    identities: &'w mut HostIdentities,
+    interner: &'w mut Interner,
+}
+
 impl World {
     /// A world without hosts, at time zero.
     ///
@@ -166,35 +174,6 @@ impl World {
         let host = self.hosts.add(self.net.link.zone(self.hosts.len()), seeds, id);
         self.start(host);
         host
-    }
-
-    /// Adds hosts whose members know each other from the start, as if they had joined long ago. Works with plain foca
-    /// only.
-    ///
-    /// Each member begins to probe at a random moment within `within`. With zero, all members probe at the same
-    /// moments.
-    ///
-    /// # Panics
-    /// If the world runs tidings, whose members must join.
-    pub fn add_preloaded(&mut self, count: usize, within: Duration) {
-        assert!(matches!(self.config.mode, HostSoftware::Foca(..)), "only plain foca can be preloaded");
-        let first = self.hosts.len();
-        for _ in 0..count {
-            self.add_node(&[]);
-        }
-        let peers: Vec<Peer> = self.running().map(|(_, node)| node.peer()).collect();
-        let mut moments: Vec<(Duration, HostIndex)> =
-            (first..first + count).map(|host| (self.net.rng.random_range(Duration::ZERO..=within), host)).collect();
-        moments.sort_unstable();
-        let begin = self.net.now;
-        for (moment, host) in moments {
-            self.run_until(begin + moment);
-            let now = self.hosts[host].clock.local(self.net.now);
-            if let Some(Process::Foca(node)) = &mut self.hosts[host].node {
-                node.preload(now, &peers);
-            }
-            self.handle_network_input(host, Input::Wake);
-        }
     }
 
     /// What is really the case now, whatever the members believe.
@@ -556,18 +535,31 @@ impl World {
 
     /// Hands `input` to the node on `index`, runs the effects that the node returns, and checks the invariants.
     fn handle_input(&mut self, index: HostIndex, input: Input<'_>) -> Result<(), InputError> {
+        self.trace.input(self.net.now, index, &input);
+        assert!(self.hosts[index].node.is_some(), "host {index} does not run: it cannot handle {input:?}");
+        self.let_node_act(index, |node, now, out, SharedByNodes { identities, interner }| {
+            let input = identities.lie_before(index, node, input, out);
+            let result = node.handle(now, input, out, interner);
+            identities.lie_after(index, node, out);
+            result
+        })
+    }
+
+    /// Calls `act` with the running node on `index`, runs the effects that it returns, and checks the invariants.
+    fn let_node_act(
+        &mut self,
+        index: HostIndex,
+        act: impl FnOnce(&mut Process, Time, &mut Outbox, SharedByNodes<'_>) -> Result<(), InputError>,
+    ) -> Result<(), InputError> {
         let mut out = std::mem::take(&mut self.out);
         out.clear();
-        self.trace.input(self.net.now, index, &input);
         let host = &mut self.hosts[index];
         let now = host.clock.local(self.net.now);
         self.net.fates.skewed_inputs += u64::from(!host.clock.is_accurate());
-        let node = host.node.as_mut();
-        let node = node.unwrap_or_else(|| panic!("host {index} does not run: it cannot handle {input:?}"));
+        let node = host.node.as_mut().expect("the caller has checked that it runs");
         let canaries = (!self.report_log.canaries().is_empty()).then(|| node.canaries_received());
-        let input = self.identities.lie_before(index, node, input, &mut out);
-        let result = node.handle(now, input, &mut out, &mut self.interner);
-        self.identities.lie_after(index, node, &mut out);
+        let shared = SharedByNodes { identities: &mut self.identities, interner: &mut self.interner };
+        let result = act(node, now, &mut out, shared);
         if let Some((before, (count, sum))) = canaries.map(|before| (before, node.canaries_received()))
             && count > before.0
         {
