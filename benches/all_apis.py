@@ -20,35 +20,32 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
-from catalogue import (
+from agents import (
     DNS_PORT,
     HTTP_PORT,
+    PER_OWNER_MAX,
     PER_SERVICE,
     REQUEST_WAIT_S,
     SERVICES_READ,
-    Agent,
     ask,
-    found,
+    data_dir,
     host,
     instance_host,
+    known_instances,
+    memory_bytes,
     print_table,
-    register_at_once,
     running,
+    start_owners,
     tidings,
-    wait_for_quiet,
     wait_until,
 )
 from harness.hosts import only_loopback
+from readers import XDS_ENDPOINTS, XDS_STREAM, dns_answers
 
-# An agent takes at most 19,000 instances.
-PER_OWNER = 17_000
 ZOOKEEPER_PORT = 2181
 NACOS_PORT = 8848
 # Changes reach some parts of an agent half a second late.
 SETTLE_S = 0.6
-
-XDS_STREAM = "/envoy.service.discovery.v3.AggregatedDiscoveryService/StreamAggregatedResources"
-XDS_ENDPOINTS = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
 
 
 def sized(content: bytes) -> bytes:
@@ -77,14 +74,6 @@ def zookeeper_children(at: str, path: str) -> bytes:
     return reply
 
 
-def dns_answers(at: str, service: str) -> int:
-    name = b"".join(bytes([len(label)]) + label.encode() for label in (service, "service", "consul", ""))
-    with socket.socket(type=socket.SOCK_DGRAM) as client:
-        client.settimeout(REQUEST_WAIT_S)
-        client.sendto(struct.pack(">6H", 1, 0, 1, 0, 0, 0) + name + struct.pack(">HH", 1, 1), (at, DNS_PORT))
-        return int.from_bytes(client.recv(4_096)[6:8], "big")
-
-
 def read_service(at: str, number: int) -> None:
     name, api = f"service-{number}", f"http://{at}:{HTTP_PORT}"
     paths = ["/v2/services/", "/v1/health/service/", "/v1/sd/prometheus?service=", "/eureka/apps/", "/eureka/vips/"]
@@ -98,7 +87,7 @@ def read_service(at: str, number: int) -> None:
     for interface, answer in answers.items():
         if not all(one in answer for one in hosts):
             sys.exit(f"{interface} lacks instances of {name}: {answer[:200]!r}")
-    if not dns_answers(at, name):
+    if not dns_answers(at, DNS_PORT, name):
         sys.exit(f"DNS has no instance of {name}")
 
 
@@ -107,7 +96,7 @@ def open_agent(program: str, number: int, *more: str) -> Iterator[int]:
     """Yields the process id of an agent with all APIs. Its rule gives every instance a key of etcd."""
     ports = f"--zookeeper {host(number)}:{ZOOKEEPER_PORT} --nacos {host(number)}:{NACOS_PORT}"
     options = f"--etcd --map-prefix format=address --eureka --xds {ports}"
-    with running(tidings(program, number, *options.split(), *more)) as process:
+    with running(tidings(program, number, *options.split(), "--output", "jsonl", *more)) as process:
         wait_until("it is ready", lambda: process.poll() is not None or ask(number, "/v2/agent")["status"] == "ready")
         if process.returncode is not None:
             sys.exit(f"{program} has ended with code {process.returncode}")
@@ -119,7 +108,7 @@ def open_agent(program: str, number: int, *more: str) -> Iterator[int]:
 
 def heap_bytes(pid: int) -> float:
     time.sleep(SETTLE_S)
-    return found(r"RssAnon:\s+(\d+)", Path(f"/proc/{pid}/status").read_text()) * 1024
+    return memory_bytes(pid, "RssAnon")
 
 
 def empty_bytes(program: str, number: int) -> float:
@@ -128,22 +117,12 @@ def empty_bytes(program: str, number: int) -> float:
 
 
 def reader_bytes(program: str, number: int, total: int) -> float:
-    def is_complete() -> bool:
-        metrics = curl(f"http://{host(number)}:{HTTP_PORT}/metrics").decode()
-        return found(r"\ntidings_view_instances\S* (\d+)", metrics) == total
-
     with open_agent(program, number, "--join", f"{host(0)}:7900") as pid:
-        wait_until("the reader knows everything", is_complete, 0.5)
+        wait_until("the reader knows everything", lambda: known_instances(number) == total, 0.5)
+        wait_until("it has saved its view", (data_dir(number) / "view.jsonl").exists)
         for service in range(min(SERVICES_READ, total // PER_SERVICE)):
             read_service(host(number), service)
         return heap_bytes(pid)
-
-
-def start_owners(stack: contextlib.ExitStack, program: str, count: int, total: int) -> None:
-    owners = [Agent(stack, program, number, joins=number > 0) for number in range(count)]
-    wait_until("all have joined", lambda: all(len(ask(n, "/v2/members")["members"]) == count for n in range(count)))
-    register_at_once(owners, total)
-    wait_for_quiet()
 
 
 def summary(sizes: list[float]) -> dict[str, str]:
@@ -161,11 +140,11 @@ def main() -> None:
     arguments = parser.parse_args()
     only_loopback()
     programs, total = arguments.programs, arguments.instances
-    owners = -(-total // PER_OWNER)
+    owners = -(-total // PER_OWNER_MAX)
     empty = {program: empty_bytes(program, owners) for program in programs}
     sizes: dict[str, list[float]] = {program: [] for program in programs}
     with contextlib.ExitStack() as stack:
-        start_owners(stack, programs[0], owners, total)
+        start_owners(stack, programs[0], total)
         for number, program in enumerate(programs * arguments.readers, owners + 1):
             sizes[program].append((reader_bytes(program, number, total) - empty[program]) / total)
             print(f"{program}: {sizes[program][-1]:,.0f}", file=sys.stderr, flush=True)

@@ -27,7 +27,7 @@ from typing import NamedTuple
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
-from catalogue import (
+from agents import (
     CHANGES_PER_SECOND,
     HTTP_PORT,
     PER_SERVICE,
@@ -102,8 +102,7 @@ def change(stack: contextlib.ExitStack, program: str, tool: list[str]) -> Job:
 
 
 def registration(stack: contextlib.ExitStack, program: str, tool: list[str]) -> Job:
-    folder = stack.enter_context(tempfile.TemporaryDirectory())
-    pid = measured_agent(stack, [*tool, *tidings(program, OTHERS, "--data-dir", f"{folder}/data")])
+    pid = measured_agent(stack, [*tool, *tidings(program, OTHERS)])
     client = http.client.HTTPConnection(host(OTHERS), HTTP_PORT, timeout=REQUEST_WAIT_S)
     stack.callback(client.close)
     numbers = itertools.count(1)

@@ -23,7 +23,7 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
-from catalogue import Agent, ask, wait_until
+from agents import Agent, ask, wait_until
 from harness.hosts import only_loopback
 
 AGENTS = 30

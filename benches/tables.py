@@ -103,11 +103,17 @@ def catalogue(*outputs: str) -> Rows:
     return side_by_side(["instances", "10,000", "100,000"], *(printed(output)[1:] for output in outputs))
 
 
-def all_apis(output: str) -> Rows:
+def of_100000_instances(output: str) -> Rows:
     return [["", "100,000 instances"], *printed(output)[1:]]
 
 
-def queries(output: str) -> Rows:
+def growth(*outputs: str) -> Rows:
+    rows = [row for output in outputs for row in printed(output)[1:]]
+    pairs = ([*usual, tenfold[1]] for usual, tenfold in zip(rows[::2], rows[1::2]))
+    return [["client, usual size", "one change", "at ten times the size"], *pairs]
+
+
+def beside_consul(output: str) -> Rows:
     return [["", "tidings", "Consul"], *printed(output)[1:]]
 
 
@@ -205,8 +211,11 @@ TABLES = [
     Table("catalogue", catalogue, [f"benches/catalogue.py size {count} $TIDINGS" for count in (10_000, 100_000)]),
     Table("burst", printed, ["benches/burst.py $TIDINGS $ETCD"]),
     Table("costs", printed, ["benches/costs.py $TIDINGS $MEMBER"]),
-    Table("all_apis", all_apis, ["benches/all_apis.py $TIDINGS"]),
-    Table("queries", queries, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),
+    Table("all_apis", of_100000_instances, ["benches/all_apis.py $TIDINGS"]),
+    Table("queries", beside_consul, ["benches/catalogue.py queries $TIDINGS --consul $CONSUL"]),
+    Table("rolling", beside_consul, ["benches/catalogue.py rolling $TIDINGS --consul $CONSUL"]),
+    Table("saved", of_100000_instances, ["benches/catalogue.py saved 100000 $TIDINGS"]),
+    Table("growth", growth, [f"benches/growth.py {what} $TIDINGS" for what in ("services", "watchers", "instances")]),
     Table("delay", printed, ["benches/waiting.py delay $TIDINGS $CONSUL"]),
     Table("waiting", waiting, ["benches/waiting.py load $TIDINGS"]),
     Table("restarts", restarts, [f"{BENCH} survive"]),

@@ -67,8 +67,8 @@ class Session:
     def data(self, path: str) -> str:
         return read_text(self._ask(GET_DATA, text(path) + b"\0"))
 
-    def children(self, path: str) -> list[str]:
-        answer = self._ask(GET_CHILDREN, text(path) + b"\0")
+    def children(self, path: str, watch: bool = False) -> list[str]:
+        answer = self._ask(GET_CHILDREN, text(path) + bytes([watch]))
         return [read_text(answer) for _ in range(int.from_bytes(answer.read(4), "big"))]
 
     def _ask(self, call: int, body: bytes = b"") -> io.BytesIO:
