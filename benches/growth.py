@@ -54,6 +54,9 @@ CHANGE_EVERY_S, TEMPLATE_SETTLES_S = 0.05, 0.15
 ANSWERS_PER_RUN = 20
 BUSY_SHARE, CALM_STEP_S, CALM_STEPS_MAX = 0.2, 0.01, 6_000
 SRV = 33
+# A new status leaves the lists of services as they are. A new address also changes a key of etcd and a node.
+STATUSES = "status=warning", "status=passing"
+ADDRESSES = "addr=10.9.9.9:1", "addr=10.9.9.9:2"
 
 # Gets the program, the host of its agent, and a service.
 Attach = Callable[[contextlib.ExitStack, str, str, str], object]
@@ -199,10 +202,13 @@ def measure(cluster: Cluster, client: Client, clients: int, arguments: argparse.
         return [f"{cell}; an answer {ms:.2f} ms" for cell, ms in zip(cells, answers)]
 
 
-def start_cluster(stack: contextlib.ExitStack, program: str, total: int, per_service: int, changed: int) -> Cluster:
-    """The instance `changed` gets one status after the other, which leaves the lists of services as they are."""
-    fields = itertools.cycle(["status=warning", "status=passing"])
-    return Cluster(start_owners(stack, program, total, per_service), total, zip(itertools.repeat(changed), fields))
+def start_cluster(
+    stack: contextlib.ExitStack, program: str, shape: tuple[int, int], changed: int, changes: tuple[str, str] = STATUSES
+) -> Cluster:
+    """`shape` has the instances in all, and in a service. The instance `changed` gets the changes in turn."""
+    total, per_service = shape
+    owners = start_owners(stack, program, total, per_service)
+    return Cluster(owners, total, zip(itertools.repeat(changed), itertools.cycle(changes)))
 
 
 def rows(arguments: argparse.Namespace) -> Iterator[tuple[str, list[str]]]:
@@ -212,17 +218,17 @@ def rows(arguments: argparse.Namespace) -> Iterator[tuple[str, list[str]]]:
     program = arguments.programs[0]
     if arguments.what == "watchers":
         with contextlib.ExitStack() as stack:
-            cluster = start_cluster(stack, program, 2_000, 1, changed=1_999)
+            cluster = start_cluster(stack, program, (2_000, 1), 1_999, ADDRESSES)
             for name, client in of_each(OF_ONE_SERVICE).items():
                 # Each template is a process.
                 for count in (1, 10) if name == "template" else (100, 1_000):
-                    yield f"{name}, {count:,} clients", measure(cluster, client, count, arguments)
+                    row = f"{name}, {count:,} client{'' if count == 1 else 's'}"
+                    yield row, measure(cluster, client, count, arguments)
         return
     is_of_services = arguments.what == "services"
     for size in (200, 2_000) if is_of_services else (1_000, 10_000):
         with contextlib.ExitStack() as stack:
-            shape = (size * 10, 10, 15) if is_of_services else (size, size, 500)
-            cluster = start_cluster(stack, program, *shape)
+            cluster = start_cluster(stack, program, (size * 10, 10) if is_of_services else (size, size), 500)
             for name, client in of_each(OF_ONE_SERVICE | OF_LISTS if is_of_services else OF_LARGE_SERVICES).items():
                 yield f"{name}, {size:,} {arguments.what}", measure(cluster, client, 1, arguments)
 
