@@ -11,6 +11,9 @@ use crate::time::Time;
 /// Limit on the events kept, for all members together. The oldest is dropped first.
 pub const HISTORY_MAX: usize = 2_048;
 
+/// How the sentence for [`Observation::HostAnswered`] begins. Members look for it in the stories of others.
+pub const HOST_ANSWERED: &str = "its host accepted a connection";
+
 /// An event in the history of a member: something that this member found or received about its reachability.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Observation {
@@ -139,6 +142,17 @@ impl Observation {
         }
     }
 
+    /// Whether the event says that the member answers again.
+    pub const fn ends_silence(&self) -> bool {
+        matches!(
+            self,
+            Self::Answered { .. }
+                | Self::Cleared { .. }
+                | Self::RecoveryPublished { .. }
+                | Self::UpdateApplied { finding: Finding::Clear, .. }
+        )
+    }
+
     /// The event as a sentence. `me` is the name of the member that noted it, and `name` gives those of others.
     pub fn describe(&self, me: &str, name: impl FnOnce(NodeId) -> String) -> String {
         let by = self.by().map(name).unwrap_or_default();
@@ -151,7 +165,7 @@ impl Observation {
                 )
             }
             Self::PortClosed => format!("its host told {me} that no process has the port"),
-            Self::HostAnswered => format!("its host accepted a connection, so {me} waited for a pause to end"),
+            Self::HostAnswered => format!("{HOST_ANSWERED}, so {me} waited for a pause to end"),
             Self::Answered { rtt } => format!("it answered {me} again, within {rtt:.1?}"),
             Self::HelpersAsked { helpers, is_final: false } => format!("{me} asked {} to probe it", members(helpers)),
             Self::HelpersAsked { helpers, is_final: true } => {

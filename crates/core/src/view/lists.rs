@@ -61,6 +61,12 @@ impl<T: ListEntry> Lists<T> {
         list.put(offered, order(&place));
     }
 
+    pub(super) fn get(&self, place: &InstanceKey) -> Option<&T> {
+        let mut nearest =
+            [&self.healthy, &self.unhealthy].into_iter().filter_map(|list| list.from(order(place)).next());
+        nearest.find(|one| order(place)(*one).is_eq())
+    }
+
     pub(super) fn take(&mut self, place: &InstanceKey) -> Option<T> {
         self.healthy.take(order(place)).or_else(|| self.unhealthy.take(order(place)))
     }

@@ -4,6 +4,7 @@
 //! Instances stay packed until their service is first read. That reader decodes its snapshot. The writer notices this
 //! at the next change, and from then on publishes decoded snapshots of that service.
 
+pub mod calls;
 mod directory;
 mod entries;
 mod failover;

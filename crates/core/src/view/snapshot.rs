@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use super::calls::CallVerdict;
 use super::lists::{Instances, ListEntry, Lists};
 use super::packed_entry::PackedEntry;
 use crate::membership::{Member, MemberState, NodeId};
@@ -226,6 +227,11 @@ impl Service {
         }
     }
 
+    /// The lists of one of the [`parts`](Self::parts).
+    pub(super) const fn own_packed(&self) -> &Lists<PackedEntry> {
+        &self.packed
+    }
+
     fn packed_lists(&self) -> impl Iterator<Item = &Lists<PackedEntry>> {
         std::iter::once(&self.packed).chain(self.parts.iter().map(|part| &part.packed))
     }
@@ -343,7 +349,7 @@ impl Service {
 
     /// Whether callers should use this instance of the service: it is healthy, or it is kept and none is healthy.
     pub fn is_usable(&self, instance: &ServiceInstance) -> bool {
-        instance.is_healthy() || (instance.is_kept && self.healthy_len() == 0)
+        CallVerdict::of(instance.is_healthy(), instance.is_kept, self).gets_calls()
     }
 
     /// The changes from this snapshot to `after`.

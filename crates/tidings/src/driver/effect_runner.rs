@@ -649,7 +649,7 @@ impl EffectRunner {
 
     pub(super) fn explain(&self, id: NodeId) -> Option<Explanation> {
         let listed = self.shared.reader.members();
-        Explanation::local(&self.node, &listed, self.events.departed(), self.shared.clock.now(), id)
+        Explanation::local(&self.node, &listed, &self.shared.departed.load(), self.shared.clock.now(), id)
     }
 
     pub(super) fn fetch_story(
@@ -660,8 +660,12 @@ impl EffectRunner {
     ) {
         let (shared, streams) = (Arc::clone(&self.shared), Arc::clone(&self.streams));
         tokio::spawn(self.shared.panics.clone().contained("fetches a story", async move {
+            let story = shared.stories.fetch(&streams, &from, &subject).await;
+            if !matches!(story, Err(MissingStory::Gone(_))) {
+                shared.desk.note_request(!matches!(story, Err(MissingStory::NoAnswer(_))));
+            }
             // Sending fails only if the caller no longer waits.
-            let _ = done.send(shared.stories.fetch(&streams, &from, &subject).await);
+            let _ = done.send(story);
         }));
     }
 
@@ -720,7 +724,7 @@ impl EffectRunner {
     }
 }
 
-/// Limits a log to one line in each [`LOG_EVERY`], and counts the lines that are left out.
+/// Limits a log to one line in a span of time, and counts the lines that are left out.
 #[derive(Default, Debug)]
 pub(super) struct Throttle {
     logged_at: Option<Time>,
@@ -728,9 +732,14 @@ pub(super) struct Throttle {
 }
 
 impl Throttle {
-    /// Whether to log a line now. If so, returns how many lines were left out since the last one.
+    /// Like [`allows_every`](Self::allows_every), for one line in each [`LOG_EVERY`].
     pub(super) fn allows_at(&mut self, now: Time) -> Option<u64> {
-        if self.logged_at.is_some_and(|said| now.since(said) < LOG_EVERY) {
+        self.allows_every(LOG_EVERY, now)
+    }
+
+    /// Whether to log a line now. If so, returns how many lines were left out since the last one.
+    pub(super) fn allows_every(&mut self, every: Duration, now: Time) -> Option<u64> {
+        if self.logged_at.is_some_and(|said| now.since(said) < every) {
             self.suppressed += 1;
             return None;
         }

@@ -12,7 +12,7 @@ use super::operator::AuditLog;
 use crate::net::streams::Streams;
 use tidings_core::detector::Rtt;
 use tidings_core::effect::StreamFailure;
-use tidings_core::membership::history::{HistoryEvent, Observation};
+use tidings_core::membership::history::{HOST_ANSWERED, HistoryEvent, Observation};
 use tidings_core::membership::status_update::{Finding, MemberStatus};
 use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::node::Node;
@@ -25,6 +25,45 @@ const STORY_WAIT: Duration = Duration::from_secs(1);
 
 /// Maximum number of stories that are fetched at a time, so that curious clients leave streams for the protocol.
 const STORIES_AT_ONCE: usize = 4;
+
+/// What is wrong with a member that was reported.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum MemberFault {
+    /// Its process stands still: its host accepted a connection, but it gave no answer.
+    Paused,
+    /// Neither it nor its host answered. The host is off, or the network to it is cut.
+    Silent,
+    /// Its process has ended: its host said that the port is closed.
+    Ended,
+    /// It answered only a few probes.
+    Lossy,
+    /// An operator has removed it.
+    Removed,
+}
+
+impl MemberFault {
+    /// The fault as a word, the same in every output.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Paused => "paused",
+            Self::Silent => "silent",
+            Self::Ended => "ended",
+            Self::Lossy => "lossy",
+            Self::Removed => "removed",
+        }
+    }
+
+    /// `None` if the finding alone does not say.
+    const fn of(finding: Finding) -> Option<Self> {
+        match finding {
+            Finding::Refused => Some(Self::Ended),
+            Finding::Lossy => Some(Self::Lossy),
+            Finding::Forgotten => Some(Self::Removed),
+            Finding::Clear | Finding::Silent | Finding::Down => None,
+        }
+    }
+}
 
 /// Why a member is believed to be in its current state.
 #[derive(Clone, Debug)]
@@ -44,6 +83,8 @@ pub struct Explanation {
     pub allowed_pause: Duration,
     /// Why the member is not reachable, in one sentence; `None` if it is.
     pub reason: Option<String>,
+    /// What is wrong with the member; `None` if it was not reported, or if the story that would tell is missing.
+    pub fault: Option<MemberFault>,
     /// What the member [`told_by`](Self::told_by) has seen.
     pub story: Story,
     /// The name of the member that reported the explained one, or else of the local member.
@@ -52,6 +93,8 @@ pub struct Explanation {
     pub missing: Option<MissingStory>,
     /// The other member that has the evidence, and its name.
     pub(crate) reporter: Option<(NodeId, String)>,
+    /// Whether the report says only that the member gave no answer.
+    is_reported_silent: bool,
 }
 
 impl Explanation {
@@ -78,9 +121,14 @@ impl Explanation {
         let (standing, rtt) =
             node.reachability(id).map_or((node.own_status(), None), |known| (known.status, known.rtt));
         let (history, told_by): (Vec<_>, _) = (node.history(id).copied().collect(), name(me));
-        let step = |event: &HistoryEvent| StoryStep {
-            ago_ms: now.since(event.at).as_millis() as u64,
-            what: event.observation.describe(&told_by, author),
+        let answered_at = history.iter().rfind(|event| event.observation.ends_silence()).map(|event| event.at);
+        let step = |event: &HistoryEvent| {
+            let is_pause_over = event.observation == Observation::HostAnswered && answered_at >= Some(event.at);
+            let earlier = if is_pause_over { "in an earlier pause, " } else { "" };
+            StoryStep {
+                ago_ms: now.since(event.at).as_millis() as u64,
+                what: format!("{earlier}{}", event.observation.describe(&told_by, author)),
+            }
         };
         let report = standing.finding.is_failure().then(|| first_report(standing, &history, me));
         let reason = match (report, member.state) {
@@ -95,7 +143,7 @@ impl Explanation {
         let reporter = report.filter(|report| report.by != me).map(|report| (report.by, name(report.by)));
         let published_by = name(standing.by);
         let pause = node.pause_allowance(id).unwrap_or_default();
-        Some(Self {
+        let mut explanation = Self {
             member,
             standing,
             published_by,
@@ -103,11 +151,40 @@ impl Explanation {
             stall_figure: pause.measured,
             allowed_pause: pause.allowed,
             reason,
+            fault: report.and_then(|report| MemberFault::of(report.finding)),
             story,
             told_by,
             missing: None,
             reporter,
-        })
+            is_reported_silent: report.is_some_and(|report| report.finding == Finding::Silent),
+        };
+        if explanation.reporter.is_none() || explanation.has_host_answered() {
+            explanation.name_silence();
+        }
+        Some(explanation)
+    }
+
+    /// Replaces the local story by that of the member that made the report.
+    pub(crate) fn take_story(&mut self, story: Story, told_by: String) {
+        (self.story, self.told_by) = (story, told_by);
+        self.name_silence();
+    }
+
+    /// Tells a paused process from a silent host. No status update says which it is, so the story must.
+    fn name_silence(&mut self) {
+        if !self.is_reported_silent || self.fault.is_some() {
+            return;
+        }
+        let (fault, words) = match self.has_host_answered() {
+            true => (MemberFault::Paused, "its process is paused, and its host runs"),
+            false => (MemberFault::Silent, "its host is silent or cut off"),
+        };
+        self.fault = Some(fault);
+        self.reason = self.reason.take().map(|reason| format!("{words}; {reason}"));
+    }
+
+    fn has_host_answered(&self) -> bool {
+        self.story.steps.iter().any(|step| step.what.starts_with(HOST_ANSWERED))
     }
 }
 

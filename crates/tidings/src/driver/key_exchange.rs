@@ -157,6 +157,7 @@ impl KeyExchange {
                 (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
             })
             .collect();
+        let desk = Arc::clone(&self.shared.desk);
         tokio::spawn(self.shared.panics.clone().contained("asks members for their keys", async move {
             let permits = Arc::new(Semaphore::new(KEY_ASKS_AT_ONCE));
             let mut tasks = JoinSet::new();
@@ -169,6 +170,7 @@ impl KeyExchange {
                 });
             }
             let mut members = tasks.join_all().await;
+            members.iter().for_each(|member| desk.note_request(member.keys.is_ok()));
             members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
             // Sending fails only if the caller no longer waits.
             let _ = done.send(Ok(KeysStatus { ours, members }));

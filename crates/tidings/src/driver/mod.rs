@@ -371,6 +371,7 @@ impl Driver {
             neighbours: NeighbourCounts::default(),
             stall_figures: ArcSwap::default(),
             troubles: ArcSwap::default(),
+            departed: ArcSwap::default(),
             #[cfg(feature = "test-cluster")]
             faults: Arc::clone(&socket.faults),
         });
@@ -595,7 +596,9 @@ impl Driver {
         self.effects.receive_host_answers();
         if let Some(due) = self.effects.next_wake().filter(|due| *due <= now) {
             // An input can start a timer whose time is long past, such as the pull of a member that was alone.
-            self.effects.stats.note_wake(now.since(waited_for.map_or(due, |at| at.max(due))));
+            let late = now.since(waited_for.map_or(due, |at| at.max(due)));
+            self.effects.stats.note_wake(late);
+            self.stalls.warn_if_due(now, late);
             let _ = self.effects.handle_input(Input::Wake);
         }
         self.follow_join(now);

@@ -1,6 +1,6 @@
 //! The state that a driver shares with the handles.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -29,8 +29,11 @@ use crate::store::saved_view::SavedView;
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
-use tidings_core::membership::{NodeId, Peer};
+use tidings_core::membership::{Member, NodeId, Peer};
 use tidings_core::view::{Status, StopReason, ViewReader};
+
+/// How many members that are no longer listed keep their names for explanations and events.
+const DEPARTED_MAX: usize = 256;
 
 /// The state of a driver that handles can read without sending a command.
 #[derive(Debug)]
@@ -73,6 +76,8 @@ pub(crate) struct SharedDriverState {
     /// The stall figures that are not zero; see [`stall_figures`](super::stall_figures).
     pub(crate) stall_figures: ArcSwap<BTreeMap<NodeId, Duration>>,
     pub(crate) troubles: ArcSwap<MemberTroubles>,
+    /// The last members that have left or were forgotten, the latest first.
+    pub(super) departed: ArcSwap<VecDeque<Arc<Member>>>,
     #[cfg(feature = "test-cluster")]
     pub(crate) faults: Arc<crate::net::link_faults::LinkFaults>,
     /// What keeps this member from joining; see [`join_diagnosis`](super::join_diagnosis).
@@ -102,6 +107,17 @@ impl SharedDriverState {
         if matches!(warning, Warning::OtherCluster { .. } | Warning::WireVersion { .. } | Warning::Key { .. }) {
             self.refusal.store(Some(Arc::new(warning.clone())));
         }
+    }
+
+    pub(super) fn note_departure(&self, member: &Arc<Member>) {
+        let earlier = self.departed.load();
+        self.departed.store(Arc::new([member].into_iter().chain(&**earlier).take(DEPARTED_MAX).cloned().collect()));
+    }
+
+    /// The name of a member that is listed, or has lately left or been forgotten.
+    pub(crate) fn name_of(&self, id: NodeId) -> Option<Arc<str>> {
+        let (listed, departed) = (self.reader.members(), self.departed.load());
+        listed.iter().chain(&**departed).find(|member| member.peer.id == id).map(|member| Arc::clone(&member.name))
     }
 
     /// How long ago the last part of the records has arrived; `None` if none has.

@@ -9,6 +9,13 @@ use std::time::Duration;
 use tidings_core::detector::STALL_MIN;
 use tidings_core::time::Time;
 
+use super::effect_runner::Throttle;
+use super::stats::STALL;
+use crate::NODE_LOG;
+
+/// Minimum time between two warnings about stalls. Under a processor quota, a process stalls again and again for hours.
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
 /// The longest sleep of a member that times its stalls closely. With the usual sleeps, a stall of 400 ms would seem to
 /// last anything from 200 to 600 ms.
 const CLOSE_SLEEP: Duration = Duration::from_millis(50);
@@ -46,11 +53,23 @@ pub(super) struct StallLog {
     /// By the binary logarithm of the length, so there are few.
     classes: BTreeMap<u32, StallClass>,
     may_time_closely: bool,
+    warnings: Throttle,
 }
 
 impl StallLog {
-    pub(super) const fn new(now: Time) -> Self {
-        Self { began: now, ran_at: now, sleep_squares: 0.0, classes: BTreeMap::new(), may_time_closely: false }
+    pub(super) fn new(now: Time) -> Self {
+        let (classes, warnings) = (BTreeMap::new(), Throttle::default());
+        Self { began: now, ran_at: now, sleep_squares: 0.0, classes, may_time_closely: false, warnings }
+    }
+
+    /// Logs that a timer has fired `late`, if that is a stall. Returns whether it has logged a line.
+    pub(super) fn warn_if_due(&mut self, now: Time, late: Duration) -> bool {
+        let Some(not_logged) = (late > STALL).then(|| self.warnings.allows_every(WARN_EVERY, now)).flatten() else {
+            return false;
+        };
+        let (late_ms, not_logged) = (late.as_millis() as u64, (not_logged > 0).then_some(not_logged));
+        tracing::warn!(target: NODE_LOG, late_ms, not_logged, "this process has stalled: a timer fired late");
+        true
     }
 
     /// Allows short sleeps. They begin with the first stall, so a member that never stalls pays nothing for them.
@@ -95,6 +114,15 @@ mod tests {
 
     fn ms(millis: u64) -> Duration {
         Duration::from_millis(millis)
+    }
+
+    #[test]
+    fn a_process_that_stalls_each_second_logs_a_line_each_minute() {
+        let mut log = StallLog::new(Time::ZERO);
+        assert!(!log.warn_if_due(Time::ZERO, STALL));
+        let logged: Vec<_> =
+            (0..180).filter(|second| log.warn_if_due(Time::from(ms(second * 1_000)), ms(800))).collect();
+        assert_eq!(logged, [0, 60, 120]);
     }
 
     #[test]

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::gate::Gate;
-use crate::NODE_LOG;
 use crate::net::socket::{SocketStats, Traffic};
 use crate::net::streams::StreamStats;
 use crate::store::recorder::RecordStats;
@@ -94,7 +93,6 @@ impl DriverStats {
         let late_ms = u64::try_from(late.as_millis()).unwrap_or(u64::MAX);
         self.stalls += 1;
         self.stall_longest_ms = self.stall_longest_ms.max(late_ms);
-        tracing::warn!(target: NODE_LOG, late_ms, "this process has stalled: a timer fired late");
     }
 }
 

@@ -28,7 +28,7 @@ impl Registry {
         };
         match story {
             Ok(story) if story.steps.is_empty() => explanation.missing = Some(MissingStory::Unknown(name)),
-            Ok(story) => (explanation.story, explanation.told_by) = (story, name),
+            Ok(story) => explanation.take_story(story, name),
             Err(missing) => explanation.missing = Some(missing),
         }
         Ok(Some(explanation))

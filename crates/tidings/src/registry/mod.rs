@@ -49,7 +49,7 @@ pub use self::serve::ServeError;
 pub use self::tags::ChangeTagsError;
 pub(crate) use self::tags::TagEdit;
 pub use self::watch::{EventStream, Lagged, ServiceWatch};
-pub use crate::driver::explanation::{Explanation, MissingStory};
+pub use crate::driver::explanation::{Explanation, MemberFault, MissingStory};
 pub use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
 #[doc(hidden)]
 pub use crate::driver::name_counters::COUNTED_NAMES_MAX;

@@ -48,6 +48,11 @@ impl<'a> AgentSeam<'a> {
         self.driver().shared().troubles.load_full()
     }
 
+    /// The name of a member that is listed, or has lately left or been forgotten.
+    pub fn name_of(self, id: NodeId) -> Option<Arc<str>> {
+        self.driver().shared().name_of(id)
+    }
+
     /// The clock from which the driver gives the node its time.
     pub fn clock(self) -> MemberClock {
         self.driver().shared().clock

@@ -2,7 +2,7 @@
 
 mod lifecycle_log;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
@@ -11,14 +11,11 @@ use self::lifecycle_log::LifecycleLog;
 use super::shared_state::SharedDriverState;
 use crate::NODE_LOG;
 use tidings_core::effect::{DeliveryResult, Event, InputError, KeyProblem, Report, Warning};
-use tidings_core::membership::{Member, NodeId};
+use tidings_core::membership::NodeId;
 use tidings_core::records::Key;
 use tidings_core::sources::{ImportChanges, SourceStatus};
 use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{Sizes, StopReason, View};
-
-/// How many members that are no longer listed keep their names for explanations.
-const DEPARTED_MAX: usize = 256;
 
 /// Collects events, and publishes them together.
 pub(super) struct EventPublisher {
@@ -31,7 +28,6 @@ pub(super) struct EventPublisher {
     /// Callers that wait until all members have confirmed the record of an instance, or a drain (`None`).
     confirm_waiters: Vec<(Option<Key>, oneshot::Sender<Arc<DeliveryResult>>)>,
     stop: Option<StopReason>,
-    departed: VecDeque<Arc<Member>>,
     /// Whether members came, went or changed since the last `take_members_changed`.
     members_changed: bool,
     /// Whether the view should be saved again, since the last `take_changed_services`.
@@ -51,7 +47,6 @@ impl EventPublisher {
             forget_waiters: BTreeMap::new(),
             confirm_waiters: Vec::new(),
             stop: None,
-            departed: VecDeque::new(),
             members_changed: false,
             services_changed: false,
             changed_services: None,
@@ -90,8 +85,7 @@ impl EventPublisher {
             let Report::Event(event) = report else { continue };
             log(event);
             if let Event::MemberLeft(member) | Event::MemberForgotten(member) = event {
-                self.departed.push_front(Arc::clone(member));
-                self.departed.truncate(DEPARTED_MAX);
+                self.shared.note_departure(member);
             }
             match event {
                 Event::Ready => is_ready = true,
@@ -226,11 +220,6 @@ impl EventPublisher {
         let all = || self.shared.reader.scoped(LookupScope::all()).services();
         let since_last_call = self.changed_services.replace(BTreeSet::new());
         Some(since_last_call.unwrap_or_else(|| all().iter().map(|service| Arc::clone(service.name())).collect()))
-    }
-
-    /// The last members that have left or were forgotten.
-    pub(super) fn departed(&self) -> &VecDeque<Arc<Member>> {
-        &self.departed
     }
 
     pub(super) fn view_sizes(&self) -> Sizes {

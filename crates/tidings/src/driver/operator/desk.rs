@@ -44,8 +44,8 @@ pub struct OperatorDesk {
     accepts_changes: bool,
     parts: Mutex<DeskParts>,
     pub(super) asks: Semaphore,
-    pub(super) answered: AtomicCounter,
-    pub(super) unanswered: AtomicCounter,
+    answered: AtomicCounter,
+    unanswered: AtomicCounter,
     pub(super) served: AtomicCounter,
     pub(super) refused: AtomicCounter,
 }
@@ -158,6 +158,11 @@ impl OperatorDesk {
     pub(super) fn with_added_stats(&self, own: impl Iterator<Item = (&'static str, u64)>) -> BTreeMap<String, u64> {
         let readers = self.parts().stats.clone();
         own.chain(readers.iter().flat_map(|read| read())).map(|(name, value)| (name.to_owned(), value)).collect_tree()
+    }
+
+    /// Counts a request that this member has sent to another for an operator.
+    pub(crate) fn note_request(&self, is_answered: bool) {
+        if is_answered { &self.answered } else { &self.unanswered }.add(1);
     }
 
     pub(crate) fn count(&self, stats: &mut DriverStats) {
