@@ -1,43 +1,73 @@
-//! Asks `tune` random questions, and checks each answer in ordinary runs with seeds that `tune` did not use.
+//! Asks `tune` random questions, and checks each offered row in ordinary runs with seeds that `tune` did not use. The
+//! offered rows are an answer that meets all wishes, and the confirmed choices if the wishes conflict.
 //!
 //! `cargo run --release -p tidings-benches --features simulator --example tune_holds -- [QUESTIONS [SEED]]`. The exit
-//! code is 1 if more than one answer in twenty does not hold.
+//! code is 1 if a row does not hold for more than one question in twenty.
 
 use std::process::ExitCode;
+use std::time::{Duration, Instant};
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
+use serde_json::{Value, json};
 use tidings_sim::run::{RunOptions, RunOutcome, run};
 use tidings_sim::scenario::Scenario;
-use tidings_sim::tune::{TuneQuestion, TuneRequirements, TuneWorld, advise};
+use tidings_sim::sweep::at_point;
+use tidings_sim::tune::{TuneAdvice, TuneQuestion, TuneRequirements, TuneWorld, advise};
 use tidings_sim::units::{Share, Span};
 
 /// Far from the seeds of `tune`.
 const FRESH_SEED: u64 = 1 << 40;
-const CRASHES: usize = 300;
+const CRASHES: usize = 1_000;
 /// Ejections and traffic are measured in this many runs, each of as many members times seconds.
 const QUIET_RUNS: u64 = 5;
 const QUIET_MEMBER_S: u64 = 24_000;
+/// The default of `--time-max`.
+const TIME_MAX: Duration = Duration::from_secs(300);
+/// The settings that `tune` chooses.
+const TUNED: [&str; 4] = ["probe_interval", "probe_timeout", "machine_pause", "process_pause"];
 
 fn main() -> ExitCode {
     let mut numbers = std::env::args().skip(1).map(|text| text.parse::<u64>().expect("arguments are numbers"));
     let (questions, first) = (numbers.next().unwrap_or(20), numbers.next().unwrap_or(1));
-    let (mut held, mut refused) = (0, 0);
+    let (mut rows, mut failed) = (0, 0);
     for seed in first..first + questions {
         let (words, question) = question(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
-        let advice = advise(&question, false, &|| false).expect("the question is valid");
-        println!("{seed}: {words}\n  {}", advice.headline());
-        if advice.fits() {
-            held += u64::from(holds(advice.scenario(), &question.wishes));
-        } else {
-            refused += 1;
-        }
+        let began = Instant::now();
+        let advice = advise(&question, false, &|| began.elapsed() > TIME_MAX).expect("the question is valid");
+        println!("{seed}: {words}\n  after {:.0?}: {}", began.elapsed(), advice.headline());
+        let offered = offered_rows(&advice, question.wishes);
+        let broken = offered.iter().filter(|(scenario, claimed)| !holds(scenario, claimed)).count();
+        rows += offered.len();
+        failed += u64::from(broken > 0);
     }
-    let failed = questions - held - refused;
-    println!("{held} answers held, {failed} did not, and {refused} said that nothing fits");
+    println!("{rows} rows were offered; for {failed} of {questions} questions, one did not hold");
     ExitCode::from(u8::from(failed * 20 > questions))
+}
+
+/// The user's cluster with the settings of each offered row, and the wishes that `tune` claims for it.
+fn offered_rows(advice: &TuneAdvice, wishes: TuneRequirements) -> Vec<(Scenario, TuneRequirements)> {
+    if advice.fits() {
+        return vec![(Scenario::parse(advice.scenario(), "the answer").expect("tune writes valid scenarios"), wishes)];
+    }
+    let result = json!(advice);
+    let list = |key: &str| result[key].as_array().expect("a list").iter();
+    let is_confirmed = |choice: &&Value| {
+        let is_its_row = |row: &&Value| TUNED.iter().all(|name| row[name] == choice[name]);
+        list("candidates").filter(is_its_row).any(|row| !row["detect_p99_below_ms"].is_null())
+    };
+    let with_claim = |choice: &Value| {
+        let settings = TUNED.map(|name| (name.to_owned(), choice[name].as_str().expect("a time").to_owned()));
+        let claimed = match choice["given_up"].as_str() {
+            Some("detection") => TuneRequirements { detect_p99_ms: f64::INFINITY, ..wishes },
+            Some("ejections") => TuneRequirements { false_per_month: f64::INFINITY, ..wishes },
+            _ => TuneRequirements { bytes_per_s: f64::INFINITY, ..wishes },
+        };
+        (at_point(advice.scenario(), "a choice", &settings).expect("tune offers valid settings"), claimed)
+    };
+    list("nearest").filter(is_confirmed).map(with_claim).collect()
 }
 
 /// A random question, also in the flags of `tidings-sim tune`.
@@ -68,35 +98,34 @@ fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
     (words, TuneQuestion::new(scenario, wishes))
 }
 
-fn holds(text: &str, wishes: &TuneRequirements) -> bool {
-    let mut quiet = Scenario::parse(text, "the answer").expect("tune writes valid scenarios");
-    let nodes = quiet.topology.nodes;
-    let measured_s = QUIET_MEMBER_S / nodes as u64;
-    let (learning, whole) = (totals(&quiet, LEARNING_S), totals(&quiet, LEARNING_S + measured_s));
+fn holds(scenario: &Scenario, claimed: &TuneRequirements) -> bool {
+    let measured_s = QUIET_MEMBER_S / scenario.topology.nodes as u64;
+    let (learning, whole) = (totals(scenario, LEARNING_S), totals(scenario, LEARNING_S + measured_s));
     let per_hour = (whole.ejections - learning.ejections) * 3_600.0 / measured_s as f64;
     let bytes_per_s = (whole.bytes - learning.bytes) / measured_s as f64;
-
-    // The crashes come so far apart that each is known before the next, and not in step with the heartbeats.
-    let (times, apart_ms) = (nodes / 4, wishes.detect_p99_ms as usize + 1_037);
-    quiet.lasts = Span::from_millis((5_000 + times * apart_ms) as u64);
-    let step = format!("[[timeline]]\nat = \"5s\"\nevery = \"{apart_ms}ms\"\ntimes = {times}\ncrash = \"any 1\"\n");
-    let mut crashes = quiet.clone();
-    crashes.timeline.extend(Scenario::parse(&format!("{}{step}", TuneWorld::EMPTY), "").expect("valid").timeline);
-    let detections: Vec<f64> =
-        runs(&crashes, CRASHES.div_ceil(times) as u64).into_iter().flat_map(|outcome| outcome.detections_ms).collect();
-    let late = detections.iter().filter(|ms| **ms > wishes.detect_p99_ms).count();
-
-    let holds = detections.len() >= CRASHES
-        && late * 100 <= detections.len()
-        && per_hour * 730.0 <= wishes.false_per_month
-        && bytes_per_s <= wishes.bytes_per_s;
+    let detections = claimed.detect_p99_ms.is_finite().then(|| detections_ms(scenario, claimed.detect_p99_ms));
+    let late = detections.iter().flatten().filter(|ms| **ms > claimed.detect_p99_ms).count();
+    let holds = detections.as_ref().is_none_or(|all| all.len() >= CRASHES && late * 100 <= all.len())
+        && per_hour * 730.0 <= claimed.false_per_month
+        && bytes_per_s <= claimed.bytes_per_s;
+    let crashes = detections.map(|all| format!("{late} of {} crashes known too late", all.len()));
     println!(
-        "  {}: {late} of {} crashes known too late, {per_hour:.1} ejections/hour, {:.2} kbit/s",
+        "  {}: {}, {per_hour:.1} ejections/hour, {:.2} kbit/s",
         if holds { "holds" } else { "DOES NOT HOLD" },
-        detections.len(),
+        crashes.as_deref().unwrap_or("no claim for crashes"),
         bytes_per_s / 125.0
     );
     holds
+}
+
+fn detections_ms(scenario: &Scenario, wished_ms: f64) -> Vec<f64> {
+    // The crashes come so far apart that each is known before the next, and not in step with the heartbeats.
+    let (times, apart_ms) = (scenario.topology.nodes / 4, wished_ms as usize + 1_037);
+    let step = format!("[[timeline]]\nat = \"5s\"\nevery = \"{apart_ms}ms\"\ntimes = {times}\ncrash = \"any 1\"\n");
+    let mut crashes = scenario.clone();
+    crashes.lasts = Span::from_millis((5_000 + times * apart_ms) as u64);
+    crashes.timeline.extend(Scenario::parse(&format!("{}{step}", TuneWorld::EMPTY), "").expect("valid").timeline);
+    runs(&crashes, CRASHES.div_ceil(times) as u64).into_iter().flat_map(|outcome| outcome.detections_ms).collect()
 }
 
 /// An answer does not cover the time in which members learn their stalls.

@@ -36,6 +36,17 @@ pub struct TuneAdvice {
     pub(crate) nearest: Vec<NearestSettings>,
     /// The settings that were tried, by interval and timeout.
     pub(crate) candidates: Vec<AdviceRow>,
+    /// The limit that the search has reached, if any.
+    #[serde(default)]
+    pub(super) limit: Option<SearchLimit>,
+}
+
+/// What can end a search early.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum SearchLimit {
+    Time,
+    Candidates,
 }
 
 /// How a search ended.
@@ -132,7 +143,12 @@ impl TuneAdvice {
             scenario: scenario.to_toml(),
             nearest,
             candidates,
+            limit: None,
         }
+    }
+
+    pub(super) fn with_limit(self, limit: Option<SearchLimit>) -> Self {
+        Self { limit, ..self }
     }
 
     /// Reads the JSON of `tune --out`. `Ok(None)` if it is another kind of result.
@@ -167,13 +183,11 @@ impl TuneAdvice {
         self.candidates.iter().any(|other| other.is_in_use && self.call_model.is_worse(&row.figures, &other.figures))
     }
 
-    /// Whether the answer is shown for pasting. It is not while the user has to choose, nor if it costs calls, as one
-    /// of 0.1.2 may.
+    /// Whether the answer is shown for pasting: it meets all wishes, or is the choice of a ranking. One that costs
+    /// calls, as one of 0.1.2 may, is not.
     pub(crate) fn is_offered(&self) -> bool {
         let answer = self.answer_row();
-        let is_undecided =
-            answer.is_in_use && matches!(self.verdict, SearchResult::Conflict | SearchResult::CostsCalls);
-        !is_undecided && !self.costs_calls(answer)
+        (self.fits() || !answer.is_in_use) && !self.costs_calls(answer)
     }
 
     /// The measurements of the answer.

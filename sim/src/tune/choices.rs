@@ -3,6 +3,9 @@
 use super::advice::{AdviceRow, NearestSettings, TuneAdvice};
 use super::wishes::Wish;
 
+/// A relaxed wish is this much above the measured figure, because the next search measures with other seeds.
+const RELAXED_MARGIN: f64 = 1.2;
+
 impl TuneAdvice {
     /// The lines of a table, with a column for the settings in use, and one for each pair of wishes that can be met.
     /// Empty if there is nothing to choose.
@@ -19,6 +22,32 @@ impl TuneAdvice {
             }
         }
         lines
+    }
+
+    /// Says what the choices are, and which wish each of them needs to be relaxed.
+    pub(super) fn about_choices(&self) -> Vec<String> {
+        let rows: Vec<_> = self.nearest.iter().filter_map(|nearest| Some(self.choice(nearest)?.1)).collect();
+        let (confirmed, open): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.figures.has_percentile());
+        let relaxed: Vec<_> = confirmed.iter().filter_map(|row| self.relaxed_for(row)).collect();
+        let mut lines = Vec::new();
+        if !relaxed.is_empty() {
+            lines.push("Each confirmed choice below meets two wishes, and misses the third the least.".to_owned());
+        }
+        if !relaxed.is_empty() && !self.is_offered() {
+            lines.push(format!("Pick one with --rank, or relax a wish: {}.", relaxed.join(", or ")));
+        }
+        if !open.is_empty() {
+            lines.push("A choice that is not confirmed may owe its figures to luck.".to_owned());
+        }
+        lines
+    }
+
+    /// The flags with which a row would meet the wishes that it misses. `None` if it misses none, or no value would do.
+    pub(super) fn relaxed_for(&self, row: &AdviceRow) -> Option<String> {
+        let missed = Wish::ALL.into_iter().filter(|wish| row.figures.proven(*wish) > self.wishes.limit(*wish));
+        let flags: Option<Vec<_>> =
+            missed.map(|wish| wish.as_flag(row.figures.proven(wish) * RELAXED_MARGIN)).collect();
+        flags.filter(|flags| !flags.is_empty()).map(|flags| flags.join(" "))
     }
 
     /// The ranking that chooses these settings, and their figures.

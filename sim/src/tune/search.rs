@@ -2,7 +2,7 @@
 //!
 //! One rule decides what is tried next: of the settings that no measurement has ruled out, those that differ the least
 //! from the settings in use. Settings that meet the wishes in a quick measurement are measured again, for longer and
-//! with other seeds, and must pass the checks of `safety`.
+//! with other seeds, and must pass the checks of `safety`. So must each choice, if the wishes conflict.
 
 use std::collections::BTreeMap;
 
@@ -10,10 +10,10 @@ use rayon::prelude::*;
 use tidings_core::node::Tuning;
 use tidings_core::settings::estimate::{Conditions, Estimate};
 
-use super::advice::{AdviceRow, NearestSettings, SearchResult, TuneAdvice};
+use super::advice::{AdviceRow, NearestSettings, SearchLimit, SearchResult, TuneAdvice};
 use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::{TrialEffort, TrialPlan, true_share_of_pauses};
+use super::measure::{TrialEffort, TrialObserver as _, TrialPlan, true_share_of_pauses};
 use super::progress::SearchProgress;
 use super::safety;
 use super::settings::TunedSettings;
@@ -156,7 +156,7 @@ impl<'a> TimingSearch<'a> {
     fn advice(&mut self) -> TuneAdvice {
         let (in_use, wishes) = (self.candidates[0], self.question.wishes);
         let mut nearest = Vec::new();
-        let (verdict, found) = match self.fitting() {
+        let (mut verdict, found) = match self.fitting() {
             Ok(Some(settings)) if self.costs_calls(settings) => (SearchResult::CostsCalls, settings),
             Ok(Some(settings)) => (SearchResult::Fits, settings),
             Ok(None) => {
@@ -177,6 +177,14 @@ impl<'a> TimingSearch<'a> {
         if verdict == SearchResult::Conflict && self.tried.values().any(|tried| tried.may_meet(&wishes)) {
             return self.advice();
         }
+        // The choices come last, so that they never take the time that an answer needs.
+        if verdict == SearchResult::Conflict {
+            nearest = nearest.into_iter().filter_map(|choice| self.confirmed_choice(choice)).collect();
+            if matches!(self.fitting(), Ok(Some(_))) {
+                return self.advice();
+            }
+            verdict = if nearest.is_empty() { SearchResult::NothingFits } else { verdict };
+        }
         let model = self.question.call_model();
         let row = |(other, tried): (&TunedSettings, &TriedTiming)| AdviceRow {
             timing: other.timing,
@@ -190,7 +198,22 @@ impl<'a> TimingSearch<'a> {
             is_withheld: *other == found && found != answer,
         };
         let rows = self.tried.iter().map(row).collect();
-        TuneAdvice::new(self.question, answer, verdict, rows, nearest)
+        TuneAdvice::new(self.question, answer, verdict, rows, nearest).with_limit(self.reached_limit())
+    }
+
+    fn reached_limit(&self) -> Option<SearchLimit> {
+        let is_full = self.tried.len() >= self.question.candidates;
+        self.progress.is_over().then_some(SearchLimit::Time).or(is_full.then_some(SearchLimit::Candidates))
+    }
+
+    /// This choice if it is confirmed, or else the next one that gives up the same wish. If the time is up, the one
+    /// that was next in line.
+    fn confirmed_choice(&mut self, mut choice: NearestSettings) -> Option<NearestSettings> {
+        let kept = self.question.wishes.with_limit(choice.given_up, f64::MAX);
+        while matches!(self.confirm(choice.settings, &kept), Ok(false)) {
+            choice = self.nearest(choice.given_up)?;
+        }
+        Some(choice)
     }
 
     fn costs_calls(&self, settings: TunedSettings) -> bool {

@@ -2,13 +2,13 @@
 
 use std::fmt;
 
-use super::advice::{AdviceRow, SearchResult, TuneAdvice};
+use super::advice::{AdviceRow, SearchLimit, SearchResult, TuneAdvice};
 use super::wishes::Wish;
 use crate::units::Span;
 
 impl TuneAdvice {
     /// The heads of the table's columns.
-    pub(crate) const COLUMNS: [&str; 11] = [
+    pub(crate) const COLUMNS: [&str; 12] = [
         "interval",
         "timeout",
         "machine",
@@ -16,6 +16,7 @@ impl TuneAdvice {
         "mean",
         "slowest",
         "crashes",
+        "confirmed",
         "ejections",
         "traffic",
         "failed calls",
@@ -27,6 +28,7 @@ impl TuneAdvice {
         [
             "machine, process: the settings machine_pause and process_pause.",
             "mean, slowest: the time until all members knew of a silent crash.",
+            "confirmed: measured again with new seeds, and with enough crashes for 99 of 100.",
             "never: some member did not know of one after five minutes.",
             "ejections: running members taken out. *: the wish is not met.",
             &self.call_model.legend(),
@@ -88,15 +90,12 @@ impl TuneAdvice {
     /// Why the answer is not better, and what the user can do.
     pub(crate) fn reasons(&self) -> Vec<String> {
         let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
-        if self.verdict == SearchResult::Conflict {
-            let hint = if self.answer_row().is_in_use { " --rank picks one." } else { "" };
-            lines.push(format!("Each choice below meets two wishes, and misses the third the least.{hint}"));
-        }
+        lines.extend(self.about_choices());
         if self.verdict == SearchResult::NothingFits {
             lines.extend(Wish::ALL.into_iter().filter_map(|wish| self.unmet(wish)));
         }
-        if self.verdict == SearchResult::CutShort {
-            lines.push("--time-max and --candidates allow a longer search.".to_owned());
+        if !self.is_offered() {
+            lines.extend(self.ways_on());
         }
         for row in &self.candidates {
             let why = row.unsafe_because.as_ref().or(row.figures.broken.as_ref());
@@ -104,6 +103,22 @@ impl TuneAdvice {
         }
         lines.extend(self.notes.iter().cloned());
         lines
+    }
+
+    /// What a user without an answer can change, beside picking a choice.
+    fn ways_on(&self) -> impl Iterator<Item = String> {
+        let limit = match self.limit {
+            Some(SearchLimit::Time) => Some("The time was up; raise --time-max for a longer search."),
+            Some(SearchLimit::Candidates) => Some("No further settings could be tried; raise --candidates for more."),
+            // The files of 0.1.3 do not say which limit it was.
+            None if self.verdict == SearchResult::CutShort => {
+                Some("--time-max and --candidates allow a longer search.")
+            }
+            None => None,
+        };
+        let in_use = self.candidates.iter().find(|row| row.is_in_use).and_then(|row| self.relaxed_for(row));
+        let in_use = in_use.map(|flags| format!("To keep the settings in use, relax the wishes to about {flags}."));
+        limit.map(str::to_owned).into_iter().chain(in_use)
     }
 
     /// Compares the failed calls of the settings that the search found with those of the settings in use.
@@ -142,7 +157,7 @@ impl TuneAdvice {
     }
 
     /// The row of the table, as in [`TuneAdvice::COLUMNS`].
-    pub(crate) fn cells(&self, row: &AdviceRow) -> [String; 11] {
+    pub(crate) fn cells(&self, row: &AdviceRow) -> [String; 12] {
         let figures = &row.figures;
         let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
         let cell = |wish: Wish| {
@@ -163,6 +178,7 @@ impl TuneAdvice {
             whole(Wish::Detection.written(figures.detect_mean_ms.unwrap_or(f64::INFINITY))),
             cell(Wish::Detection),
             figures.crashes.to_string(),
+            if figures.has_percentile() { "yes" } else { "no" }.to_owned(),
             cell(Wish::Ejections),
             cell(Wish::Traffic),
             whole(row.failed_calls()),

@@ -59,6 +59,15 @@ impl Wish {
         }
     }
 
+    /// The flag of the command that sets this limit, or a slightly higher one. `None` if the limit is infinite.
+    pub(super) fn as_flag(self, limit: f64) -> Option<String> {
+        limit.is_finite().then(|| match self {
+            Self::Detection => format!("--detect-p99 {}s", (limit / 100.0).ceil() / 10.0),
+            Self::Ejections => format!("--ejections {}/hour", (limit / HOURS_PER_MONTH).ceil()),
+            Self::Traffic => format!("--budget {}kbit/s", (limit * 8.0 / 100.0).ceil() / 10.0),
+        })
+    }
+
     /// A value in the unit that a person uses.
     pub(crate) fn written(self, value: f64) -> String {
         match self {

@@ -3,8 +3,11 @@
 use std::fs;
 use std::path::Path;
 use std::process::Command;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::Value;
+use tidings_sim::scenario::Scenario;
+use tidings_sim::tune::{TuneQuestion, TuneRequirements, advise};
 
 /// Runs the simulator in `dir`. Returns the exit code, and all that it printed.
 fn sim(dir: &Path, line: &str) -> (i32, String) {
@@ -74,6 +77,24 @@ fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
     let (code, text) = sim(Path::new("."), "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s");
     assert!(code == 1 && text.contains("that meet all wishes.\nIn use: probe_interval 450ms"), "{text}");
     assert!(text.contains("ejections,traffic  detection,ejections\n") && !text.contains("[tuning]"), "{text}");
+    let confirmed = text.lines().rfind(|line| line.trim_start().starts_with("confirmed ")).expect("a line of choices");
+    assert!(confirmed.split_whitespace().rev().take(2).eq(["yes", "yes"]), "{text}");
+    let relaxed =
+        text.lines().find_map(|line| line.strip_suffix('.')?.split_once(", or --budget ")).expect("a way out").1;
+    let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s --budget {relaxed}"));
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn a_choice_that_there_was_no_time_to_confirm_says_so() {
+    let scenario = Scenario::parse("lasts = \"20s\"\n[topology]\nnodes = 8\n", "quiet").expect("it is valid");
+    let wishes = TuneRequirements { detect_p99_ms: 60e3, false_per_month: 0.0, bytes_per_s: 0.01 };
+    // The search asks before each run. Its first measurement has 15 runs, and a confirmation 150.
+    let asked = AtomicUsize::new(0);
+    let advice = advise(&TuneQuestion::new(scenario, wishes), false, &|| asked.fetch_add(1, Ordering::Relaxed) > 60);
+    let text = advice.expect("the settings in use were measured").to_string();
+    assert!(text.contains("not confirmed may owe its figures to luck") && text.contains("raise --time-max"), "{text}");
+    assert!(!text.contains("meets two wishes") && !text.contains("[tuning]"), "{text}");
 }
 
 #[test]
@@ -95,7 +116,8 @@ fn ranked_settings_that_cost_calls_are_offered_in_no_form() {
 fn a_search_that_is_cut_short_recommends_nothing_and_states_no_percentile() {
     let (code, text) = sim(Path::new("."), "tune --nodes 8 --pauses 2s/20s --candidates 1");
     assert_eq!(code, 1, "{text}");
-    assert!(text.contains("ended before an answer was confirmed") && text.contains("--candidates"), "{text}");
+    assert!(text.contains("ended before an answer was confirmed") && text.contains("raise --candidates"), "{text}");
+    assert!(text.contains("relax the wishes to about --ejections") && !text.contains("[tuning]"), "{text}");
     assert!(text.contains("too few for a percentile") && !text.contains("99 of 100"), "{text}");
 }
 
@@ -120,7 +142,7 @@ fn only_far_zones_are_told_to_run_a_cluster_each() {
     for (rtt, is_far) in [("90ms", true), ("2ms", false)] {
         let (_, text) =
             sim(Path::new("."), &format!("tune --nodes 4 --zones 2 --rtt {rtt} --pauses 2s/5s --candidates 1"));
-        assert!(text.contains("# Flags") && text.contains("Run a cluster in each region") == is_far, "{text}");
+        assert!(text.contains("In use: ") && text.contains("Run a cluster in each region") == is_far, "{text}");
     }
 }
 
