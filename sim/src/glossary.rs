@@ -1,5 +1,7 @@
 //! What each metric of a run means, in words and units.
 
+use std::collections::BTreeMap;
+
 use crate::library::most_similar;
 use crate::units::{Share, Span};
 
@@ -85,6 +87,13 @@ pub fn meaning(metric: &str) -> Option<MetricMeaning> {
     let line = GLOSSARY.lines().find_map(|line| line.strip_prefix(stem)?.strip_prefix(" | "))?;
     let (title, explanation) = line.split_once(" | ")?;
     Some(MetricMeaning { title: format!("{title}{statistic}"), explanation })
+}
+
+/// Says which members were in no other view, by the figures of a run. `None` if there were none.
+pub(crate) fn unlisted_members(figures: &BTreeMap<String, f64>) -> Option<String> {
+    let [count, host, longest] = ["members_unlisted", "unlisted_host", "unlisted_max_s"].map(|name| figures.get(name));
+    let (count, host, longest) = (count?, host?, with_unit("_s", *longest?));
+    Some(format!("Members that ran, but were in no other view: {count}. The longest was host {host}, for {longest}."))
 }
 
 /// A value of a metric, rounded, with the unit that follows from the name of the metric.

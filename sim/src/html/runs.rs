@@ -1,4 +1,4 @@
-//! The report of runs: the scenario, three figures, the settings that differ, the charts, and all other figures.
+//! The report of runs: the scenario, its main figures, the settings that differ, the charts, and all other figures.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
 use super::{escape, explanation, timeline, title};
-use crate::glossary::with_unit;
+use crate::glossary::{unlisted_members, with_unit};
 use crate::run::{RunFrames, RunOutcome};
 use crate::scenario::{Scenario, about, first_sentence};
 
@@ -67,11 +67,12 @@ impl RunResult {
     fn pass_or_fail(&self, name: &str) -> String {
         let changed = each(&self.changed, |(name, value)| escape(&format!(", {name}={value}")));
         let run = format!("<p><b>{}</b> (seed {}{changed}):", escape(name), self.seed);
+        let unlisted = each(unlisted_members(&self.figures), |line| format!("<p>{line}</p>"));
         if self.failures.is_empty() {
-            return format!("{run} <b class=\"ok\">all checks passed</b></p>");
+            return format!("{run} <b class=\"ok\">all checks passed</b></p>{unlisted}");
         }
         let failures = each(&self.failures, |failure| format!("<li>{}</li>", escape(failure)));
-        format!("{run} <b class=\"fail\">failed</b></p><ul>{failures}</ul>")
+        format!("{run} <b class=\"fail\">failed</b></p><ul>{failures}</ul>{unlisted}")
     }
 }
 
@@ -115,11 +116,13 @@ impl RunComparison<'_> {
         each(&self.0, |(name, run)| describe(&format!("{name}: "), &run.about))
     }
 
-    /// Speed, false alarms and traffic: settings trade these three against each other.
+    /// Speed, false alarms and traffic: settings trade these three against each other. Healing follows the speed.
     fn cards(&self) -> String {
         let is_measured = |metric: &&str| self.0.iter().any(|(_, run)| run.figures.get(*metric) > Some(&0.0));
         let reaction = REACTIONS.into_iter().find(is_measured).unwrap_or("heal_ms");
-        let cards = each([reaction, "false_downs", "bytes_per_s_mean"], |metric| self.card(metric));
+        let healing = Some("heal_ms").filter(|metric| *metric != reaction && is_measured(metric));
+        let metrics = [reaction].into_iter().chain(healing).chain(["false_downs", "bytes_per_s_mean"]);
+        let cards = each(metrics, |metric| self.card(metric));
         format!("<div class=\"cards\">{cards}</div>")
     }
 

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::{RunOutcome, story};
-use crate::glossary::{meaning, with_unit};
+use crate::glossary::{meaning, unlisted_members, with_unit};
 use crate::library::wrap;
 use crate::scenario::{Expect, Scenario};
 
@@ -17,7 +17,7 @@ const TIMES: [(&str, &str); 6] = [
     ("arrival_max_ms", "A change of an instance reached all members"),
     ("arrival_everywhere_max_ms", "A change of an instance reached all regions"),
     ("drain_max_ms", "A drain was complete"),
-    ("heal_ms", "After the last fault, all views were right"),
+    ("heal_ms", "After the last fault, the cluster healed: all views were right"),
 ];
 
 /// The counts that mean harm, each with what it counts.
@@ -81,6 +81,9 @@ impl<'a> Answer<'a> {
         let mut lines: Vec<String> = harms.map(|(figure, what)| format!("{what}: {}.", self.sum(figure))).collect();
         lines.extend(self.worst("ejected_last_ms").map(|at| format!("A running member was last taken out at {at}.")));
         lines.extend(self.worst("well_out_max_s").map(|span| format!("A view lacked a healthy member for {span}.")));
+        let unlisted_s = |run: &&RunOutcome| run.figures.get("unlisted_max_s").copied().unwrap_or_default();
+        let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));
+        lines.extend(worst.and_then(|run| unlisted_members(&run.figures)));
         lines.extend(self.worst("calls_lost_share").map(|share| format!("Up to {share} of the calls were lost.")));
         let unknown = self.detections_ms().filter(|ms| ms.is_infinite()).count();
         if unknown > 0 {

@@ -13,6 +13,7 @@ mod summary;
 mod timer;
 mod traffic;
 pub(crate) mod trial;
+mod unlisted;
 mod views;
 
 use std::collections::BTreeMap;
@@ -323,7 +324,8 @@ impl<'a> Runner<'a> {
     }
 
     fn sample(&mut self) -> Result<(), String> {
-        self.views.sample(&self.cluster.world, self.sample_every);
+        let until_next = self.sample_every.min(self.cluster.end.since(self.cluster.world.now()));
+        self.views.sample(&self.cluster.world, until_next);
         self.traffic.sample(&self.cluster.world, self.sample_every);
         self.take_frame();
         self.check_outages()?;
@@ -334,6 +336,7 @@ impl<'a> Runner<'a> {
     /// A dead member that stays in a view for too long is an error. In a random scenario, so is a healthy member that
     /// is missing from a view for too long. Other scenarios set a limit for that in `expect` if they need one.
     fn check_outages(&mut self) -> Result<(), String> {
+        self.views.look_for_unlisted(&self.cluster.world);
         self.views.check_dead(&self.cluster.world)?;
         let checked = self.views.check_outages(&self.cluster.world);
         if self.scenario.drawn { checked } else { Ok(()) }

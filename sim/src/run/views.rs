@@ -5,6 +5,7 @@ use std::time::Duration;
 use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
+use super::unlisted::UnlistedMembers;
 use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
 use crate::world::check;
@@ -24,6 +25,7 @@ pub(super) struct ViewSampler {
     partition_node_s: f64,
     outages: Outages,
     dead: DeadMembers,
+    unlisted: UnlistedMembers,
     /// Number of view changes when watermarks were last checked. They are checked again only after a further change.
     watermarks_checked_at: Option<u64>,
     /// When the network last had a cut that may have kept a forged record from its owner.
@@ -31,7 +33,7 @@ pub(super) struct ViewSampler {
 }
 
 impl ViewSampler {
-    /// Counts the wrong views, and the members that suspect a partition. The last sample was `every` ago.
+    /// Counts the wrong views, and the members that suspect a partition. The sample stands for the time `every`.
     pub(super) fn sample(&mut self, world: &World, every: Duration) {
         let members: Vec<u64> = world.clusters().map(ClusterHosts::true_members).collect();
         let mut running = 0_u32;
@@ -44,6 +46,11 @@ impl ViewSampler {
         self.wrong_view_node_s += wrong as f64 * every.as_secs_f64();
         let suspecting = world.running().filter_map(|(_, node)| node.as_tidings()?.partition_since());
         self.partition_node_s += suspecting.count() as f64 * every.as_secs_f64();
+    }
+
+    /// Notes the members that are in no other view.
+    pub(super) fn look_for_unlisted(&mut self, world: &World) {
+        self.unlisted.look(world);
     }
 
     /// Checks whether healthy members are missing from views.
@@ -83,6 +90,7 @@ impl ViewSampler {
         metrics.record("wrong_view_node_s", self.wrong_view_node_s);
         metrics.record("partition_node_s", self.partition_node_s);
         metrics.record("well_out_max_s", self.outages.longest().as_secs_f64());
+        self.unlisted.record(metrics);
         let hours = self.node_s / 3_600.0;
         if hours > 0.0 {
             metrics.record("false_downs_per_node_hour", world.report_log().downs().wrong as f64 / hours);

@@ -24,7 +24,19 @@ struct ReachabilityChange {
     at: Time,
     observer: HostIndex,
     is_unreachable: bool,
+    /// The observer has not changed its mind: its process has ended.
+    is_stop: bool,
 }
+
+/// The time for which a process ran on a host. `until` is `None` while it runs.
+#[derive(Clone, Copy, Debug)]
+struct ProcessLife {
+    from: Time,
+    until: Option<Time>,
+}
+
+/// What a host has whose starts were not logged.
+const ALWAYS: [ProcessLife; 1] = [ProcessLife { from: Time::ZERO, until: None }];
 
 /// All times at which a member counted another one as unreachable or down, or as reachable again.
 #[derive(Default, Debug)]
@@ -36,9 +48,29 @@ pub struct ReachabilityLog {
     /// down.
     avoided: BTreeMap<(HostIndex, HostIndex), Vec<Time>>,
     kept: usize,
+    lives: BTreeMap<HostIndex, Vec<ProcessLife>>,
+    ended_at: BTreeMap<StartKey, Time>,
 }
 
 impl ReachabilityLog {
+    pub(crate) fn log_start(&mut self, at: Time, host: HostIndex) {
+        self.lives.entry(host).or_default().push(ProcessLife { from: at, until: None });
+    }
+
+    /// Logs the end of a process, and so of its opinion that the members `out` are unreachable.
+    pub(crate) fn log_stop(&mut self, at: Time, (start, host): (StartKey, HostIndex), out: &[StartKey]) {
+        self.ended_at.insert(start, at);
+        if let Some(life) = self.lives.get_mut(&host).and_then(|lives| lives.last_mut()) {
+            life.until = Some(at);
+        }
+        for about in out {
+            if let Some((_, marks)) = self.by_subject.get_mut(about).filter(|_| self.kept < MARKS_MAX) {
+                self.kept += 1;
+                marks.push(ReachabilityChange { at, observer: host, is_unreachable: false, is_stop: true });
+            }
+        }
+    }
+
     pub(crate) fn log_change(
         &mut self,
         at: Time,
@@ -54,7 +86,7 @@ impl ReachabilityLog {
             self.reported_at.entry(observer).or_default().insert(at);
         }
         let (_, marks) = self.by_subject.entry(about).or_insert((subject, Vec::new()));
-        marks.push(ReachabilityChange { at, observer, is_unreachable: is_out });
+        marks.push(ReachabilityChange { at, observer, is_unreachable: is_out, is_stop: false });
     }
 
     pub(crate) fn log_avoided(&mut self, at: Time, observer: HostIndex, subject: HostIndex) {
@@ -100,7 +132,7 @@ impl ReachabilityLog {
         let mut most = 0;
         for (_, marks) in self.by_subject.values() {
             let mut by_observer: BTreeMap<HostIndex, Vec<Time>> = BTreeMap::new();
-            for mark in marks.iter().filter(|mark| observers.contains(&mark.observer)) {
+            for mark in marks.iter().filter(|mark| observers.contains(&mark.observer) && !mark.is_stop) {
                 let times = by_observer.entry(mark.observer).or_default();
                 times.retain(|at| mark.at.since(*at) < MINUTE);
                 times.push(mark.at);
@@ -110,34 +142,20 @@ impl ReachabilityLog {
         most
     }
 
-    /// The longest time for which `observers` disagreed on whether a member is reachable.
+    /// The longest time for which one of `observers` counted a member as reachable while another did not. Only running
+    /// processes have an opinion.
     pub fn disagreement_max(&self, observers: &BTreeSet<HostIndex>, end: Time) -> Duration {
-        let mut longest = Duration::ZERO;
-        for (subject, marks) in self.by_subject.values() {
-            let others = observers.len() - usize::from(observers.contains(subject));
-            let mut out = BTreeSet::new();
-            let mut since: Option<Time> = None;
-            for mark in marks.iter().filter(|mark| observers.contains(&mark.observer) && mark.observer != *subject) {
-                if mark.is_unreachable {
-                    out.insert(mark.observer)
-                } else {
-                    out.remove(&mark.observer)
-                };
-                let agree = out.is_empty() || out.len() >= others;
-                match (agree, since) {
-                    (false, None) => since = Some(mark.at),
-                    (true, Some(from)) => {
-                        longest = longest.max(mark.at.since(from));
-                        since = None;
-                    }
-                    _ => {}
-                }
-            }
-            if let Some(from) = since {
-                longest = longest.max(end.since(from));
-            }
-        }
-        longest
+        let longest = self.by_subject.iter().map(|(about, (subject, marks))| {
+            let mut by_observer = BTreeMap::<_, Vec<_>>::new();
+            marks.iter().for_each(|mark| by_observer.entry(mark.observer).or_default().push(*mark));
+            let opinions = observers.iter().filter(|observer| *observer != subject).flat_map(|observer| {
+                let marks = by_observer.get(observer).map_or(&[][..], Vec::as_slice);
+                let lives = self.lives.get(observer).map_or(&ALWAYS[..], Vec::as_slice);
+                lives.iter().flat_map(move |life| life.opinions(marks, self.ended_at.get(about).copied(), end))
+            });
+            longest_overlap(opinions)
+        });
+        longest.max().unwrap_or_default()
     }
 
     /// The share of the time for which an observer counted the member as unreachable or down, as the mean over
@@ -194,6 +212,48 @@ impl ReachabilityLog {
     }
 }
 
+/// For how long a process counted a member as unreachable, or as reachable.
+struct HeldOpinion {
+    from: Time,
+    until: Time,
+    is_unreachable: bool,
+}
+
+impl ProcessLife {
+    /// What this process thought of a member, by the `marks` of its host. The member's own process `ended` then.
+    fn opinions(self, marks: &[ReachabilityChange], ended: Option<Time>, end: Time) -> Vec<HeldOpinion> {
+        let until = self.until.unwrap_or(end);
+        let (mut opinions, mut from, mut is_unreachable) = (Vec::new(), self.from, false);
+        for mark in marks.iter().filter(|mark| !mark.is_stop && (self.from..=until).contains(&mark.at)) {
+            // A process that started after the member's end has never counted it as reachable.
+            if is_unreachable || ended.is_none_or(|ended| from <= ended) {
+                opinions.push(HeldOpinion { from, until: mark.at, is_unreachable });
+            }
+            (from, is_unreachable) = (mark.at, mark.is_unreachable);
+        }
+        // A process that never reports an ended member has not known it, or has seen it leave or restart.
+        let until = if is_unreachable { until } else { until.min(ended.unwrap_or(until)) };
+        opinions.push(HeldOpinion { from, until, is_unreachable });
+        opinions
+    }
+}
+
+/// The longest time without a break in which both opinions were held.
+fn longest_overlap(opinions: impl Iterator<Item = HeldOpinion>) -> Duration {
+    let mut steps = BTreeMap::<Time, [i64; 2]>::new();
+    for HeldOpinion { from, until, is_unreachable } in opinions.filter(|opinion| opinion.from < opinion.until) {
+        steps.entry(from).or_default()[usize::from(is_unreachable)] += 1;
+        steps.entry(until).or_default()[usize::from(is_unreachable)] -= 1;
+    }
+    let (mut holders, mut since, mut longest) = ([0; 2], None, Duration::ZERO);
+    for (at, step) in steps {
+        holders = [holders[0] + step[0], holders[1] + step[1]];
+        longest = longest.max(at.since(since.unwrap_or(at)));
+        since = holders.iter().all(|count| *count > 0).then(|| since.unwrap_or(at));
+    }
+    longest
+}
+
 #[cfg(test)]
 mod tests {
     use tidings_core::membership::NodeId;
@@ -217,6 +277,21 @@ mod tests {
 
     fn at(seconds: u64) -> Time {
         Time::ZERO + Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn an_opinion_ends_with_its_process_and_a_later_process_has_none_on_a_dead_member() {
+        let (mut marks, observers) = (ReachabilityLog::default(), BTreeSet::from([0, 1, 2]));
+        [0, 1, 9].into_iter().for_each(|host| marks.log_start(at(0), host));
+        marks.log_change(at(10), 0, (ABOUT, 9), true);
+        marks.log_stop(at(13), ((NodeId(0), 1), 0), &[ABOUT]);
+        marks.log_start(at(15), 0);
+        marks.log_stop(at(50), (ABOUT, 9), &[]);
+        marks.log_change(at(51), 0, (ABOUT, 9), true);
+        marks.log_change(at(53), 1, (ABOUT, 9), true);
+        marks.log_start(at(60), 2);
+        assert_eq!(marks.disagreement_max(&observers, at(600)), Duration::from_secs(3));
+        assert_eq!(marks.changes_per_minute_max(&observers), 2);
     }
 
     #[test]

@@ -227,17 +227,20 @@ impl ReportLog {
         self.changes.entry((owner, key)).or_default().push(FollowedChange { serial, at: now, waiting: observers });
     }
 
-    pub(crate) fn started(&mut self, _now: Time, host: HostIndex, id: NodeId, epoch: Epoch) {
+    pub(crate) fn started(&mut self, now: Time, host: HostIndex, id: NodeId, epoch: Epoch) {
+        self.reachability_log.log_start(now, host);
         self.hosts.insert((id, epoch), host);
         self.running.insert(host, (id, epoch));
     }
 
     pub(crate) fn stopped(&mut self, now: Time, host: HostIndex, has_left: bool) {
         let Some(start) = self.running.remove(&host) else { return };
-        self.counted_unreachable.retain(|_, observers| {
-            observers.remove(&host);
+        let mut out = Vec::new();
+        self.counted_unreachable.retain(|about, observers| {
+            out.extend(observers.remove(&host).then_some(*about));
             !observers.is_empty()
         });
+        self.reachability_log.log_stop(now, (start, host), &out);
         for loss in self.losses.iter_mut().filter(|loss| loss.last.is_none()) {
             loss.observe(now, host, false);
         }

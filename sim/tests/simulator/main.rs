@@ -2,6 +2,7 @@
 
 mod agents;
 mod determinism;
+mod figures;
 mod identity;
 mod library;
 mod measured;

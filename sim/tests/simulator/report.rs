@@ -1,14 +1,12 @@
 //! What people read: the HTML report of runs, and the list of scenarios.
 
-use std::collections::BTreeSet;
-
-use tidings_sim::glossary::{meaning, metrics, with_unit};
+use tidings_sim::glossary::with_unit;
 use tidings_sim::html::{RunResult, page};
 use tidings_sim::run::{RunOptions, run};
 use tidings_sim::scenario::{Scenario, about};
 use tidings_sim::{library, sweep};
 
-/// A scenario that records every metric.
+/// A scenario with many kinds of faults.
 const EVERYTHING: &str = r#"# Ten members meet <every> fault. You should see all metrics.
 lasts = "40s"
 topology = { nodes = 10 }
@@ -35,28 +33,12 @@ fn report(changes: &[&[(&str, &str)]]) -> String {
 }
 
 #[test]
-fn every_metric_has_an_explanation_and_every_explanation_a_metric() {
-    let mut outcome = run(&Scenario::parse(EVERYTHING, "test").expect("it is valid"), 1, RunOptions::default());
-    let mut regions = library::scenario("regions-failover").expect("it is in the library");
-    regions.workload.changes_per_s = 1.0;
-    outcome.figures.extend(run(&regions, 1, RunOptions::default()).figures);
-    let messages = library::scenario("messages").expect("it is in the library");
-    outcome.figures.extend(run(&messages, 1, RunOptions::default()).figures);
-    let explain = |name: &String| meaning(name).unwrap_or_else(|| panic!("glossary.txt lacks {name}")).explanation;
-    let used: BTreeSet<&str> = outcome.figures.keys().map(explain).collect();
-    let never: Vec<String> = metrics().filter(|name| !outcome.figures.contains_key(name)).collect();
-    assert!(never.is_empty(), "a scenario may expect figures that no run has: {never:?}");
-    for line in include_str!("../../src/glossary.txt").lines() {
-        assert!(used.iter().any(|text| line.ends_with(text)), "never measured: {line} {:?}", outcome.failures);
-    }
-}
-
-#[test]
-fn a_report_opens_with_the_scenario_and_three_figures() {
+fn a_report_opens_with_the_scenario_and_its_main_figures() {
     let report = report(&[&[]]);
     let (open, folded) = report.split_once("<details>").expect("the rest is folded");
     assert!(open.contains("<h2>Ten members meet &lt;every&gt; fault.</h2>"), "{open}");
-    assert_eq!(open.matches("<h3>").count(), 3);
+    assert_eq!(open.matches("<h3>").count(), 4);
+    assert!(open.contains("The cluster is whole again"), "{open}");
     assert!(open.contains("All members know of a crash") && !open.contains("_ms"), "{open}");
     assert!(folded.contains("<code>two_minds_max_ms</code><small>Time for which"));
 }
