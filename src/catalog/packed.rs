@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::listing::ListedInstance;
 use tidings_core::membership::MemberState;
+use tidings_core::view::calls::{CallVerdict, judged};
 use tidings_core::view::{PackedEntry, Service, ServiceInstance};
 
 /// A private copy of an instance.
@@ -58,25 +59,24 @@ pub(crate) fn unpack_differences(
     })
 }
 
-/// An instance, with the instances of its namespace and group.
+/// An instance, with the verdict within its namespace and group.
 struct EntryInPart<'a> {
     one: &'a PackedEntry,
-    part: &'a Service,
+    verdict: CallVerdict,
 }
 
 impl<'a> EntryInPart<'a> {
     fn unpack(&self) -> UnpackedCopy<'a> {
-        let one = self.one.unpack();
-        UnpackedCopy { packed: self.one, gets_calls: self.part.is_usable(&one), one }
+        UnpackedCopy { packed: self.one, gets_calls: self.verdict.gets_calls(), one: self.one.unpack() }
     }
 
     /// The record, and all else that decides how it is listed.
     fn facts(&self) -> (usize, MemberState, bool, bool) {
-        let is_last_resort = self.one.is_kept() && self.part.healthy_len() == 0;
+        let is_last_resort = self.verdict == CallVerdict::LastResort;
         (self.one.instance.identity(), self.one.member.state, self.one.is_present, is_last_resort)
     }
 }
 
 fn in_parts(service: &Arc<Service>) -> impl Iterator<Item = EntryInPart<'_>> {
-    service.parts().iter().flat_map(|part| part.packed().map(move |one| EntryInPart { one, part }))
+    judged(service).map(|(one, verdict)| EntryInPart { one, verdict })
 }

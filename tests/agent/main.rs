@@ -30,6 +30,7 @@ mod run_program;
 mod saved_services;
 mod scenario;
 mod scopes;
+mod screens;
 mod surroundings;
 mod tags;
 mod template;

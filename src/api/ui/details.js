@@ -4,7 +4,7 @@ import { actionButtons } from './action-dialog.js';
 import { commands, quoted } from './commands.js';
 import { byId, el, reference, renew, setText, stateWord } from './elements.js';
 import { explanationOfInstance, explanationOfMember, valuesOfMember } from './explanations.js';
-import { SERVICE_GRADES, age, instanceWord, label, serviceWord } from './facts.js';
+import { SERVICE_GRADES, age, callWords, calledShare, instanceWord, label, serviceWord } from './facts.js';
 import { addressOf, idOf, known, metaOf, zoneOf } from './known.js';
 import { choose, chosen, filterBy, look, unchoose } from './selection.js';
 import { originText } from './sources.js';
@@ -144,7 +144,7 @@ function detailOfService(now) {
   if (!service) return { title: 'Gone', parts: [el('p', 'sum', 'This service has no instances any more.')] };
   const mine = now.instances.filter((instance) => instance.service === service.name).sort(byWorst);
   const grade = SERVICE_GRADES[serviceWord(service)];
-  const parts = [el('p', 'sum', stateWord(grade, `${number(service.healthy)} of ${number(service.all)} get calls`))];
+  const parts = [el('p', 'sum', stateWord(grade, calledShare(service)))];
   parts.push(
     pairs([
       ['Kept', service.kept ? `${number(service.kept)} as the last known good` : ''],
@@ -179,15 +179,7 @@ function detailOfInstance(now) {
       'p',
       'sum',
       stateWord(instance.state, instanceWord(instance)),
-      el(
-        'span',
-        'quiet',
-        instance.out === null
-          ? ' gets calls'
-          : instance.isKept
-            ? ' gets calls if no healthy one is left'
-            : ' gets no calls',
-      ),
+      el('span', 'quiet', ` ${callWords(instance)}`),
     ),
     instance.origin ? null : actionButtons(instance),
   ];

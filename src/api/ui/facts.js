@@ -5,7 +5,7 @@ import { link } from './requests.js';
 import { SERVING, STATES, STATE_WORDS } from './states.js';
 import { count, list, number, order, shown, span } from './text.js';
 
-/** Why an instance gets no calls: `unhealthy_reason` of `/v2`, but without `member_`. Null if it gets calls. */
+/** Why an instance is not healthy: `unhealthy_reason` of `/v2`, but without `member_`. Null if it is healthy. */
 function whyOut(instance, member) {
   if (member.state !== 'reachable') return member.state;
   if (!instance.isPresent) return 'down';
@@ -20,7 +20,9 @@ export function facts() {
   const zones = new Map();
   // Sorted once: the zones keep this order, and the list of members is quick to sort from it.
   const members = [...known.members.values()].sort((a, b) => order(a.name, b.name));
+  const taken = new Set(members.filter((member) => member.state === 'reachable').map((member) => member.name));
   for (const member of members) {
+    member.isReplaced = member.state !== 'reachable' && taken.has(member.name);
     states[member.state] += 1;
     const zone = zones.get(member.zone) ?? { name: member.zone, members: [], lost: 0 };
     zone.members.push(member);
@@ -29,7 +31,7 @@ export function facts() {
   }
   const services = new Map();
   const instances = [];
-  let healthy = 0;
+  let called = 0;
   for (const instance of known.instances.values()) {
     const member = instance.origin ? standIn(instance.origin) : known.members.get(instance.memberId);
     // Instances can arrive before their member. They are displayed once it is known.
@@ -37,14 +39,16 @@ export function facts() {
     const out = whyOut(instance, member);
     const isKept = instance.isKept && out !== null;
     const state = out === null ? instance.status : isKept ? 'kept' : STATE_WORDS.has(out) ? out : 'critical';
-    const row = { ...instance, member, out, isKept, state };
+    const getsCalls = out === null || instance.isLastResort;
+    const row = { ...instance, member, out, isKept, getsCalls, state };
     instances.push(row);
-    healthy += out === null ? 1 : 0;
+    called += getsCalls ? 1 : 0;
     const service = services.get(row.service) ?? {
       key: row.service,
       name: row.service,
       all: 0,
       healthy: 0,
+      called: 0,
       kept: 0,
       out: [],
       tags: new Set(),
@@ -53,6 +57,7 @@ export function facts() {
     service.all += 1;
     if (out !== null) service.out.push(row);
     service.healthy += out === null ? 1 : 0;
+    service.called += getsCalls ? 1 : 0;
     service.kept += isKept ? 1 : 0;
     row.tags.forEach((tag) => service.tags.add(tag));
     if (row.version) service.versions.add(row.version);
@@ -65,7 +70,7 @@ export function facts() {
     of.healthy += row.out === null ? 1 : 0;
     ofMember.set(row.memberId, of);
   }
-  return { states, members, zones, services: [...services.values()], instances, healthy, ofMember };
+  return { states, members, zones, services: [...services.values()], instances, called, ofMember };
 }
 
 /** Whether the displayed data may be outdated. */
@@ -157,7 +162,17 @@ export function age(member) {
 
 export const label = (instance) => `${instance.service} on ${instance.member.name}`;
 
+/** Whether an instance gets calls, in the words of `tidings explain`. */
+export function callWords({ getsCalls, isKept, weight }) {
+  if (getsCalls && weight === 0) return 'gets no calls from balancers and DNS, because its weight is 0';
+  if (getsCalls) return isKept ? 'gets calls: it is kept, and no instance is healthy' : 'gets calls';
+  return isKept ? 'gets no calls while another instance is healthy; it is kept in reserve' : 'gets no calls';
+}
+
+export const calledShare = ({ called, all }) =>
+  `${number(called)} of ${count(all, 'instance', 'instances')} ${called === 1 ? 'gets' : 'get'} calls`;
+
 export function instanceWord(instance) {
-  if (instance.isKept) return 'last known good';
+  if (instance.isKept) return instance.getsCalls ? 'kept, gets calls' : 'kept in reserve';
   return instance.out && instance.out !== instance.status ? `member ${instance.out}` : instance.status;
 }

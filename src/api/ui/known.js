@@ -12,6 +12,8 @@ export const known = {
   members: new Map(),
   /** Instances by the id of their member and their own id. */
   instances: new Map(),
+  /** The services that have kept instances. Only the agent knows whether those get calls. */
+  keptServices: new Set(),
   /** Whether the agent reports that its view may be outdated. */
   isStale: false,
   stopped: null,
@@ -54,7 +56,7 @@ function serviceOf(record) {
 }
 
 /** Runs for thousands of instances before the page appears. So what only the details need stays in `record`. */
-function takeInstance(memberId, record, isPresent, isKept, origin) {
+function takeInstance(memberId, record, isPresent, verdict, origin) {
   if (typeof record?.id !== 'string') return;
   const key = placeOf(memberId, record.id);
   known.instances.set(key, {
@@ -67,7 +69,8 @@ function takeInstance(memberId, record, isPresent, isKept, origin) {
     version: shown(record.version),
     tags: Array.isArray(record.tags) ? record.tags.map(shown) : [],
     isPresent,
-    isKept,
+    isKept: verdict?.isKept === true,
+    isLastResort: verdict?.isLastResort === true,
     origin,
   });
 }
@@ -88,12 +91,17 @@ export function takeView(view) {
   known.members.clear();
   known.instances.clear();
   for (const member of view.members ?? []) takeMember(member);
+  known.keptServices.clear();
   for (const listed of view.instances ?? []) {
-    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', listed.kept === true, listed.origin);
+    const verdict = listed.kept === true ? { isKept: true, isLastResort: listed.gets_calls === true } : null;
+    if (verdict) known.keptServices.add(serviceOf(listed.record));
+    takeInstance(listed.member_id, listed.record, listed.unhealthy_reason !== 'member_down', verdict, listed.origin);
   }
   known.isStale = view.stale === true;
   known.readAt = performance.now();
 }
+
+const hasKept = (record) => Boolean(record) && known.keptServices.has(serviceOf(record));
 
 /** Applies an event to the data. Returns whether the whole view must be read again. */
 export function takeEvent(event) {
@@ -104,29 +112,23 @@ export function takeEvent(event) {
     case 'member_changed':
     case 'member_down':
       takeMember(event.member);
-      return false;
+      return known.keptServices.size > 0;
     case 'member_left':
     case 'member_forgotten':
       known.members.delete(id);
-      return false;
+      return known.keptServices.size > 0;
     case 'service_up':
     case 'service_changed': {
       const before = known.instances.get(placeOf(id, event.instance));
-      takeInstance(
-        id,
-        event.record,
-        event.event === 'service_up' || before?.isPresent !== false,
-        before?.isKept === true,
-        event.origin,
-      );
-      return false;
+      takeInstance(id, event.record, event.event === 'service_up' || before?.isPresent !== false, before, event.origin);
+      return hasKept(event.record) && before?.status !== event.record.status?.state;
     }
     case 'service_down':
       if (event.reason === 'member_down')
-        takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance))?.isKept === true);
+        takeInstance(id, event.record, false, known.instances.get(placeOf(id, event.instance)));
       else known.instances.delete(placeOf(id, event.instance));
       // The event does not say whether self-preservation keeps the instances of a member that is down.
-      return event.reason === 'member_down';
+      return event.reason === 'member_down' || hasKept(event.record);
     case 'partition_suspected':
       if (known.agent) known.agent.partition = event;
       return true;
@@ -155,6 +157,7 @@ const GRADES = {
   service_lost: 'critical',
   partition_suspected: 'critical',
   isolated: 'critical',
+  mass_drop: 'warning',
   member_unreachable: 'warning',
   member_warning: 'warning',
   instance_out: 'warning',

@@ -102,7 +102,7 @@ export const LISTS = {
     rows: (now) => now.instances,
     key: (i) => i.key,
     fields: (i) => ({
-      state: [i.state, i.out ? 'out' : 'healthy', i.member.state],
+      state: [i.state, i.getsCalls ? '' : 'out', i.out ? '' : 'healthy', i.member.state],
       status: i.status,
       id: idOf(i),
       name: idOf(i),
@@ -128,7 +128,7 @@ export const LISTS = {
       },
       {
         title: 'Member',
-        cell: (m) => ({ draw: 'pick', value: m.isSelf ? `${m.name} (this agent)` : m.name }),
+        cell: (m) => ({ draw: 'pick', value: `${m.name}${m.isSelf ? ' (this agent)' : m.isReplaced ? ' (replaced)' : ''}` }),
         sort: (a, b) => order(a.name, b.name),
       },
       { title: 'Zone', width: 'c-mid', near: true, cell: (m) => text(m.zone), sort: (a, b) => order(a.zone, b.zone) },

@@ -45,7 +45,7 @@ const TILES = [
     word: 'instances out',
     list: 'instances',
     filter: 'state:out',
-    value: (now) => now.instances.length - now.healthy,
+    value: (now) => now.instances.length - now.called,
   },
 ];
 

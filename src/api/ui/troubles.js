@@ -2,11 +2,11 @@
 
 import { byId, el, reference, renew } from './elements.js';
 import { explanationOfInstance } from './explanations.js';
-import { label, serviceWord, troubles } from './facts.js';
+import { callWords, calledShare, label, serviceWord, troubles } from './facts.js';
 import { known } from './known.js';
 import { choose, showOnly } from './selection.js';
 import { originText } from './sources.js';
-import { count, list, number, shown, when } from './text.js';
+import { list, shown, when } from './text.js';
 
 /** Maximum number of services in trouble that are described above the list. */
 const TROUBLES_MAX = 3;
@@ -32,7 +32,6 @@ function trouble(service) {
   const outage = known.outages.get(service.name);
   const since = service.lost ?? cause;
   const checks = instance?.member.state === 'reachable' ? (told?.history ?? []) : [];
-  const some = `${number(service.out.length)} of ${count(service.all, 'instance', 'instances')} ${service.out.length === 1 ? 'gets' : 'get'} no calls`;
   return el(
     'section',
     `notice is-${service.healthy === 0 ? 'bad' : 'warn'}`,
@@ -48,14 +47,14 @@ function trouble(service) {
         'p',
         '',
         instance
-          ? `${label(instance)} gets no calls${told?.reason ? `, because ${shown(told.reason)}` : ''}.`
+          ? `${label(instance)} ${callWords(instance)}.${told?.reason ? ` Why: ${shown(told.reason)}.` : ''}`
           : `${shown(outage?.reason) || 'It has no instance'}.`,
       ),
       instance?.origin ? el('p', '', `It is imported from ${originText(instance.origin)}.`) : null,
       outage?.failover ? el('p', '', `Lookups with failover go to the region ${shown(outage.failover)}.`) : null,
       ...checks.slice(0, 2).map((step) => el('p', 'output', shown(step.what))),
       instance
-        ? reference(some, () => choose('service', service.name))
+        ? reference(calledShare(service), () => choose('service', service.name))
         : reference('Its events', () => showOnly('events', `service:${service.name}`)),
     ),
   );

@@ -6,13 +6,14 @@ use axum::extract::State;
 use axum::response::Response;
 
 use super::event_stream::{self, EventSource, EventStreamPlace};
-use super::json::{member_json, partition, record};
+use super::json::{member_told_apart, partition, record};
 use super::types::{EVENT_NAMES, EventJson};
 use crate::api::state::HttpState;
 use crate::catalog::changes::ServiceReports;
 use crate::http::error_response::ErrorResponse;
 use crate::http::query::QueryString;
 use tidings::registry::EventStream;
+use tidings_client::output::changed_fields;
 use tidings_core::effect::{Event, Report};
 use tidings_core::membership::{Member, NodeId};
 use tidings_core::records::Instance;
@@ -84,11 +85,13 @@ fn event_text(http: &HttpState, event: &Event, wish: &EventFilter) -> Option<Str
 }
 
 fn event_json(http: &HttpState, event: &Event) -> EventJson {
-    let of_member = |name, member: &Member| EventJson { member: Some(member_json(http, member)), ..named(name) };
+    let of_member = |name, member: &Member| EventJson { member: Some(member_told_apart(http, member)), ..named(name) };
+    let name_of = |id| http.registry.seam().name_of(id);
     let of_service = |name, service: &Arc<str>| EventJson { service: Some(Arc::clone(service)), ..named(name) };
     let of_instance = |name, owner: &NodeId, instance: &Arc<Instance>| EventJson {
         instance: Some(instance.id.to_string()),
         member_id: Some(owner.to_string()),
+        member_name: instance.origin.as_ref().map(|origin| Arc::clone(&origin.node)).or_else(|| name_of(*owner)),
         record: Some(record(instance)),
         origin: instance.origin.clone(),
         ..of_service(name, &instance.service)
@@ -102,7 +105,10 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         Event::MemberLeft(member) => of_member("member_left", member),
         Event::MemberForgotten(member) => of_member("member_forgotten", member),
         Event::ServiceUp { owner, instance } => of_instance("service_up", owner, instance),
-        Event::ServiceChanged { owner, instance, .. } => of_instance("service_changed", owner, instance),
+        Event::ServiceChanged { owner, before, instance } => EventJson {
+            changed: changed_fields::between(&record(before), &record(instance)),
+            ..of_instance("service_changed", owner, instance)
+        },
         Event::ServiceDown { owner, instance, reason } => {
             EventJson { reason: Some(reason.as_str().to_owned()), ..of_instance("service_down", owner, instance) }
         }
@@ -122,7 +128,7 @@ fn event_json(http: &HttpState, event: &Event) -> EventJson {
         Event::CutOff(false) => named("rejoined"),
         Event::Forgetting { id, result } => {
             let reason = result.as_ref().err().map(ToString::to_string);
-            EventJson { member_id: Some(id.to_string()), reason, ..named("forgetting") }
+            EventJson { member_id: Some(id.to_string()), member_name: name_of(*id), reason, ..named("forgetting") }
         }
         Event::MassDrop { service, lost, healthy } => {
             EventJson { lost: Some(*lost as u64), kept: Some(*healthy as u64), ..of_service("mass_drop", service) }

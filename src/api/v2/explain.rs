@@ -6,7 +6,7 @@ use axum::extract::{Path, State};
 use axum::response::Response;
 
 use super::json::{instance_json, member_with_troubles, ok};
-use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, millis};
+use super::types::{CauseJson, ExplanationJson, InstanceExplanationJson, MemberJson, millis};
 use crate::api::state::HttpState;
 use crate::catalog::listing::{listed, services_with};
 use crate::http::error_response::ErrorResponse;
@@ -20,7 +20,10 @@ pub(super) async fn member(
 ) -> Result<Response, ErrorResponse> {
     let explanation = explain(&http, &*super::member(&http, &asked)?).await?;
     Ok(ok(&ExplanationJson {
-        member: member_with_troubles(&http, &explanation.member),
+        member: MemberJson {
+            fault: explanation.fault.map(|fault| fault.as_str().to_owned()),
+            ..member_with_troubles(&http, &explanation.member)
+        },
         finding: explanation.standing.finding.as_str().to_owned(),
         incarnation: explanation.standing.incarnation,
         by: explanation.standing.by.to_string(),
@@ -85,7 +88,7 @@ fn explain_import(http: &HttpState, stand_in: &str, id: &str) -> Option<Response
     Some(ok(&InstanceExplanationJson { instance: instance_json(http, found), cause }))
 }
 
-/// Why the status of an instance keeps calls away; `None` if it does not.
+/// Why the status of an instance is not healthy; `None` if it is.
 pub(super) fn why_not_serving(instance: &Instance) -> Option<String> {
     Some(match &instance.status {
         InstanceStatus::Passing | InstanceStatus::Warning => return None,

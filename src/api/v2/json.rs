@@ -18,11 +18,13 @@ use crate::compat::json::OldInstanceKeys;
 use crate::http::error_response::versioned;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::driver::unix_ms;
+use tidings_client::output::calls::unhealthy_reason;
+use tidings_client::output::faults::is_replaced;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Partition;
 use tidings_core::membership::Member;
 use tidings_core::records::Instance;
-use tidings_core::view::{Service, UnhealthyReason};
+use tidings_core::view::Service;
 
 /// A response with the status 200.
 pub(in crate::api) fn ok(body: &impl Serialize) -> Response {
@@ -54,6 +56,8 @@ pub(super) fn member_json(http: &HttpState, member: &Member) -> MemberJson {
         large_records_bytes: None,
         heard_from: None,
         addr_unreached: false,
+        replaced: false,
+        fault: None,
     }
 }
 
@@ -72,16 +76,18 @@ pub(super) fn member_with_troubles(http: &HttpState, member: &Member) -> MemberJ
         large_records_bytes: troubles.large_owners.get(&id).copied(),
         heard_from: troubles.heard_elsewhere.get(&id).copied(),
         addr_unreached: troubles.is_own_address_unreached && id == http.registry.id(),
-        ..member_json(http, member)
+        ..member_told_apart(http, member)
     }
+}
+
+/// Adds whether the member was replaced. That is no part of the fingerprint.
+pub(super) fn member_told_apart(http: &HttpState, member: &Member) -> MemberJson {
+    MemberJson { replaced: is_replaced(member, http.reader.members().iter()), ..member_json(http, member) }
 }
 
 pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {
     let offered = listed.one;
-    let unhealthy_reason = offered.unhealthy_reason().map(|reason| match reason {
-        UnhealthyReason::Status(status) => status.as_str().to_owned(),
-        UnhealthyReason::Member(state) => format!("member_{state}"),
-    });
+    let unhealthy_reason = unhealthy_reason(offered);
     InstanceJson {
         member: Arc::clone(&offered.member.name),
         member_id: offered.member.peer.id.to_string(),

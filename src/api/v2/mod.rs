@@ -1,6 +1,7 @@
 //! `/v2`, the native API. `routes` lists its operations, and `types` has their bodies.
 
 mod digest;
+mod earlier_stats;
 mod event_stream;
 mod events;
 mod explain;
@@ -85,6 +86,7 @@ pub(super) struct V2Api {
     summaries: Arc<ServiceSummaries<types::ServiceSummaryJson>>,
     instance_texts: Arc<InstanceMemo<Arc<[u8]>>>,
     kept_events: history::KeptEvents,
+    earlier_stats: earlier_stats::EarlierStats,
     open_queries: Arc<messaging::OpenQueries>,
 }
 
@@ -105,6 +107,7 @@ impl V2Api {
         let summaries = Arc::new(ServiceSummaries::new(&http.reader, Some(&http.changes)));
         Self {
             kept_events: history::KeptEvents::start(&http),
+            earlier_stats: earlier_stats::EarlierStats::start(&http),
             http,
             indexes,
             summaries,

@@ -74,7 +74,9 @@ fn scoped_name(instance: &PackedInstance) -> [Option<&str>; 3] {
 #[derive(Default)]
 pub(super) struct PastEventWriter {
     members: BTreeMap<NodeId, FollowedMember>,
-    /// The number of instances that get calls, for each service that has some.
+    /// The member that has last joined or returned with each name.
+    by_name: BTreeMap<Arc<str>, NodeId>,
+    /// The number of healthy instances, for each service that has some.
     #[expect(clippy::disallowed_types, reason = "it is never listed")]
     serving: std::collections::HashMap<ScopedServiceName, usize>,
     /// What arrives during the join has not just happened.
@@ -88,7 +90,7 @@ struct FollowedMember {
     name: Arc<str>,
     /// Grows with each start of the member.
     epoch: u64,
-    /// Why the instances of the member get no calls. A suspicion of this agent alone does not count.
+    /// Why the instances of the member are not healthy. A suspicion of this agent alone does not count.
     why_out: Option<String>,
     has_drain_timed_out: bool,
     /// How the program of `tidings run` has ended, if that was outside a drain.
@@ -106,7 +108,7 @@ impl FollowedMember {
     }
 }
 
-/// Why an instance gets no calls, given why the instances of its member get none.
+/// Why an instance is not healthy, given why those of its member are not.
 fn why_out(of_member: Option<&String>, instance: &PackedInstance) -> Option<String> {
     of_member.cloned().or_else(|| if instance.is_serving() { None } else { why_not_serving(&instance.unpack()) })
 }
@@ -159,6 +161,9 @@ impl PastEventWriter {
 
     fn set_member(&mut self, member: &Member, reason: Option<String>) {
         let (id, is_out) = (member.peer.id, !matches!(member.state, MemberState::Reachable | MemberState::Suspect));
+        if !is_out {
+            self.by_name.insert(Arc::clone(&member.name), id);
+        }
         let followed = self.members.entry(id).or_default();
         followed.has_drain_timed_out = member.tags.get(DRAIN_TIMED_OUT_TAG).is_some();
         let program_end = member.tags.get(PROGRAM_ENDED_TAG);
@@ -188,11 +193,31 @@ impl PastEventWriter {
         let instances: Vec<_> =
             self.members.get(&id).into_iter().flat_map(|member| member.instances.iter()).cloned().collect();
         instances.iter().for_each(|instance| self.remove_instance(id, instance.id(), reason));
-        self.members.remove(&id);
+        if let Some(gone) = self.members.remove(&id)
+            && self.by_name.get(&gone.name) == Some(&id)
+        {
+            self.by_name.remove(&gone.name);
+        }
+    }
+
+    /// Whether another member has taken the name of one that does not answer.
+    fn is_replaced(&self, id: NodeId) -> bool {
+        let out = self.members.get(&id).filter(|member| member.why_out.is_some());
+        out.and_then(|member| self.by_name.get(&member.name)).is_some_and(|latest| *latest != id)
+    }
+
+    /// The name of the owner of an instance in a sentence.
+    fn owner_name(&self, id: NodeId) -> Arc<str> {
+        let name = &self.members[&id].name;
+        if self.is_replaced(id) { format!("the replaced {name}").into() } else { Arc::clone(name) }
     }
 
     fn write_member(&mut self, event: &'static str, member: &Member, what: &str) {
-        let mut kept = KeptEvent::new(event, format!("{} {what}", member.name));
+        let text = match self.is_replaced(member.peer.id) {
+            true => format!("the replaced {} at {} {what}", member.name, member.peer.addr),
+            false => format!("{} {what}", member.name),
+        };
+        let mut kept = KeptEvent::new(event, text);
         kept.event.member_id = Some(member.peer.id.to_string());
         self.written.push(kept);
     }
@@ -208,7 +233,7 @@ impl PastEventWriter {
         self.write_transition(owner, instance, before);
     }
 
-    /// `before` says why the instance got no calls so far. It is `None` for a new instance.
+    /// `before` says why the instance was not healthy so far. It is `None` for a new instance.
     fn write_transition(&mut self, owner: NodeId, instance: &PackedInstance, before: Option<Option<String>>) {
         let member = &self.members[&owner];
         let why_out = why_out(member.why_out.as_ref(), instance);
@@ -223,7 +248,7 @@ impl PastEventWriter {
                 ("instance_out", format!("is out without a drain, because {why}"))
             }
             (Some(_), Some(why)) => {
-                ("instance_out", format!("gets no calls, because {}", member.program_end.as_ref().unwrap_or(why)))
+                ("instance_out", format!("is out, because {}", member.program_end.as_ref().unwrap_or(why)))
             }
         };
         let change = isize::from(why_out.is_none()) - isize::from(before == Some(None));
@@ -279,7 +304,7 @@ impl PastEventWriter {
     }
 
     /// Writes an event of an instance, and one of its service if that gains its first or loses its last instance.
-    /// `change` is by how much the number of instances that get calls has grown.
+    /// `change` is by how much the number of healthy instances has grown.
     fn write_instance(&mut self, event: KeptEvent, owner: NodeId, instance: &PackedInstance, change: isize) {
         let name = ScopedServiceName::of(instance);
         let count = self.serving.entry(name.clone()).or_default();
@@ -298,8 +323,7 @@ impl PastEventWriter {
             (0, 1) => Some(KeptEvent::new("service_available", "has a healthy instance")),
             _ => None,
         };
-        let owner_name = Arc::clone(&self.members[&owner].name);
-        let named = NamedInstance { owner, owner_name, packed: instance.clone() };
+        let named = NamedInstance { owner, owner_name: self.owner_name(owner), packed: instance.clone() };
         let events = [event].into_iter().chain(of_service);
         self.written.extend(events.map(|event| KeptEvent { instance: Some(named.clone()), ..event }));
     }
@@ -311,7 +335,17 @@ fn is_retired(instance: &PackedInstance) -> bool {
 }
 
 fn of_network(event: &Event) -> Option<KeptEvent> {
+    let of_service = |kind, service: &Arc<str>, what| {
+        let mut kept = KeptEvent::new(kind, format!("{service} {what}"));
+        kept.event.service = Some(Arc::clone(service));
+        kept
+    };
     Some(match event {
+        Event::MassDrop { service, .. } => {
+            let what = "has lost many instances at once; they are kept, and get calls while none is healthy";
+            of_service("mass_drop", service, what)
+        }
+        Event::MassDropOver { service } => of_service("mass_drop_over", service, "no longer keeps lost instances"),
         Event::PartitionSuspected(sides) => {
             KeptEvent::new("partition_suspected", format!("a network partition is suspected: {sides}"))
         }

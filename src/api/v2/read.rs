@@ -33,9 +33,12 @@ use crate::catalog::packed::unpack_by_member;
 use crate::catalog::summaries::PartSummary;
 use crate::http::error_response::{ErrorResponse, check_service, versioned_text, with_type};
 use crate::http::query::QueryString;
+use tidings_client::output::calls::failover_region;
 use tidings_core::membership::MemberState;
 use tidings_core::records::Key;
 use tidings_core::records::limits::NAME_BYTES_MAX;
+use tidings_core::view::calls::called_len;
+use tidings_core::view::scope::LookupRegion;
 use tidings_core::view::{Service, Status};
 
 pub(super) fn with_index(index: u64, value: &impl Serialize) -> Response {
@@ -83,10 +86,11 @@ pub(super) async fn config(State(http): State<Arc<HttpState>>, query: QueryStrin
     Ok(ok(&ConfigJson { settings: settings.collect(), protocol: Some(all.protocol) }))
 }
 
-pub(super) async fn stats(State(http): State<Arc<HttpState>>, query: QueryString) -> Result<Response, ErrorResponse> {
-    let all = stats_of(&http, &query).await?.into_iter();
+pub(super) async fn stats(State(api): State<V2Api>, query: QueryString) -> Result<Response, ErrorResponse> {
+    let earlier = api.earlier_stats.oldest().filter(|_| query.value("member").is_none());
+    let all = stats_of(&api.http, &query).await?.into_iter();
     let (http, stats) = all.partition(|(name, _)| name.starts_with("http_"));
-    Ok(ok(&StatsJson { stats, http }))
+    Ok(ok(&StatsJson { stats, http, earlier }))
 }
 
 pub(super) async fn members(State(api): State<V2Api>, query: V2Query) -> Result<Response, ErrorResponse> {
@@ -163,6 +167,7 @@ fn summary(part: &Arc<Service>) -> ServiceSummaryJson {
         group: part.group().map(Arc::from),
         instances: listed(part).count(),
         healthy: listed(part).filter(|one| one.is_healthy()).count(),
+        called: Some(called_len(part)),
         kept: json::keep_reason(part),
         tags: BTreeSet::new(),
         versions: BTreeSet::new(),
@@ -208,17 +213,30 @@ pub(super) async fn service(
     let elsewhere = regions.iter().filter_map(|region| region.service(&name));
     let service = [Arc::clone(&service)].into_iter().chain(elsewhere).find(has_instance).unwrap_or(service);
     let instances: Vec<_> = listed(&service).filter(is_wanted).collect();
-    Ok(add_index(index, with_type(StatusCode::OK, "application/json", service_text(&api, &service, &instances))))
+    let is_of_home = *query.scope.lookup_region() == LookupRegion::Home;
+    let failover = is_of_home.then(|| failover_region(&api.http.within(&query.scope), &name)).flatten();
+    let text = service_text(&api, &service, &instances, failover);
+    Ok(add_index(index, with_type(StatusCode::OK, "application/json", text)))
 }
 
 /// Joins the kept texts of the instances. Each lacks only the age of its evidence, which changes all the time.
-fn service_text(api: &V2Api, service: &Service, instances: &[ListedInstance<'_>]) -> Vec<u8> {
+fn service_text(
+    api: &V2Api,
+    service: &Service,
+    instances: &[ListedInstance<'_>],
+    failover: Option<Arc<str>>,
+) -> Vec<u8> {
     const AGE_BYTES: usize = 24;
     let without_age = |one| json_text(&InstanceJson { evidence_ms: None, ..json::instance_json(&api.http, one) });
     let texts = api.instance_texts.values(service, instances.iter().copied(), |_| 0, without_age);
     let (stale, kept) = (api.http.why_outdated().is_some(), json::keep_reason(service));
-    let frame =
-        versioned_text(&ServiceJson { stale, service: Arc::clone(service.name()), kept, instances: Vec::new() });
+    let frame = versioned_text(&ServiceJson {
+        stale,
+        service: Arc::clone(service.name()),
+        kept,
+        failover,
+        instances: Vec::new(),
+    });
     let head = frame.strip_suffix(b"]}").expect("the instances come last");
     let mut body = Vec::with_capacity(frame.len() + texts.iter().map(|text| text.len() + AGE_BYTES).sum::<usize>());
     body.extend_from_slice(head);

@@ -8,11 +8,12 @@ use super::http::{AgentClient, percent_encoded};
 use super::outages::outage_name;
 use super::read::{member_result, service_path};
 use super::show::{age, member_state};
+use super::situation::network_lines;
 use super::troubles::{address_trouble, size_trouble};
 use super::{Common, Screen};
 use crate::exit::{CliFailure, Exit};
-use crate::output::Output;
-use crate::output::table;
+use crate::output::calls::InstanceCalls;
+use crate::output::{Output, table};
 use crate::v2::{
     CauseJson, ExplanationJson, HistoryJson, InstanceExplanationJson, InstancesJson, ServiceJson, SourcesJson,
 };
@@ -26,7 +27,7 @@ pub struct ExplainArgs {
     #[command(flatten)]
     common: Common,
 
-    /// A member's name or id, an instance's id, or a service, which stands for its instances that get no calls
+    /// A member's name or id, an instance's id, or a service, which stands for its instances that are not healthy
     name: String,
 }
 
@@ -42,6 +43,11 @@ pub struct HistoryArgs {
 
 pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), CliFailure> {
     let (api, screen) = args.common.open(output)?;
+    if screen.is_table() {
+        for line in network_lines(&api).await {
+            screen.line(format!("{}{line}\x1b[0m", table::YELLOW)).await;
+        }
+    }
     let asked = api.read(&format!("/v2/members/{}/explain", percent_encoded(&args.name))).await;
     let is_no_member = asked.as_ref().is_err_and(|failure| failure.exit == Exit::NotFound);
     if is_no_member && explain_service(&api, &screen, &args.name).await? {
@@ -49,7 +55,8 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
     }
     let answer: Answer<ExplanationJson> = member_result(&api, &args.name, asked).await?;
     let member = &answer.member;
-    let title = format!("{} at {} is {}", member.member, member.addr, member_state(member));
+    let replaced = if member.replaced { "; a new member has replaced it" } else { "" };
+    let title = format!("{} at {} is {}{replaced}", member.member, member.addr, member_state(member));
     show(&screen, title, &answer, &answer.cause).await?;
     if screen.is_table() {
         if let Some(identity) = &member.identity {
@@ -151,6 +158,11 @@ async fn explain_regions(api: &AgentClient, screen: &Screen<'_>, name: &str) -> 
 async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -> Result<bool, CliFailure> {
     let InstancesJson { instances: mut found, .. } = api.read("/v2/instances?namespace=*").await?;
     found.retain(|one| one.record.id.as_str() == name || *one.record.service == *name);
+    if found.len() > 1 && screen.is_table() {
+        let called = found.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
+        let (all, verb) = (found.len(), if called == 1 { "gets" } else { "get" });
+        screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls"))).await;
+    }
     if found.iter().any(|one| !one.healthy) {
         found.retain(|one| !one.healthy);
     }
@@ -158,12 +170,8 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
         let id = one.record.id.as_str();
         let path = format!("/v2/members/{}/instances/{}/explain", one.member_id, percent_encoded(id));
         let answer: Answer<InstanceExplanationJson> = api.read(&path).await?;
-        let calls = match (answer.instance.healthy, answer.instance.record.weight) {
-            (true, 0) => "no calls from balancers and DNS, because its weight is 0",
-            (true, _) => "calls",
-            (false, _) => "no calls",
-        };
-        show(screen, format!("{id} at {} gets {calls}", one.record.address), &answer, &answer.cause).await?;
+        let calls = InstanceCalls::of_json(&answer.instance).words();
+        show(screen, format!("{id} at {} {calls}", one.record.address), &answer, &answer.cause).await?;
     }
     if found.len() > EXPLAINED_MAX && screen.is_table() {
         screen.line(format!("and {} more; tidings get lists all", found.len() - EXPLAINED_MAX)).await;

@@ -22,6 +22,7 @@ mod rules;
 mod scenario;
 mod settings;
 mod show;
+mod situation;
 mod sources;
 mod tags;
 #[cfg(unix)]

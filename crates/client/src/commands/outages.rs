@@ -2,14 +2,8 @@
 
 use std::sync::Arc;
 
+use crate::output::notices::service_arguments;
 use crate::v2::{OutageJson, ServiceSummaryJson, ServicesJson};
-
-/// Returns a service as arguments for `tidings get`: its name, and its namespace and group if it has one.
-pub(super) fn service_arguments(service: &str, namespace: Option<&str>, group: Option<&str>) -> String {
-    let named = [("--namespace", namespace), ("--group", group)];
-    let named = named.into_iter().filter_map(|(flag, name)| Some((flag, name?)));
-    named.fold(service.to_owned(), |words, (flag, name)| format!("{words} {flag} {name}"))
-}
 
 pub(super) fn outage_name(outage: &OutageJson) -> String {
     service_arguments(&outage.service, outage.namespace.as_deref(), outage.group.as_deref())

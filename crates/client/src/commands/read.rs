@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tidings_core::membership::MemberState;
+use tidings_core::view::calls::CallVerdict;
 use tidings_writes::checks::Level;
 
 use super::answer::Answer;
@@ -12,12 +13,15 @@ use super::filter::TextFilter;
 use super::http::{AgentClient, member_query, percent_encoded};
 use super::outages::{add_gone_rows, gone};
 use super::show::{Column, Sheet, age, bold, column, dim, joined, member_state, micros, optional, plain, state, wide};
+use super::situation::{self, add_faults, network_lines};
 use super::versions::{outdated_release, release_of};
 use super::{Common, ScopeArgs, Screen};
 use crate::compat;
 use crate::exit::{CliFailure, Exit};
-use crate::output::Output;
-use crate::output::table;
+use crate::output::calls::InstanceCalls;
+use crate::output::faults::{MemberFaults, fault_cell};
+use crate::output::notices::ClusterNotices;
+use crate::output::{Output, changed_fields, table};
 use crate::spec;
 use crate::v2::{
     CheckJson, EventJson, InstanceJson, MemberJson, MembersJson, RegistrationJson, RegistrationsJson, RttJson,
@@ -26,8 +30,8 @@ use crate::v2::{
 
 /// Show every member with its state.
 ///
-/// For members that are not reachable, also show when the agent last heard from them. The column OUTDATED shows the
-/// release of each member that runs an older one than this command.
+/// For members that are not reachable, also show why, and when the agent last heard from them. The column OUTDATED
+/// shows the release of each member that runs an older one than this command.
 #[derive(Debug, clap::Args)]
 pub struct MembersArgs {
     #[command(flatten)]
@@ -49,7 +53,7 @@ pub struct MembersArgs {
     watch: bool,
 }
 
-/// Show every service, and how many of its instances are healthy.
+/// Show every service, and how many of its instances are healthy and get calls.
 #[derive(Debug, clap::Args)]
 pub struct ServicesArgs {
     #[command(flatten)]
@@ -160,6 +164,7 @@ pub(super) const EVERY_SERVICE: &str = "/v2/services?namespace=*";
 pub(super) const MEMBERS: &[Column<MemberJson>] = &[
     column("MEMBER", |row| bold(&row.member)),
     column("STATE", |row| state(member_state(row))),
+    column("WHY", |row| fault_cell(row.fault.as_deref(), row.replaced)),
     column("HEARD", |row| if row.is_self { plain("self") } else { age_if_lost(row.state, row.evidence_ms) }),
     column("ADDRESS", |row| plain(row.addr)),
     column("IDENTITY", |row| optional(row.identity.as_ref())),
@@ -180,6 +185,7 @@ pub(super) const SERVICES: &[Column<ServiceSummaryJson>] = &[
         let style = if row.healthy == 0 { table::RED } else { table::GREEN };
         (if row.instances == 0 { "gone".to_owned() } else { format!("{} of {}", row.healthy, row.instances) }, style)
     }),
+    column("GET CALLS", |row| optional(row.called)),
     column("KEPT", |row| warning(row.kept.as_ref().map(|reason| &*reason.0))),
     column("VERSIONS", |row| plain(joined(&row.versions, ","))),
     column("TAGS", |row| plain(joined(&row.tags, ","))),
@@ -192,6 +198,7 @@ pub(super) const INSTANCES: &[Column<InstanceJson>] = &[
     column("STATUS", instance_status),
     column("ADDRESS", |row| plain(&row.record.address)),
     column("MEMBER", |row| plain(&row.member)),
+    column("CALLS", |row| InstanceCalls::of_json(row).cell()),
     column("ORIGIN", |row| table::origin(row.origin.as_deref())),
     column("HEARD", |row| age_if_lost(row.member_state, row.evidence_ms)),
     column("VERSION", |row| optional(row.record.version.as_ref())),
@@ -212,7 +219,7 @@ fn age_if_lost(state: MemberState, evidence_ms: Option<u64>) -> table::Cell {
     optional(evidence_ms.filter(|_| state != MemberState::Reachable).map(age))
 }
 
-/// Returns the reason why an instance gets no traffic. If it gets traffic, returns its status.
+/// Returns the reason why an instance is not healthy. If it is healthy, returns its status.
 pub(super) fn instance_status(instance: &InstanceJson) -> table::Cell {
     match &instance.unhealthy_reason {
         None => state(instance.record.status.as_str()),
@@ -257,6 +264,11 @@ pub(super) fn stale_notice(is_stale: bool) -> Option<String> {
     is_stale.then(|| text.to_owned())
 }
 
+/// Joins the lines above a table.
+fn joined_notices(lines: impl IntoIterator<Item = String>) -> Option<String> {
+    Some(joined(lines, "\n")).filter(|text| !text.is_empty())
+}
+
 fn members_sheet(answer: &Answer<MembersJson>) -> Sheet<'_, MemberJson> {
     Sheet {
         whole: &answer.json,
@@ -275,20 +287,25 @@ fn services_sheet(answer: &Answer<ServicesJson>) -> Sheet<'_, ServiceSummaryJson
         rows: &answer.services,
         columns: SERVICES,
         nothing: "no services yet; tidings register adds one",
-        notice: stale_notice(answer.stale),
+        notice: joined_notices(stale_notice(answer.stale).into_iter().chain(situation::of_services(answer).lines())),
     }
 }
 
 fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
-    let kept = answer.kept.as_ref();
-    let kept = kept.map(|why| format!("instances that do not answer are kept as the last known good: {}", why.0));
+    let name = || answer.service.to_string();
+    let is_last_resort = |one| InstanceCalls::of_json(one).verdict == CallVerdict::LastResort;
+    let notices = ClusterNotices {
+        last_resorts: answer.instances.iter().any(is_last_resort).then(name).into_iter().collect(),
+        failovers: answer.failover.iter().map(|region| (name(), region.to_string())).collect(),
+        ..ClusterNotices::default()
+    };
     Sheet {
         whole: &answer.json,
         lines: answer.json_list("instances"),
         rows: &answer.instances,
         columns: INSTANCES,
         nothing: "no instance matches the selector",
-        notice: stale_notice(answer.stale).or(kept),
+        notice: joined_notices(stale_notice(answer.stale).into_iter().chain(notices.lines())),
     }
 }
 
@@ -299,15 +316,15 @@ pub(super) async fn show<T: DeserializeOwned, R>(
     path: &str,
     is_watching: bool,
     sheet: for<'v> fn(&'v Answer<T>) -> Sheet<'v, R>,
-    adjust: impl Fn(&mut Answer<T>),
+    mut adjust: impl AsyncFnMut(&mut Answer<T>),
 ) -> Result<(), CliFailure> {
     let (mut index, mut whole) = api.get_newer(path, None).await?;
-    adjust(&mut whole);
+    adjust(&mut whole).await;
     if !is_watching {
-        return screen.show(&sheet(&whole)).await.map(drop);
+        return screen.show(&with_network(&api, &screen, sheet(&whole)).await).await.map(drop);
     }
     let mut is_first = true;
-    while screen.show_again(&sheet(&whole), is_first).await? {
+    while screen.show_again(&with_network(&api, &screen, sheet(&whole)).await, is_first).await? {
         is_first = false;
         let before = index;
         // The agent answers after a minute even without a change. The same data is not shown again.
@@ -321,9 +338,17 @@ pub(super) async fn show<T: DeserializeOwned, R>(
                 return Err(missing_index_failure());
             }
         }
-        adjust(&mut whole);
+        adjust(&mut whole).await;
     }
     Ok(())
+}
+
+/// Lets a table begin with an isolation or a partition.
+async fn with_network<'v, R>(api: &AgentClient, screen: &Screen<'_>, sheet: Sheet<'v, R>) -> Sheet<'v, R> {
+    if !screen.is_table() {
+        return sheet;
+    }
+    Sheet { notice: joined_notices(network_lines(api).await.into_iter().chain(sheet.notice)), ..sheet }
 }
 
 pub(super) fn missing_index_failure() -> CliFailure {
@@ -334,14 +359,19 @@ pub(super) async fn members(args: MembersArgs, output: &Output) -> Result<(), Cl
     let state = args.state.into_iter().map(|state| ("state", state));
     let filters: Vec<_> = state.chain(args.tag.into_iter().map(|tag| ("tag", tag))).collect();
     let text = TextFilter::new(args.text.as_deref().unwrap_or_default());
-    let narrow = |answer: &mut Answer<MembersJson>| {
+    let (api, screen) = args.common.open(output)?;
+    let (is_table, mut faults) = (screen.is_table(), MemberFaults::default());
+    let adjust = async |answer: &mut Answer<MembersJson>| {
         answer.retain("members", |body| &mut body.members, |member| text.selects_member(member));
+        if is_table {
+            add_faults(&mut faults, &api, &mut answer.body_mut().members).await;
+        }
     };
-    show(args.common.open(output)?, &with_query("/v2/members", &filters), args.watch, members_sheet, narrow).await
+    show((api.clone(), screen), &with_query("/v2/members", &filters), args.watch, members_sheet, adjust).await
 }
 
 pub(super) async fn services(args: ServicesArgs, output: &Output) -> Result<(), CliFailure> {
-    let add_gone = |answer: &mut Answer<ServicesJson>| add_gone_rows(answer.body_mut());
+    let add_gone = async |answer: &mut Answer<ServicesJson>| add_gone_rows(answer.body_mut());
     show(args.common.open(output)?, &services_in(args.dc.as_deref()), args.watch, services_sheet, add_gone).await
 }
 
@@ -372,7 +402,7 @@ pub(super) async fn get(args: GetArgs, output: &Output) -> Result<(), CliFailure
     let shown = if args.check {
         check(&api, &path, &args.service).await
     } else {
-        show((api.clone(), screen), &path, args.watch, instances_sheet, |_| {}).await
+        show((api.clone(), screen), &path, args.watch, instances_sheet, async |_| {}).await
     };
     match shown {
         Err(failure) if failure.exit == Exit::NotFound => {
@@ -484,8 +514,9 @@ fn event_line(event: &EventJson) -> String {
         ("", optional(member.map(|member| &member.member))),
         ("", optional(member.map(|member| member.addr))),
         ("", optional(member.map(|member| member.state.as_str()))),
+        ("", optional(member.filter(|member| member.replaced).map(|_| "(replaced)"))),
         ("status=", optional(event.record.as_ref().map(|record| record.status.as_str()))),
-        ("owner=", optional(event.member_id.as_ref())),
+        ("owner=", optional(event.member_name.as_deref().or(event.member_id.as_deref()))),
         ("reason=", optional(event.reason.as_ref())),
         ("lost=", optional(event.lost)),
         ("kept=", optional(event.kept)),
@@ -493,7 +524,9 @@ fn event_line(event: &EventJson) -> String {
     ];
     let words =
         words.iter().filter(|(_, (text, _))| !text.is_empty()).map(|(label, (text, _))| format!("{label}{text}"));
-    format!("{} {style}{name:<19}\x1b[0m {}", event.ts, table::printable(&joined(words, " ")))
+    let changed = event.record.as_ref().map(|record| changed_fields::in_words(&event.changed, record));
+    let text = joined(words, " ") + &changed.unwrap_or_default();
+    format!("{} {style}{name:<19}\x1b[0m {}", event.ts, table::printable(&text))
 }
 
 pub(super) async fn rtt(args: RttArgs, output: &Output) -> Result<(), CliFailure> {

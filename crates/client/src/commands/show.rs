@@ -54,7 +54,7 @@ pub(super) struct Sheet<'a, R> {
     pub(super) columns: &'a [Column<R>],
     /// The text to show if there are no rows.
     pub(super) nothing: &'static str,
-    /// A line above the table. JSON and YAML do not contain it.
+    /// The lines above the table. JSON and YAML do not contain them.
     pub(super) notice: Option<String>,
 }
 
@@ -79,7 +79,8 @@ impl<R> Sheet<'_, R> {
         let rows: Vec<Vec<Cell>> =
             self.rows.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
         let heads: Vec<&str> = columns.iter().map(|column| column.head).collect();
-        let mut lines: Vec<String> = self.notice.iter().map(|notice| format!("{YELLOW}{notice}\x1b[0m")).collect();
+        let mut lines: Vec<String> =
+            self.notice.iter().flat_map(|text| text.lines()).map(|notice| format!("{YELLOW}{notice}\x1b[0m")).collect();
         if rows.is_empty() {
             lines.push(self.nothing.to_owned());
         } else {

@@ -9,7 +9,7 @@ use ratatui::Frame;
 use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use ratatui::layout::{Constraint, Layout};
 use ratatui::style::{Color, Style, Stylize as _};
-use ratatui::text::Line;
+use ratatui::text::{Line, Text};
 use ratatui::widgets::{Block, Cell, Row, Table, TableState};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::membership::MemberState;
@@ -22,7 +22,11 @@ use super::http::AgentClient;
 use super::outages::add_gone_rows;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
 use super::show::Column;
+use super::situation::{self, add_known_faults};
 use crate::exit::{CliFailure, Exit};
+use crate::output::calls::InstanceCalls;
+use crate::output::faults::MemberFaults;
+use crate::output::notices;
 use crate::output::table::{self, printable};
 use crate::spec::parse_span;
 use crate::v2::{AgentJson, InstancesJson, MembersJson, ServicesJson};
@@ -73,6 +77,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     let api = AgentClient::of(&args.common.api)?;
     // The first request is sent before the program takes over the terminal, so that an error is printed normally.
     let mut board = TopScreen::new(ask(api.clone()).await?);
+    let mut faults = MemberFaults::default();
     board.filter = args.text.unwrap_or_default();
     let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
     let mut keys = keys();
@@ -95,7 +100,10 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
                 asked = async { asking.as_mut().expect("there is a request under way").await }, if asking.is_some() => {
                     asking = None;
                     match asked {
-                        Ok(Ok(answers)) => board.take(answers),
+                        Ok(Ok(mut answers)) => {
+                            add_known_faults(&mut faults, &api, &mut answers.members.members);
+                            board.take(answers);
+                        }
                         Ok(Err(failure)) => board.error = Some(failure.to_string()),
                         Err(bug) => board.error = Some(bug.to_string()),
                     }
@@ -222,15 +230,16 @@ impl TopScreen {
         let height = |rows: usize| u16::try_from(rows + 3).unwrap_or(u16::MAX);
         // Members and services use at most a third of the height each. Instances get the rest.
         let third = frame.area().height / 3;
+        let heading = self.heading();
         let [head, members, services, instances, foot] = Layout::vertical([
-            Constraint::Length(1),
+            Constraint::Length(heading.len() as u16),
             Constraint::Length(height(member_rows.rows.len()).min(third)),
             Constraint::Length(height(service_rows.rows.len()).min(third)),
             Constraint::Min(3),
             Constraint::Length(1),
         ])
         .areas(frame.area());
-        frame.render_widget(self.headline(), head);
+        frame.render_widget(Text::from(heading), head);
         let lists = [
             (members, list_table("members", &member_rows, MEMBERS, self.list == 0)),
             (services, list_table("services", &service_rows, SERVICES, self.list == 1)),
@@ -242,24 +251,22 @@ impl TopScreen {
         frame.render_widget(self.footline(), foot);
     }
 
+    fn heading(&self) -> Vec<Line<'static>> {
+        let AgentAnswers { agent, members, services, instances } = &self.answers;
+        let (members, instances) = (&members.members, &instances.instances);
+        let reachable = members.iter().filter(|member| member.state == MemberState::Reachable).count();
+        let called = instances.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
+        let counts = Line::from(notices::counts((reachable, members.len()), (called, instances.len()))).bold();
+        let notices = [situation::of_network(agent).lines(), situation::of_services(services).lines()].concat();
+        [self.headline(), counts].into_iter().chain(notices.into_iter().map(|line| Line::from(line).yellow())).collect()
+    }
+
     fn headline(&self) -> Line<'static> {
         let agent = &self.answers.agent;
-        let members = &self.answers.members.members;
-        let instances = &self.answers.instances.instances;
-        let line = format!(
-            "cluster {} | {} at {} | {} of {} members reachable, {} of {} instances healthy",
-            agent.cluster,
-            agent.member.member,
-            agent.member.addr,
-            members.iter().filter(|member| member.state == MemberState::Reachable).count(),
-            members.len(),
-            instances.iter().filter(|instance| instance.healthy).count(),
-            instances.len(),
-        );
+        let line = format!("cluster {} | {} at {}", agent.cluster, agent.member.member, agent.member.addr);
         let mut line = Line::from(printable(&line)).bold();
         for (is, word) in [
             (agent.status != "ready", format!(" | {}", agent.status)),
-            (agent.isolated, " | ISOLATED".to_owned()),
             (agent.draining, " | draining".to_owned()),
             (agent.insecure, " | INSECURE: no key needed".to_owned()),
         ] {
@@ -378,7 +385,7 @@ mod tests {
     fn the_screen_shows_members_services_and_instances() {
         let text = drawn(&mut board(), 120, 30);
         for part in
-            ["cluster demo", "1 of 2 members reachable, 1 of 1 instances healthy", "INSECURE", "2 members", "1 of 1"]
+            ["cluster demo", "1 of 2 members reachable, 1 of 1 instance gets calls", "INSECURE", "2 members", "1 of 1"]
         {
             assert!(text.contains(part), "{part}:\n{text}");
         }

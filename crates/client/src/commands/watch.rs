@@ -12,8 +12,8 @@ use super::http::AgentClient;
 use super::read::{EVERY_SERVICE, instance_status, missing_index_failure, service_path};
 use super::{Common, ScopeArgs, Screen};
 use crate::exit::{CliFailure, Exit};
-use crate::output::Output;
-use crate::output::{jsonl, table};
+use crate::output::calls::InstanceCalls;
+use crate::output::{Output, changed_fields, jsonl, table};
 use crate::v2::{InstanceJson, ServiceJson, ServicesJson};
 
 /// How often the agent is asked for a service that another region does not have yet.
@@ -75,8 +75,8 @@ pub(super) async fn watch(args: WatchArgs, output: &Output) -> Result<(), CliFai
             () = screen.output.closed() => return Ok(()),
         }
         let now = whole.as_ref().map(by_place).unwrap_or_default();
-        for (change, instance) in changes(&known, &now) {
-            if !screen.line(change_line(&screen, change, instance, &api)?).await {
+        for change in changes(&known, &now) {
+            if !screen.line(change_line(&screen, &change, &api)?).await {
                 return Ok(());
             }
         }
@@ -102,32 +102,46 @@ fn without_age(instance: &Value) -> Value {
     instance
 }
 
-/// Returns the differences between two states, each as `removed`, `added` or `changed` with the instance.
-fn changes<'v, K: Ord>(before: &'v BTreeMap<K, Value>, now: &'v BTreeMap<K, Value>) -> Vec<(&'static str, &'v Value)> {
-    let gone = before.iter().filter(|(place, _)| !now.contains_key(place)).map(|(_, was)| ("removed", was));
-    let here = now.iter().filter_map(|(place, is)| match before.get(place) {
-        None => Some(("added", is)),
-        Some(was) if was != is => Some(("changed", is)),
-        Some(_) => None,
+/// A difference between two answers.
+struct WatchedChange<'v> {
+    /// `removed`, `added` or `changed`.
+    event: &'static str,
+    instance: &'v Value,
+    /// The same instance before it changed.
+    before: Option<&'v Value>,
+}
+
+fn changes<'v, K: Ord>(before: &'v BTreeMap<K, Value>, now: &'v BTreeMap<K, Value>) -> Vec<WatchedChange<'v>> {
+    let gone = before.iter().filter(|(place, _)| !now.contains_key(place));
+    let gone = gone.map(|(_, instance)| WatchedChange { event: "removed", instance, before: None });
+    let here = now.iter().filter(|(place, is)| before.get(place) != Some(is)).map(|(place, instance)| {
+        let before = before.get(place);
+        WatchedChange { event: if before.is_some() { "changed" } else { "added" }, instance, before }
     });
     gone.chain(here).collect()
 }
 
-fn change_line(screen: &Screen<'_>, change: &str, instance: &Value, api: &AgentClient) -> Result<String, CliFailure> {
+fn change_line(screen: &Screen<'_>, change: &WatchedChange<'_>, api: &AgentClient) -> Result<String, CliFailure> {
+    let (event, instance) = (change.event, api.typed::<InstanceJson>(change.instance)?);
+    let before = change.before.map(|before| api.typed::<InstanceJson>(before)).transpose()?;
+    let changed = before.map(|before| changed_fields::between(&before.record, &instance.record));
     if !screen.is_table() {
-        return Ok(json!({ "ts": jsonl::now(), "event": change, "instance": instance }).to_string());
+        let mut line = json!({ "ts": jsonl::now(), "event": event, "instance": change.instance });
+        changed.into_iter().for_each(|changed| line["changed"] = changed.into());
+        return Ok(line.to_string());
     }
-    let instance: InstanceJson = api.typed(instance)?;
     let (status, _) = instance_status(&instance);
-    let style = match change {
-        "added" => table::GREEN,
-        "removed" => table::RED,
-        _ => table::YELLOW,
+    let (style, calls) = match event {
+        "added" => (table::GREEN, InstanceCalls::of_json(&instance).words()),
+        "removed" => (table::RED, "is no longer listed"),
+        _ => (table::YELLOW, InstanceCalls::of_json(&instance).words()),
     };
     let InstanceJson { record, member, origin, .. } = instance;
     let member = table::with_origin(&member, origin.as_deref());
-    let rest = format!("{} {status} {} on {member} weight={}", record.id.as_str(), record.address, record.weight);
-    Ok(format!("{} {style}{change:<8}\x1b[0m {}", jsonl::now(), table::printable(&rest)))
+    let (id, address, weight) = (record.id.as_str(), &record.address, record.weight);
+    let changed = changed_fields::in_words(&changed.unwrap_or_default(), &record);
+    let rest = format!("{id} {status} {address} on {member} weight={weight} {calls}{changed}");
+    Ok(format!("{} {style}{event:<8}\x1b[0m {}", jsonl::now(), table::printable(&rest)))
 }
 
 #[cfg(test)]
@@ -142,7 +156,7 @@ mod tests {
     #[test]
     fn a_watch_reports_removed_added_and_changed_instances() {
         let (before, now) = (known(&[("a", 1), ("b", 1), ("c", 1)]), known(&[("b", 1), ("c", 2), ("d", 1)]));
-        let told: Vec<_> = changes(&before, &now).iter().map(|(change, row)| (*change, text(row, "/id"))).collect();
+        let told: Vec<_> = changes(&before, &now).iter().map(|one| (one.event, text(one.instance, "/id"))).collect();
         let expected = [("removed", "a"), ("changed", "c"), ("added", "d")];
         assert_eq!(told, expected.map(|(change, id)| (change, id.to_owned())));
         assert!(changes(&now, &now).is_empty());

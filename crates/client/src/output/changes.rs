@@ -10,6 +10,9 @@ use tidings_core::membership::{Member, MemberState, NodeId};
 use tidings_core::records::{Instance, InstanceSet, Key, PackedInstance};
 use tidings_core::view::{Members, Service};
 
+use super::changed_fields;
+use super::faults::is_replaced;
+
 /// A change of the cluster that is printed.
 #[derive(Clone, Debug)]
 pub enum ClusterChange {
@@ -18,6 +21,8 @@ pub enum ClusterChange {
     MemberDown {
         member: Arc<Member>,
         reason: Option<GoneReason>,
+        /// Whether a reachable member has taken its name.
+        is_replaced: bool,
     },
     MemberLeft(Arc<Member>),
     /// The state of a member that is present has changed.
@@ -39,7 +44,11 @@ pub enum ClusterChange {
     /// True if no other member answers this member any more; false if one answers again.
     Isolated(bool),
     ServiceUp(MemberInstance),
-    ServiceChanged(MemberInstance),
+    ServiceChanged {
+        listed: MemberInstance,
+        /// The names of the fields that have changed.
+        changed: Vec<String>,
+    },
     ServiceDown {
         listed: MemberInstance,
         reason: GoneReason,
@@ -99,6 +108,11 @@ impl ReportedState {
         (known.tags != member.tags).then(|| ClusterChange::MemberTags(Arc::clone(member)))
     }
 
+    /// Whether the instance was reported for this service, and not as gone.
+    pub fn lists(&self, owner: NodeId, id: &Key, service: &str) -> bool {
+        self.instances.get(&owner).and_then(|reported| reported.get(id)).is_some_and(|one| one.service() == service)
+    }
+
     /// Takes an event into account. Returns the change to print, if there is one.
     pub fn handle_report(&mut self, report: Report) -> Option<ClusterChange> {
         match report {
@@ -136,7 +150,7 @@ impl ReportedState {
             Event::CutOff(is_cut_off) => Some(ClusterChange::Isolated(is_cut_off)),
             Event::MemberDown(member) => {
                 self.member_gone(member.peer.id)?;
-                Some(ClusterChange::MemberDown { member, reason: None })
+                Some(self.member_down(member, None))
             }
             Event::MemberLeft(member) => {
                 self.member_gone(member.peer.id)?;
@@ -145,7 +159,7 @@ impl ReportedState {
             // Usually the member was reported as down long before. If not, another member has taken its address.
             Event::MemberForgotten(member) => {
                 self.member_gone(member.peer.id)?;
-                Some(ClusterChange::MemberDown { member, reason: Some(GoneReason::Forgotten) })
+                Some(self.member_down(member, Some(GoneReason::Forgotten)))
             }
             Event::Warning(warning) => Some(ClusterChange::Error { reason: warning.to_string() }),
             // A fatal event ends the process, which prints the reason.
@@ -230,11 +244,7 @@ impl ReportedState {
             self.member_gone(member.peer.id);
             let is_kept = members.iter().any(|m| m.peer.id == member.peer.id);
             // A view still contains members that are down. Members that have left are removed immediately.
-            changes.push(if is_kept {
-                ClusterChange::MemberDown { member, reason: None }
-            } else {
-                ClusterChange::MemberLeft(member)
-            });
+            changes.push(if is_kept { self.member_down(member, None) } else { ClusterChange::MemberLeft(member) });
         }
         for member in members.iter().filter(|m| m.state.is_present()) {
             let was = self.present.get(&member.peer.id).map_or(MemberState::Reachable, |before| before.state);
@@ -260,6 +270,10 @@ impl ReportedState {
         (!is_known).then_some(ClusterChange::MemberUp(member))
     }
 
+    fn member_down(&self, member: Arc<Member>, reason: Option<GoneReason>) -> ClusterChange {
+        ClusterChange::MemberDown { is_replaced: is_replaced(&member, self.present.values()), member, reason }
+    }
+
     fn member_gone(&mut self, id: NodeId) -> Option<Arc<Member>> {
         let member = self.present.remove(&id);
         self.forget_name(id);
@@ -268,12 +282,13 @@ impl ReportedState {
 
     fn instance_present(&mut self, owner: NodeId, instance: PackedInstance) -> Option<ClusterChange> {
         let before = self.instances.entry(owner).or_default().replace(instance.clone());
-        let is_known = before.is_some();
-        if before.is_some_and(|before| before.is_same(&instance) || before == instance) {
+        if before.as_ref().is_some_and(|before| before.is_same(&instance) || *before == instance) {
             return None;
         }
         let listed = self.listed(owner, instance.unpack());
-        Some(if is_known { ClusterChange::ServiceChanged(listed) } else { ClusterChange::ServiceUp(listed) })
+        let Some(before) = before else { return Some(ClusterChange::ServiceUp(listed)) };
+        let changed = changed_fields::between(&before.unpack(), &listed.instance);
+        Some(ClusterChange::ServiceChanged { listed, changed })
     }
 
     fn instance_gone(&mut self, owner: NodeId, id: &Key, reason: GoneReason) -> Option<ClusterChange> {
@@ -367,13 +382,13 @@ mod tests {
             ClusterChange::MemberLeft(two),
             ClusterChange::MemberDown { member: three, .. },
             ClusterChange::MemberUp(four),
-            ClusterChange::ServiceChanged(changed),
+            ClusterChange::ServiceChanged { listed: heavier, changed },
         ] = &changes[..]
         else {
             panic!("{changes:?}")
         };
         assert_eq!((&*listed.member, &*two.name, &*three.name, &*four.name), ("n2", "n2", "n3", "n4"));
-        assert_eq!(changed.instance.weight, 2);
+        assert_eq!((heavier.instance.weight, &changed[..]), (2, &["weight".to_owned()][..]));
         assert!(look(&mut told, &mut view, &[]).is_empty());
     }
 
@@ -387,6 +402,20 @@ mod tests {
         let Some(ClusterChange::ServiceDown { listed, .. }) = told.handle_report(gone.into()) else { panic!() };
         assert_eq!(&*listed.member, "n1");
         assert!(told.names.is_empty(), "nothing is kept of who is gone");
+    }
+
+    #[test]
+    fn a_member_that_is_declared_down_after_its_successor_has_joined_is_told_apart() {
+        let mut told = ReportedState::default();
+        let successor = Member::new(member(2, MemberState::Reachable).peer, "n1").with_state(MemberState::Reachable);
+        for event in [up(1), up(3), Event::MemberUp(Arc::new(successor))] {
+            told.handle_event(event);
+        }
+        let is_replaced = [1, 3].map(|id| {
+            let change = told.handle_event(Event::MemberDown(member(id, MemberState::Down)));
+            matches!(change, Some(ClusterChange::MemberDown { is_replaced: true, .. }))
+        });
+        assert_eq!(is_replaced, [true, false]);
     }
 
     #[test]

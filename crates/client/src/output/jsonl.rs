@@ -8,15 +8,18 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use serde::Serialize;
-use tidings::registry::{Drained, Explanation, StoryStep};
+use tidings::registry::{Drained, Explanation, MemberFault, StoryStep};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::GoneReason;
 use tidings_core::membership::{Member, MemberState, Peer};
 use tidings_core::records::{Instance, Key, MemberTags};
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::sources::Origin;
+use tidings_core::view::calls::CallVerdict;
 use tidings_writes::LocalCheck;
 
+use super::call_changes::CallChange;
+use super::calls::unhealthy_reason;
 use super::changes::{ClusterChange, MemberInstance};
 use super::reloaded::Reloaded;
 use super::view::ShownView;
@@ -73,6 +76,14 @@ struct EventLine<'a> {
     command: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'a str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    replaced: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    changed: Option<&'a [String]>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gets_calls: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    calls: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     lost: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -126,6 +137,10 @@ impl<'a> EventLine<'a> {
         }
     }
 
+    fn with_calls(self, verdict: Option<CallVerdict>) -> Self {
+        Self { gets_calls: verdict.map(CallVerdict::gets_calls), calls: verdict.map(CallVerdict::as_str), ..self }
+    }
+
     fn text(&self) -> String {
         text(self)
     }
@@ -142,8 +157,8 @@ pub const fn state_event(state: MemberState) -> &'static str {
     }
 }
 
-/// Formats a change as an event.
-pub fn change(me: &OwnMember, change: &ClusterChange) -> String {
+/// Formats a change as an event. A change of an instance has a `verdict` on its calls.
+pub fn change(me: &OwnMember, change: &ClusterChange, verdict: Option<CallVerdict>) -> String {
     match change {
         ClusterChange::Ready => EventLine {
             schema: Some(SCHEMA),
@@ -157,9 +172,11 @@ pub fn change(me: &OwnMember, change: &ClusterChange) -> String {
             ..EventLine::new("ready")
         },
         ClusterChange::MemberUp(member) => EventLine::member("member_up", member),
-        ClusterChange::MemberDown { member, reason } => {
-            EventLine { reason: reason.map(GoneReason::as_str), ..EventLine::member("member_down", member) }
-        }
+        ClusterChange::MemberDown { member, reason, is_replaced } => EventLine {
+            reason: reason.map(GoneReason::as_str),
+            replaced: *is_replaced,
+            ..EventLine::member("member_down", member)
+        },
         ClusterChange::MemberLeft(member) => EventLine::member("member_left", member),
         ClusterChange::MemberState(member) => EventLine::member(state_event(member.state), member),
         ClusterChange::MemberTags(member) => EventLine::member("member_tags", member),
@@ -188,13 +205,26 @@ pub fn change(me: &OwnMember, change: &ClusterChange) -> String {
         ClusterChange::Isolated(true) => EventLine::new("isolated"),
         ClusterChange::Isolated(false) => EventLine::new("rejoined"),
         ClusterChange::ServiceUp(listed) => EventLine::of_instance("service_up", listed),
-        ClusterChange::ServiceChanged(listed) => EventLine::of_instance("service_changed", listed),
+        ClusterChange::ServiceChanged { listed, changed } => {
+            EventLine { changed: Some(changed), ..EventLine::of_instance("service_changed", listed) }
+        }
         ClusterChange::ServiceDown { listed, reason } => {
             EventLine { reason: Some(reason.as_str()), ..EventLine::of_instance("service_down", listed) }
         }
         ClusterChange::Error { reason } => EventLine { reason: Some(reason), ..EventLine::new("error") },
     }
+    .with_calls(verdict)
     .text()
+}
+
+/// Formats the event `service_calls`.
+pub fn call_change(CallChange { one, verdict }: &CallChange) -> String {
+    let one = one.unpack();
+    let reason = unhealthy_reason(&one);
+    let (member, member_id) = (Arc::clone(&one.member.name), one.member.peer.id);
+    let listed = MemberInstance { member, member_id, instance: one.instance };
+    let line = EventLine { reason: reason.as_deref(), ..EventLine::of_instance("service_calls", &listed) };
+    line.with_calls(Some(*verdict)).text()
 }
 
 /// Formats the answer `registered`, `updated` or `withdrawn`.
@@ -392,6 +422,8 @@ pub fn explanation(explanation: &Explanation) -> String {
         allowed_pause_ms: u64,
         #[serde(skip_serializing_if = "Option::is_none")]
         reason: Option<&'a str>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        fault: Option<&'static str>,
         told_by: &'a str,
         #[serde(skip_serializing_if = "Option::is_none")]
         missing: Option<String>,
@@ -415,6 +447,7 @@ pub fn explanation(explanation: &Explanation) -> String {
         stall_figure_ms: explanation.stall_figure.as_millis() as u64,
         allowed_pause_ms: explanation.allowed_pause.as_millis() as u64,
         reason: explanation.reason.as_deref(),
+        fault: explanation.fault.map(MemberFault::as_str),
         told_by: &explanation.told_by,
         missing: explanation.missing.as_ref().map(ToString::to_string),
         history: &story.steps,
@@ -471,14 +504,14 @@ mod tests {
     #[test]
     fn ready_carries_the_schema() {
         assert_eq!(
-            without_ts(&change(&me(), &ClusterChange::Ready)),
+            without_ts(&change(&me(), &ClusterChange::Ready, None)),
             r#""event":"ready","schema":1,"cluster":"c","member":"a","member_id":"00000000000000ab","addr":"127.0.0.1:7900"}"#
         );
     }
 
     #[test]
     fn ready_says_when_no_key_is_needed() {
-        let line = change(&OwnMember { is_insecure: true, ..me() }, &ClusterChange::Ready);
+        let line = change(&OwnMember { is_insecure: true, ..me() }, &ClusterChange::Ready, None);
         assert!(line.ends_with(r#""addr":"127.0.0.1:7900","insecure":true}"#), "{line}");
     }
 
@@ -486,7 +519,7 @@ mod tests {
     fn a_service_line_carries_the_whole_record() {
         let instance = Instance::new("web", me().peer.addr).unwrap().with_id("web-1").with_tag("v\"1\n");
         let listed = MemberInstance { member: Arc::from("a"), member_id: NodeId(1), instance: Arc::new(instance) };
-        let line = change(&me(), &ClusterChange::ServiceDown { listed, reason: GoneReason::OwnerLeft });
+        let line = change(&me(), &ClusterChange::ServiceDown { listed, reason: GoneReason::OwnerLeft }, None);
         assert!(!line.contains('\n'), "one object is one line");
         assert_eq!(
             without_ts(&line),

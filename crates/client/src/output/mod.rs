@@ -2,14 +2,19 @@
 //!
 //! A slow reader blocks only that thread. The member still gossips, and the process still reacts to signals.
 
+pub mod call_changes;
+pub mod calls;
+pub mod changed_fields;
 pub mod changes;
+pub mod faults;
 pub mod jsonl;
+pub mod notices;
 pub mod printer;
 pub mod reloaded;
 pub mod table;
 pub mod view;
 
-use std::io::{ErrorKind, Write as _};
+use std::io::{ErrorKind, Write};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -61,11 +66,15 @@ pub struct Output {
 
 impl Output {
     pub fn start() -> Self {
+        // Standard output is not locked between texts, because `tidings top` writes to it directly.
+        Self::to(std::io::stdout())
+    }
+
+    /// Writes to `sink` in place of standard output.
+    pub fn to(mut sink: impl Write + Send + 'static) -> Self {
         let (texts, mut waiting) = mpsc::channel::<String>(OUTPUT_WAITING_MAX);
         let (tell_end, end) = oneshot::channel();
         std::thread::spawn(move || {
-            // Standard output is not locked between texts, because `tidings top` writes to it directly.
-            let mut stdout = std::io::stdout();
             let mut result = Ok(());
             while result.is_ok() {
                 let Some(mut text) = waiting.blocking_recv() else { break };
@@ -74,7 +83,7 @@ impl Output {
                 {
                     text.push_str(&next);
                 }
-                result = stdout.write_all(text.as_bytes()).and_then(|()| stdout.flush());
+                result = sink.write_all(text.as_bytes()).and_then(|()| sink.flush());
             }
             // The result must be sent before `waiting` is dropped: that is how other tasks notice that the output is
             // closed.

@@ -6,10 +6,13 @@ use std::time::Duration;
 use jiff::Timestamp;
 use tidings::registry::{EventStream, Lagged, Registry};
 use tidings_core::effect::{Event, Report};
+use tidings_core::membership::NodeId;
 use tidings_core::settings::estimate::Estimate;
 use tidings_core::view::Status;
 
+use super::call_changes::ReportedCalls;
 use super::changes::{ClusterChange, ReportedState};
+use super::faults::MemberFaults;
 use super::jsonl::{self, OwnMember};
 use super::reloaded::Reloaded;
 use super::table;
@@ -53,6 +56,10 @@ pub struct Printer<'a> {
     me: &'a OwnMember,
     output: &'a Output,
     reported: ReportedState,
+    /// Only for JSON lines.
+    calls: ReportedCalls,
+    /// Only for the table.
+    faults: MemberFaults,
     /// Lines that are not passed to the output yet. Changes that arrive together wake its thread once.
     lines: String,
     /// The last error or the result of the last reload, shown below the table.
@@ -70,6 +77,8 @@ impl<'a> Printer<'a> {
             me,
             output,
             reported: ReportedState::default(),
+            calls: ReportedCalls::new(&registry.reader()),
+            faults: MemberFaults::default(),
             lines: String::new(),
             notice: None,
             idle: 0,
@@ -88,7 +97,19 @@ impl<'a> Printer<'a> {
                 self.print_change(&change).await?;
             }
         }
+        self.calls.note_cluster_event();
+        self.print_call_changes().await?;
         self.flush().await
+    }
+
+    /// People read these changes from the line about the member.
+    async fn print_call_changes(&mut self) -> Result<(), Closed> {
+        if self.mode == PrintMode::Jsonl {
+            for change in self.calls.take_changes(&self.reported) {
+                self.add_line(jsonl::call_change(&change)).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Whether each change of an instance gets a line. The table is drawn from the view.
@@ -131,6 +152,7 @@ impl<'a> Printer<'a> {
             }
             next = (taken < EVENTS_IN_A_ROW_MAX).then(|| events.try_next_report()).flatten();
         }
+        self.print_call_changes().await?;
         self.flush().await
     }
 
@@ -159,7 +181,9 @@ impl<'a> Printer<'a> {
         // The table is redrawn after every event, because some events change it although they have no line of their
         // own.
         self.idle = REDRAWS_IDLE;
-        if !self.prints_instances() && !matches!(report, Report::Event(_)) {
+        if matches!(report, Report::Event(_)) {
+            self.calls.note_cluster_event();
+        } else if !self.prints_instances() {
             return Ok(());
         }
         if let Report::Event(Event::MemberUp(member) | Event::MemberChanged(member)) = &report
@@ -176,7 +200,16 @@ impl<'a> Printer<'a> {
     /// Prints a change as a line. With a table on the screen, the next redraw shows it.
     async fn print_change(&mut self, change: &ClusterChange) -> Result<(), Closed> {
         match self.mode {
-            PrintMode::Jsonl => self.add_line(jsonl::change(self.me, change)).await,
+            PrintMode::Jsonl => {
+                let verdict = match change {
+                    ClusterChange::ServiceUp(listed) | ClusterChange::ServiceChanged { listed, .. } => {
+                        Some(self.calls.answer(listed, true))
+                    }
+                    ClusterChange::ServiceDown { listed, .. } => Some(self.calls.answer(listed, false)),
+                    _ => None,
+                };
+                self.add_line(jsonl::change(self.me, change, verdict)).await
+            }
             PrintMode::Lines | PrintMode::Quiet => self.add_line(table::line(&jsonl::now(), change)).await,
             PrintMode::Brief => match change {
                 ClusterChange::Error { .. } => Ok(()),
@@ -247,7 +280,8 @@ impl<'a> Printer<'a> {
         let (width, height) = terminal_size::terminal_size().map_or((80, 24), |(w, h)| (w.0, h.0));
         // The last line is for the cursor. Text on it would scroll the terminal.
         let height = usize::from(height).saturating_sub(1);
-        let shown = ShownView::of_first(self.registry, &self.me.cluster, height);
+        let mut shown = ShownView::of_first(self.registry, &self.me.cluster, height);
+        self.add_faults(&mut shown);
         let mut text = table::render(&shown, self.notice.as_deref(), usize::from(width), height);
         if anstream::AutoStream::choice(&std::io::stdout()) == anstream::ColorChoice::Never {
             text = anstream::adapter::strip_str(&text).to_string();
@@ -255,5 +289,14 @@ impl<'a> Printer<'a> {
         // Moves the cursor to the top, overwrites each line, and then erases what is below. Clearing the screen first
         // would make it flicker.
         self.output.text(format!("\x1b[H{}\x1b[K\n\x1b[J", text.replace('\n', "\x1b[K\n"))).await
+    }
+
+    fn add_faults(&mut self, shown: &mut ShownView) {
+        let states = shown.members.iter().map(|member| (member.member_id.clone(), member.state));
+        self.faults.update(states, |id| {
+            let (registry, id) = (self.registry.clone(), u64::from_str_radix(id, 16).map(NodeId));
+            async move { Some(registry.explain(id.ok()?).await.ok()??.fault?.as_str().to_owned()) }
+        });
+        shown.members.iter_mut().for_each(|member| member.fault = self.faults.of(&member.member_id));
     }
 }

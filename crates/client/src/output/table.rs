@@ -10,9 +10,10 @@ use tidings_core::records::{Instance, InstanceStatus};
 use tidings_core::settings::estimate::Estimate;
 
 use super::changes::{ClusterChange, MemberInstance};
-use super::jsonl;
+use super::faults::fault_cell;
 use super::reloaded::Reloaded;
 use super::view::ShownView;
+use super::{changed_fields, jsonl, notices};
 
 pub const BOLD: &str = "\x1b[1m";
 pub const DIM: &str = "\x1b[2m";
@@ -30,14 +31,29 @@ const COLUMN_CHARS_MIN: usize = 6;
 /// Formats the view with colours, in at most `height` lines of at most `width` characters.
 pub fn render(shown: &ShownView, notice: Option<&str>, width: usize, height: usize) -> String {
     let instances = shown.left_out + shown.services.iter().map(|service| service.instances.len()).sum::<usize>();
-    let mut lines = vec![styled(BOLD, &cut(&headline(shown, instances), width)), String::new()];
-    lines.extend(table(&["MEMBER", "STATE", "HEARD", "ADDRESS", "ZONE", "ID"], &member_rows(shown), width));
+    let reachable = shown.members.iter().filter(|member| member.state == MemberState::Reachable).count();
+    let counts = notices::counts((reachable, shown.members.len()), (shown.called, instances));
+    let mut lines = [headline(shown), counts].map(|line| styled(BOLD, &cut(&line, width))).to_vec();
+    lines.extend(shown.notices.lines().iter().map(|line| styled(YELLOW, &cut(line, width))));
+    lines.push(String::new());
+    lines.extend(table(&["MEMBER", "STATE", "WHY", "HEARD", "ADDRESS", "ZONE", "ID"], &member_rows(shown), width));
     lines.push(String::new());
     if instances == 0 {
         lines.push(styled(DIM, &cut("no services yet", width)));
     } else {
-        let heads =
-            ["SERVICE", "INSTANCE", "NAMESPACE", "GROUP", "STATUS", "ADDRESS", "MEMBER", "VERSION", "WEIGHT", "TAGS"];
+        let heads = [
+            "SERVICE",
+            "INSTANCE",
+            "NAMESPACE",
+            "GROUP",
+            "STATUS",
+            "ADDRESS",
+            "MEMBER",
+            "CALLS",
+            "VERSION",
+            "WEIGHT",
+            "TAGS",
+        ];
         lines.extend(table(&heads, &instance_rows(shown), width));
     }
     if let Some(notice) = notice {
@@ -74,7 +90,10 @@ pub fn line(now: &str, change: &ClusterChange) -> String {
             let tags = if member.tags.is_empty() { String::new() } else { format!(" tags={}", member.tags) };
             ("member_up", format!("{} {}{zone}{tags}", member.name, member.peer.addr))
         }
-        ClusterChange::MemberDown { member, .. } => ("member_down", format!("{} {}", member.name, member.peer.addr)),
+        ClusterChange::MemberDown { member, is_replaced, .. } => {
+            let replaced = if *is_replaced { " (replaced)" } else { "" };
+            ("member_down", format!("{} {}{replaced}", member.name, member.peer.addr))
+        }
         ClusterChange::MemberLeft(member) => ("member_left", format!("{} {}", member.name, member.peer.addr)),
         ClusterChange::MemberState(member) => {
             (jsonl::state_event(member.state), format!("{} {}", member.name, member.peer.addr))
@@ -93,7 +112,9 @@ pub fn line(now: &str, change: &ClusterChange) -> String {
         }
         ClusterChange::Isolated(false) => ("rejoined", "members answer again".to_owned()),
         ClusterChange::ServiceUp(listed) => ("service_up", instance_text(listed)),
-        ClusterChange::ServiceChanged(listed) => ("service_changed", instance_text(listed)),
+        ClusterChange::ServiceChanged { listed, changed } => {
+            ("service_changed", instance_text(listed) + &changed_fields::in_words(changed, &listed.instance))
+        }
         ClusterChange::ServiceDown { listed, reason } => {
             ("service_down", format!("{} ({})", instance_name(listed), reason.as_str()))
         }
@@ -126,17 +147,10 @@ fn instance_text(listed: &MemberInstance) -> String {
     text
 }
 
-fn headline(shown: &ShownView, instances: usize) -> String {
+fn headline(shown: &ShownView) -> String {
     let joining = if shown.status == "ready" { String::new() } else { format!(" | {}", shown.status) };
     let insecure = if shown.insecure { " | INSECURE: no key needed" } else { "" };
-    printable(&format!(
-        "cluster {} | member {} at {} | {}, {}{joining}{insecure}",
-        shown.cluster,
-        shown.member,
-        shown.addr,
-        count(shown.members.len(), "member"),
-        count(instances, "instance"),
-    ))
+    printable(&format!("cluster {} | member {} at {}{joining}{insecure}", shown.cluster, shown.member, shown.addr))
 }
 
 /// A cell of a table: its text and its colour, as an escape sequence.
@@ -154,6 +168,7 @@ fn member_rows(shown: &ShownView) -> Vec<Vec<Cell>> {
         vec![
             (member.member.to_string(), ""),
             (member.state.to_string(), state_style(member.state)),
+            fault_cell(member.fault.as_deref(), member.replaced),
             (heard, DIM),
             (member.addr.clone(), ""),
             (member.zone.to_string(), ""),
@@ -181,6 +196,7 @@ fn instance_rows(shown: &ShownView) -> Vec<Vec<Cell>> {
             status,
             (instance.address.to_string(), ""),
             (with_origin(&offered.member, instance.origin.as_deref()), ""),
+            offered.calls.cell(),
             (instance.version.as_deref().unwrap_or_default().to_owned(), ""),
             (instance.weight.to_string(), ""),
             (instance.tags.iter().map(|tag| &**tag).collect::<Vec<_>>().join(","), ""),
@@ -274,7 +290,7 @@ fn chars(text: &str) -> usize {
     text.chars().count()
 }
 
-fn cut(text: &str, chars_max: usize) -> String {
+pub(super) fn cut(text: &str, chars_max: usize) -> String {
     if chars(text) <= chars_max {
         return text.to_owned();
     }
@@ -306,6 +322,10 @@ mod tests {
     use std::net::SocketAddr;
     use std::sync::Arc;
 
+    use tidings_core::view::calls::CallVerdict;
+
+    use super::super::calls::InstanceCalls;
+    use super::super::notices::ClusterNotices;
     use super::super::view::{ShownInstance, ShownMember, ShownService};
     use super::*;
 
@@ -318,6 +338,8 @@ mod tests {
             state,
             age: Some(Duration::from_millis(300)),
             software: Arc::from("0.1.0"),
+            replaced: false,
+            fault: (state == MemberState::Down).then(|| "paused".to_owned()),
         }
     }
 
@@ -332,6 +354,12 @@ mod tests {
             status: "ready",
             insecure: false,
             left_out: 0,
+            called: 1,
+            notices: ClusterNotices {
+                is_partition_suspected: true,
+                last_resorts: vec!["web".to_owned()],
+                ..ClusterNotices::default()
+            },
             members: vec![member(1, MemberState::Reachable), member(2, MemberState::Down)],
             services: vec![ShownService {
                 kept: None,
@@ -341,6 +369,7 @@ mod tests {
                     member_id: format!("{:016x}", 2),
                     member_state: MemberState::Down,
                     healthy: false,
+                    calls: InstanceCalls { verdict: CallVerdict::LastResort, has_weight: true },
                     origin: None,
                     record: Arc::new(instance),
                 }],
@@ -355,14 +384,17 @@ mod tests {
     #[test]
     fn a_table_shows_members_and_instances() {
         let expected = "\
-cluster demo | member node-1 at 127.0.0.1:7901 | 2 members, 1 instance
+cluster demo | member node-1 at 127.0.0.1:7901
+1 of 2 members reachable, 1 of 1 instance gets calls
+a partition is suspected: the lost members may still run on the other side
+no instance is healthy, so the kept ones get the calls: web
 
-MEMBER  STATE      HEARD  ADDRESS         ID
-node-1  reachable  self   127.0.0.1:7901  0000000000000001
-node-2  down       0.3 s  127.0.0.1:7902  0000000000000002
+MEMBER  STATE      WHY             HEARD  ADDRESS         ID
+node-1  reachable                  self   127.0.0.1:7901  0000000000000001
+node-2  down       process paused  0.3 s  127.0.0.1:7902  0000000000000002
 
-SERVICE  INSTANCE         STATUS  ADDRESS         MEMBER  WEIGHT  TAGS
-web      web@node-2:8080  down    127.0.0.1:8080  node-2  1       eu,v1";
+SERVICE  INSTANCE         STATUS  ADDRESS         MEMBER  CALLS      WEIGHT  TAGS
+web      web@node-2:8080  down    127.0.0.1:8080  node-2  yes, kept  1       eu,v1";
         assert_eq!(plain(&render(&shown(), None, 100, 50)), expected);
     }
 

@@ -7,7 +7,13 @@ use serde::Serialize;
 use tidings::registry::Registry;
 use tidings_core::membership::MemberState;
 use tidings_core::records::{Instance, Origin};
-use tidings_core::view::{KeepReason, Service, Status};
+use tidings_core::view::calls::{called_len, judged};
+use tidings_core::view::scope::LookupScope;
+use tidings_core::view::{KeepReason, Service, Status, ViewReader};
+
+use super::calls::{InstanceCalls, failover_region};
+use super::faults::is_replaced;
+use super::notices::{ClusterNotices, service_arguments};
 
 /// The view of one member at one moment.
 #[derive(Debug, Serialize)]
@@ -25,6 +31,11 @@ pub struct ShownView {
     /// The number of further instances, which are not in `services`.
     #[serde(skip)]
     pub left_out: usize,
+    /// The number of instances that get calls, also of those that are left out.
+    #[serde(skip)]
+    pub called: usize,
+    #[serde(skip)]
+    pub notices: ClusterNotices,
 }
 
 #[derive(Debug, Serialize)]
@@ -39,6 +50,11 @@ pub struct ShownMember {
     #[serde(rename = "evidence_ms", serialize_with = "as_millis", skip_serializing_if = "Option::is_none")]
     pub age: Option<Duration>,
     pub software: Arc<str>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub replaced: bool,
+    /// Only the table asks for it.
+    #[serde(skip)]
+    pub fault: Option<String>,
 }
 
 #[derive(Debug, Serialize)]
@@ -55,8 +71,10 @@ pub struct ShownInstance {
     pub member: Arc<str>,
     pub member_id: String,
     pub member_state: MemberState,
-    /// Whether the instance should get traffic: it works, and its member is reachable.
+    /// Whether the instance works, and its member is reachable.
     pub healthy: bool,
+    #[serde(flatten, serialize_with = "as_call_keys")]
+    pub calls: InstanceCalls,
     pub record: Arc<Instance>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<Arc<Origin>>,
@@ -70,8 +88,8 @@ impl ShownView {
     /// The view with only its first instances. The others are not decoded.
     pub fn of_first(registry: &Registry, cluster: &Arc<str>, instances_max: usize) -> Self {
         let peer = registry.peer();
-        let members = registry.members();
-        let members = members.iter().map(|member| ShownMember {
+        let listed = registry.members();
+        let members = listed.iter().map(|member| ShownMember {
             member: Arc::clone(&member.name),
             member_id: member.peer.id.to_string(),
             addr: member.peer.addr.to_string(),
@@ -79,15 +97,18 @@ impl ShownView {
             state: member.state,
             age: if member.peer.id == peer.id { None } else { registry.age(&member.last_heard) },
             software: Arc::clone(&member.software),
+            replaced: is_replaced(member, listed.iter()),
+            fault: None,
         });
         let mut services = Vec::new();
         let mut room = instances_max;
         let mut left_out = 0;
-        for service in registry.services() {
+        let all = registry.services();
+        for service in &all {
             let shown = service.len().min(room);
             room -= shown;
             left_out += service.len() - shown;
-            services.extend((shown > 0).then(|| ShownService::of_first(&service, shown)));
+            services.extend((shown > 0).then(|| ShownService::of_first(service, shown)));
         }
         Self {
             cluster: Arc::clone(cluster),
@@ -103,17 +124,35 @@ impl ShownView {
             members: members.collect(),
             services,
             left_out,
+            called: all.iter().map(called_len).sum(),
+            notices: notices(&registry.reader(), &all),
         }
     }
 }
 
+fn notices(reader: &ViewReader, services: &[Arc<Service>]) -> ClusterNotices {
+    let mut notices = ClusterNotices {
+        is_isolated: reader.is_isolated(),
+        is_partition_suspected: reader.partition().is_some(),
+        ..ClusterNotices::default()
+    };
+    for part in services.iter().flat_map(Service::parts).filter(|part| part.healthy_len() == 0) {
+        let name = service_arguments(part.name(), part.namespace(), part.group());
+        let region = failover_region(&reader.scoped(LookupScope::of(part.namespace(), part.group())), part.name());
+        notices.failovers.extend(region.map(|region| (name.clone(), region.to_string())));
+        notices.last_resorts.extend((called_len(part) > 0).then_some(name));
+    }
+    notices
+}
+
 impl ShownService {
-    fn of_first(service: &Service, count: usize) -> Self {
-        let instances = service.packed().take(count).map(|one| ShownInstance {
+    fn of_first(service: &Arc<Service>, count: usize) -> Self {
+        let instances = judged(service).take(count).map(|(one, verdict)| ShownInstance {
             member: Arc::clone(&one.member.name),
             member_id: one.member.peer.id.to_string(),
             member_state: one.member.state,
             healthy: one.is_healthy(),
+            calls: InstanceCalls::of_entry((one, verdict)),
             record: one.instance.unpack(),
             origin: one.instance.origin(),
         });
@@ -123,6 +162,10 @@ impl ShownService {
             instances: instances.collect(),
         }
     }
+}
+
+fn as_call_keys<S: serde::Serializer>(calls: &InstanceCalls, serializer: S) -> Result<S::Ok, S::Error> {
+    serde_json::json!({ "gets_calls": calls.gets_calls(), "calls": calls.verdict.as_str() }).serialize(serializer)
 }
 
 fn as_millis<S: serde::Serializer>(age: &Option<Duration>, serializer: S) -> Result<S::Ok, S::Error> {

@@ -78,6 +78,18 @@ pub struct StatsJson {
     pub stats: BTreeMap<String, u64>,
     /// All metrics of the HTTP server, by name.
     pub http: BTreeMap<String, u64>,
+    /// The agent's own metrics five to six minutes ago, or at its start. Absent for another member, and up to 0.1.3.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<EarlierStatsJson>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(inline)]
+pub struct EarlierStatsJson {
+    /// How long ago the metrics had these values.
+    pub ago_ms: u64,
+    /// The metrics of `stats` and `http` that were not 0, by name.
+    pub values: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

@@ -51,6 +51,12 @@ pub struct EventJson {
     pub instance: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member_id: Option<String>,
+    /// The name of the member with `member_id`, if it is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub member_name: Option<Arc<str>>,
+    /// The fields of `record` that `service_changed` has changed, such as `weight` or `meta.load`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub changed: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<RecordJson>")]
     pub record: Option<Arc<Instance>>,

@@ -46,7 +46,7 @@ pub struct InstanceExplanationJson {
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct CauseJson {
-    /// Why it gets no calls, in one sentence; absent if it gets calls.
+    /// Why the member is not reachable, or the instance is not healthy, in one sentence; otherwise absent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     /// The name of the member from which the history comes.

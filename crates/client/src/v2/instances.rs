@@ -26,10 +26,9 @@ pub struct InstanceJson {
     /// happened.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub evidence_ms: Option<u64>,
-    /// Whether the instance should get traffic: its status allows it, and its member is reachable.
+    /// Whether the status of the instance allows calls, and its member is reachable.
     pub healthy: bool,
-    /// Why the instance should get no traffic: its status, or `member_` and the state of its member. Absent if it
-    /// should.
+    /// Why the instance is not healthy: its status, or `member_` and the state of its member.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["critical", "member_unreachable"]))]
     pub unhealthy_reason: Option<String>,
@@ -37,8 +36,8 @@ pub struct InstanceJson {
     /// one is left. Otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
-    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. False if a later
-    /// registration has replaced it. In `/v2/view` it is absent if it equals `healthy` and the instance is not kept.
+    /// Whether callers should use the instance: it is healthy, or it is kept and none is healthy. In `/v2/view` it is
+    /// absent if it equals `healthy` and the instance is not kept.
     // An agent of 0.1.1 never has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gets_calls: Option<bool>,
@@ -74,6 +73,9 @@ pub struct ServiceJson {
     pub service: Arc<str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<KeepReasonJson>,
+    /// The other region whose instances lookups with failover get now. A change of it changes no index.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failover: Option<Arc<str>>,
     /// The healthy ones come first, then the others, both sorted by id.
     pub instances: Vec<InstanceJson>,
 }
@@ -90,8 +92,11 @@ pub struct ServiceSummaryJson {
     pub group: Option<Arc<str>>,
     /// The number of known instances.
     pub instances: usize,
-    /// The number of instances that should get traffic.
+    /// The number of healthy instances.
     pub healthy: usize,
+    /// The number of instances with `gets_calls`; absent up to 0.1.3.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub called: Option<usize>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<KeepReasonJson>,
     /// The tags of all its instances.
@@ -106,7 +111,7 @@ pub struct ServicesJson {
     pub stale: bool,
     /// Sorted by name.
     pub services: Vec<ServiceSummaryJson>,
-    /// The services of this agent's region that get no calls, except those that were drained on purpose.
+    /// The services of this agent's region without a healthy instance, except those that were drained on purpose.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<OutageJson>>,
 }

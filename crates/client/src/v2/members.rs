@@ -64,6 +64,15 @@ pub struct MemberJson {
     /// Present and true at the agent's own member, if others get its datagrams but nothing arrives at `addr`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub addr_unreached: bool,
+    /// Present and true if the member does not answer, and a reachable one has its name. It is only where
+    /// `addr_unreached` can be, and in events.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaced: bool,
+    /// What is wrong with a member that was reported, if that is known: its process is `paused`, its host is `silent`
+    /// or cut off, its process has `ended`, its link is `lossy`, or an operator has `removed` it. It is only in the
+    /// explanation of a member.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub fault: Option<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

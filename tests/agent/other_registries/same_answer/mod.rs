@@ -1,8 +1,10 @@
-//! One table of situations. In each, every interface must give the same answer to "which instances get calls?".
+//! One table of situations. In each, every interface and every screen must give the same answer to "which instances get
+//! calls?".
 
 mod interfaces;
 mod matrix;
 mod odd_names;
+mod screens;
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
@@ -10,17 +12,25 @@ use std::net::SocketAddr;
 use tidings::driver::unix_ms;
 use tidings::registry::Registration;
 use tidings::test_cluster::TestCluster;
+use tidings_agent::fallback::Fallback;
 use tidings_agent::http::etcd::entry::EtcdEntry;
 use tidings_agent::services::LocalServices;
+use tidings_agent::sources::{PeerRegion, SourceAccess, Sources, SourcesConfig};
 use tidings_core::membership::MemberState;
 use tidings_core::records::Instance;
 
 use self::interfaces::{Interface, Interfaces};
-use crate::support::members::soon;
+use self::screens::{JsonLines, Screens, command};
+use crate::support::members::{builder, soon};
 use crate::support::polling::eventually;
+use crate::support::process::Process;
 
-/// The members that are killed once all instances are known. `a` is asked, and `b` and `c` go on.
+/// The members that are killed or cut off once all instances are known. `a` is asked, and `b` and `c` go on.
 const KILLED: [&str; 2] = ["x", "y"];
+
+/// An isolated agent gives these clients no answer, so that they keep what they have.
+const REFUSING_IN_ISOLATION: [Interface; 4] =
+    [Interface::Consul, Interface::Eureka, Interface::Prometheus, Interface::Template];
 
 /// Stands for the status of an instance whose lease runs out.
 const EXPIRED: &str = "expired";
@@ -111,51 +121,157 @@ fn set_status(instance: &mut Instance, status: &str) {
     instance.status = status.replace(EXPIRED, "critical").parse().unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn every_interface_gives_the_same_instances_in_every_situation() {
-    let mut cluster = TestCluster::start(["a", "b", "c", "d", "e", "x", "y"]).await.unwrap();
-    let registrations = register_all(&cluster).await;
-    cluster.settle().await.unwrap();
-    for (registration, status) in &registrations {
-        soon(registration.update(|instance| set_status(instance, status))).await.unwrap();
-    }
-    cluster.settle().await.unwrap();
-    let agent =
-        crate::other_registries::open(LocalServices::start(cluster.member("a").clone(), None).await.unwrap(), |_| {})
-            .await;
-    let interfaces = Interfaces::of(agent);
-    // Some interfaces keep a listing, which must follow the changes.
-    for interface in Interface::ALL {
-        interfaces.ports(interface, SITUATIONS[0].name).await;
-    }
-    for member in KILLED {
-        cluster.kill(member).await;
+/// A cluster with the instances of all situations, and the agent at its member `a`.
+struct Stage {
+    cluster: TestCluster,
+    interfaces: Interfaces,
+    lines: JsonLines,
+    _registrations: Vec<(Registration, &'static str)>,
+}
+
+impl Stage {
+    async fn start() -> Self {
+        let cluster = TestCluster::start(["a", "b", "c", "d", "e", "x", "y"]).await.unwrap();
+        let lines = JsonLines::follow(cluster.member("a"));
+        let registrations = register_all(&cluster).await;
+        cluster.settle().await.unwrap();
+        for (registration, status) in &registrations {
+            soon(registration.update(|instance| set_status(instance, status))).await.unwrap();
+        }
+        cluster.settle().await.unwrap();
+        let services = LocalServices::start(cluster.member("a").clone(), None).await.unwrap();
+        let interfaces = Interfaces::of(crate::other_registries::open(services, |_| {}).await);
+        // Some interfaces keep a listing, which must follow the changes.
+        for interface in Interface::ALL {
+            interfaces.ports(interface, SITUATIONS[0].name).await;
+        }
+        Self { cluster, interfaces, lines, _registrations: registrations }
     }
 
-    eventually("exactly the killed members are unreachable", async || {
-        let expected = |name| if KILLED.contains(&name) { MemberState::Unreachable } else { MemberState::Reachable };
-        let members = cluster.member("a").members();
-        members.iter().map(|member| (&*member.name, member.state)).all(|(name, state)| state == expected(name))
-    })
-    .await;
-    let mut wrong = Vec::new();
-    for situation in SITUATIONS {
-        let expected: BTreeSet<u16> = situation.expected.iter().copied().collect();
-        for interface in Interface::ALL.into_iter().filter(|interface| !situation.not_asked.contains(interface)) {
-            let ports = interfaces.ports(interface, situation.name).await;
-            if ports != expected {
-                wrong.push(format!("{}: {interface:?} gives {ports:?}, not {expected:?}", situation.name));
-            }
-        }
-        let passing = interfaces.ids_with_a_passing_check(situation.name);
-        let called = situation.instances.iter().filter(|(_, _, port, _)| expected.contains(port));
-        let called: Vec<_> = called.map(|(member, id, ..)| format!("{member} {}/{id}", situation.name)).collect();
-        let uncalled = passing.iter().filter(|id| !called.contains(id));
-        wrong.extend(uncalled.map(|id| format!("{id} gets no calls, but has a check that passes")));
+    async fn until_states_are(&self, expected: impl Fn(&str) -> MemberState) {
+        let are_so = async || self.cluster.member("a").members().iter().all(|one| one.state == expected(&one.name));
+        eventually("the members have the expected states", are_so).await;
     }
-    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    let failures = interfaces.get("/v1/health/state/critical").to_string();
+
+    async fn until_x_and_y_are_lost(&self) {
+        self.until_states_are(
+            |name| if KILLED.contains(&name) { MemberState::Unreachable } else { MemberState::Reachable },
+        )
+        .await;
+    }
+
+    /// Asks all interfaces and screens about each situation. Returns the screens.
+    async fn assert_all_agree(&self, expected: impl AsyncFn(&Situation) -> BTreeSet<u16>) -> Screens<'_> {
+        let (screens, mut wrong) = (Screens::of(&self.interfaces), Vec::new());
+        let is_isolated = self.interfaces.agent.registry.reader().is_isolated();
+        for situation in SITUATIONS {
+            let (name, expected) = (situation.name, expected(situation).await);
+            let is_asked = |interface: &Interface| {
+                !(situation.not_asked.contains(interface) || (is_isolated && REFUSING_IN_ISOLATION.contains(interface)))
+            };
+            for interface in Interface::ALL.into_iter().filter(is_asked) {
+                let ports = self.interfaces.ports(interface, name).await;
+                wrong.extend(
+                    (ports != expected).then(|| format!("{name}: {interface:?} gives {ports:?}, not {expected:?}")),
+                );
+            }
+            wrong.extend(screens.differences(name, &expected));
+            eventually(&format!("the JSON lines of {name} agree"), async || self.lines.ports(name) == expected).await;
+            if is_isolated {
+                continue;
+            }
+            let called = situation.instances.iter().filter(|(_, _, port, _)| expected.contains(port));
+            let called: Vec<_> = called.map(|(member, id, ..)| format!("{member} {name}/{id}")).collect();
+            let uncalled = self.interfaces.ids_with_a_passing_check(name).into_iter().filter(|id| !called.contains(id));
+            wrong.extend(uncalled.map(|id| format!("{id} gets no calls, but has a check that passes")));
+        }
+        assert!(wrong.is_empty(), "{}\n{}\n{}", wrong.join("\n"), screens.table, screens.top);
+        screens
+    }
+
+    /// Checks that each screen has these words, apart from spaces.
+    fn assert_all_say(&self, screens: &Screens<'_>, words: &str) {
+        let squeezed = |text: &str| text.split_whitespace().collect::<String>();
+        let get = command(&self.interfaces, &["get", "all-are-killed"]);
+        for screen in [&screens.top, &screens.table, &screens.services, &get] {
+            assert!(squeezed(screen).contains(&squeezed(words)), "{words:?} is not in:\n{screen}");
+        }
+    }
+}
+
+async fn as_in_the_table(situation: &Situation) -> BTreeSet<u16> {
+    situation.expected.iter().copied().collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_interface_gives_the_same_instances_in_every_situation() {
+    let mut stage = Stage::start().await;
+    for member in KILLED {
+        stage.cluster.kill(member).await;
+    }
+    stage.until_x_and_y_are_lost().await;
+    let screens = stage.assert_all_agree(as_in_the_table).await;
+    stage.assert_all_say(&screens, "the kept ones get the calls: all-are-killed");
+    let kept = "the kept ones get the calls: all-are-killed, all-leases-run-out, the-survivor-is-critical\n";
+    assert!(
+        screens.doctor.contains(kept) && screens.doctor.contains("in reserve: most-are-killed\n"),
+        "{}",
+        screens.doctor
+    );
+    let failures = stage.interfaces.get("/v1/health/state/critical").to_string();
     assert!(failures.contains("all-leases-run-out/1"), "alerts still see what is kept: {failures}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_agree_in_a_partition_and_after_it() {
+    let mut stage = Stage::start().await;
+    // With the third member, the lost ones are many enough for a partition.
+    stage.cluster.partition(["e", "x", "y"]);
+    let is_lost = |name: &str| name == "e" || KILLED.contains(&name);
+    stage.until_states_are(|name| if is_lost(name) { MemberState::Unreachable } else { MemberState::Reachable }).await;
+    eventually("it is suspected", async || stage.cluster.member("a").reader().partition().is_some()).await;
+    let screens = stage.assert_all_agree(as_in_the_table).await;
+    stage.assert_all_say(&screens, "a partition is suspected");
+    assert!(screens.table.contains("4 of 7 members reachable") && screens.doctor.contains("a partition is suspected"));
+    let members = command(&stage.interfaces, &["members"]);
+    assert!(members.contains("a partition is") && members.matches("host silent or cut off").count() == 3, "{members}");
+
+    stage.cluster.heal();
+    stage.cluster.settle().await.unwrap();
+    stage.assert_all_agree(async |situation| stage.interfaces.ports(Interface::Library, situation.name).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_agree_at_an_isolated_member() {
+    let mut stage = Stage::start().await;
+    stage.cluster.partition(["a"]);
+    stage.until_states_are(|name| if name == "a" { MemberState::Reachable } else { MemberState::Suspect }).await;
+    eventually("it is isolated", async || stage.cluster.member("a").reader().is_isolated()).await;
+    let library = async |name: &str| stage.interfaces.ports(Interface::Library, name).await;
+    assert_eq!([library("all-pass").await, library("the-only-one-is-killed").await], [[1].into(), [1].into()]);
+    let screens = stage.assert_all_agree(async |situation| library(situation.name).await).await;
+    stage.assert_all_say(&screens, "isolated: no other member answers");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn all_screens_name_the_region_that_takes_the_calls() {
+    let (_us, us) = Process::agent("us", &["--datacenter", "us", "--export", "*", "--service", "name=pay,addr=h:1"]);
+    let registry = soon(builder("e", &[]).failover(["us"]).start()).await.unwrap();
+    let mut config = SourcesConfig::default();
+    let access = SourceAccess { addresses: vec![format!("http://{us}").parse().unwrap()], ..Default::default() };
+    config.peers = vec![PeerRegion { name: "us".into(), access }];
+    let _sources = Sources::start(&registry, &Fallback::default(), config).await.unwrap();
+    let agent = crate::other_registries::open(LocalServices::start(registry, None).await.unwrap(), |_| {}).await;
+    let at_home = soon(agent.registry.register(situation("pay", &[], &[]).instance("1", 2))).await.unwrap();
+    soon(at_home.update(|instance| set_status(instance, "critical"))).await.unwrap();
+    let interfaces = Interfaces::of(agent);
+    eventually("the calls have moved", async || command(&interfaces, &["services"]).contains("pay to us")).await;
+    let screens = Screens::of(&interfaces);
+    assert_eq!(screens.differences("pay", &[].into()), [""; 0]);
+    for screen in [&screens.top, &screens.table, &screens.doctor, &command(&interfaces, &["get", "pay"])] {
+        assert!(screen.split_whitespace().collect::<String>().contains("anotherregion:paytous"), "{screen}");
+    }
+    assert!(command(&interfaces, &["explain", "pay"]).contains("lookups with failover go there now"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

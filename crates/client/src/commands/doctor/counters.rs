@@ -3,6 +3,7 @@
 use jiff::Timestamp;
 
 use super::{DoctorReport, Grade};
+use crate::commands::show::age;
 use crate::v2::StatsJson;
 
 /// Smallest share of answered probes, in thousandths, that is not reported.
@@ -34,11 +35,33 @@ fn certificate_end(stats: &StatsJson, gauge: &str) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(*seconds).ok()?).ok()
 }
 
+/// The counters of failed streams that an operator's question to a silent member raises, each by one at most.
+const RAISED_BY_QUESTIONS: [&str; 2] = ["stream_handshakes_failed", "stream_outbound_requests_failed"];
+
+/// The only gauge among the metrics that are judged by their growth.
+const LEFT_OUT: &str = "saved_view_left_out";
+
+fn value(stats: &StatsJson, name: &str) -> u64 {
+    stats.stats.get(name).or_else(|| stats.http.get(name)).copied().unwrap_or_default()
+}
+
+/// How much a counter has grown lately, without the failures that `doctor` and other commands have caused. An agent of
+/// 0.1.3 has no earlier values, so its counters count since its start.
+fn recent_growth(stats: &StatsJson, name: &str) -> u64 {
+    let earlier = stats.earlier.as_ref().and_then(|earlier| earlier.values.get(name)).filter(|_| name != LEFT_OUT);
+    let of_questions =
+        RAISED_BY_QUESTIONS.contains(&name).then(|| recent_growth(stats, "operator_requests_unanswered"));
+    value(stats, name).saturating_sub(earlier.copied().unwrap_or_default() + of_questions.unwrap_or_default())
+}
+
 pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
-    let of = |name: &str| stats.stats.get(name).copied().unwrap_or_default();
+    let of = |name: &str| value(stats, name);
     let listed = |names: &[&str]| -> Vec<String> {
-        names.iter().filter(|name| of(name) > 0).map(|name| format!("{name}={}", of(name))).collect()
+        let grown = names.iter().map(|name| (name, recent_growth(stats, name))).filter(|(_, growth)| *growth > 0);
+        grown.map(|(name, growth)| format!("{name}={growth}")).collect()
     };
+    let lately = stats.earlier.as_ref().map(|earlier| format!("in the last {}", age(earlier.ago_ms)));
+    let lately = lately.as_deref().unwrap_or("since the start");
     let answered = stats.stats.get("probes_answered_permille").copied();
     match answered {
         None => {}
@@ -54,8 +77,8 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         ),
     }
     let mut judge = |check: &str, names: &[&str], next: &str| match listed(names) {
-        found if found.is_empty() => report.ok(check, "no problem since the start"),
-        found => report.say(Grade::Warn, check, found.join(", "), next),
+        found if found.is_empty() => report.ok(check, format!("no problem {lately}")),
+        found => report.say(Grade::Warn, check, format!("{} {lately}", found.join(", ")), next),
     };
     let too_large = ["socket_drops_gossip_send_invalid", "socket_drops_quic_too_large"];
     let streams_failed = ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
@@ -66,8 +89,8 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     let cause = if certificate_end(stats, MEMBER_CERTIFICATE_END).is_some_and(|end| end < Timestamp::now()) {
         "streams fail, because the certificate of --tls-cert has expired"
     } else {
-        "streams failed since the start: a path that passes small datagrams but not those of 1,200 bytes (MTU), other \
-         keys, other or expired certificates, a revoked member that still runs, or members that crashed meanwhile"
+        "streams have failed: a path that passes small datagrams but not those of 1,200 bytes (MTU), other keys, \
+         other or expired certificates, a revoked member that still runs, or members that crashed meanwhile"
     };
     judge("quic", &streams_failed, cause);
     // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,
@@ -79,7 +102,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
             "driver_inbound_requests_refused",
             "socket_drops_quic_queue_full",
             "socket_drops_gossip_send_full",
-            "saved_view_left_out",
+            LEFT_OUT,
             "http_grpc_limited",
             "zookeeper_limited",
         ],
@@ -88,11 +111,11 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
     judge("stalls", &["driver_stalls"], "the process stood still: is its machine overloaded, or was it paused?");
     let refused = listed(&["zookeeper_refused", "nacos_refused"]);
     if !refused.is_empty() {
-        let found = format!("clients have asked for what tidings does not do: {}", refused.join(", "));
+        let found = format!("clients have asked for what tidings does not do: {} {lately}", refused.join(", "));
         report.say(Grade::Warn, "clients", found, "the agent's log says what; keep the old registry for that");
     }
-    if of("log_lines_dropped") > 0 {
-        let found = format!("{} log lines were dropped since the start", of("log_lines_dropped"));
+    if let dropped @ 1.. = recent_growth(stats, "log_lines_dropped") {
+        let found = format!("{dropped} log lines were dropped {lately}");
         report.say(Grade::Warn, "log", found, "look at the program that reads the agent's standard error");
     }
     if of("neighbours") > 0 && of("neighbours_connected") == 0 && !report.is_only_member {

@@ -20,7 +20,7 @@ const RTT_MICROS_MAX: u64 = 500_000;
 pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
     let mut by_state = BTreeMap::<&str, Vec<String>>::new();
     // A member that is known to have ended is in no answer, like one that has left.
-    for member in members.members.iter().filter(|member| !member.ended) {
+    for member in members.members.iter().filter(|member| !member.ended && !member.replaced) {
         by_state.entry(member_state(member)).or_default().push(member.member.to_string());
     }
     let reachable = by_state.remove("reachable").unwrap_or_default().len();
@@ -29,7 +29,7 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
         report.ok("members", format!("all {reachable} are reachable"));
     }
     report.is_only_member = reachable == 1;
-    report.unreachable = by_state.get("unreachable").map_or(0, Vec::len);
+    report.unreachable = members.members.iter().filter(|member| member.state == MemberState::Unreachable).count();
     for (state, names) in by_state {
         let first = names.first().map(String::as_str).unwrap_or_default();
         let (result, next) = match state {
@@ -39,6 +39,29 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
             _ => (Grade::Wrong, format!("tidings explain {first}; if it is gone for good, tidings forget {first}")),
         };
         report.say(result, "members", format!("{} {state}: {}", names.len(), named(&names)), next);
+    }
+}
+
+/// Says what is wrong with the members that do not answer, as far as that is known.
+pub(super) fn about_faults(report: &mut DoctorReport, members: &MembersJson) {
+    for (fault, found, next) in [
+        ("paused", "the process is paused, and its host runs", "look for a stop signal, a quota or swapping there"),
+        ("silent", "the host is silent or cut off", "look at the machine, and at the network to it"),
+    ] {
+        let such = members.members.iter().filter(|one| one.fault.as_deref() == Some(fault) && !one.replaced);
+        let names: Vec<_> = such.map(|member| member.member.to_string()).collect();
+        if !names.is_empty() {
+            report.say(Grade::Warn, "members", format!("{found}: {}", named(&names)), next);
+        }
+    }
+    for member in members.members.iter().filter(|member| member.replaced && !member.ended).take(NAMED_MAX) {
+        let found = format!("the {} at {} does not answer, and a new member has its name", member.member, member.addr);
+        report.say(
+            Grade::Warn,
+            "members",
+            found,
+            format!("if it is gone for good, tidings forget {}", member.member_id),
+        );
     }
 }
 

@@ -23,7 +23,8 @@ use self::counters::{about_certificates, about_stats};
 use self::decisions::{DecisionComparison, compare_decisions};
 use self::identities::{RULES_COMPARED_WITHIN, about_identities, about_spread_of_rules};
 use self::members::{
-    about_agreement, about_keys, about_members, about_names, about_rtt, about_settings, about_troubles, about_versions,
+    about_agreement, about_faults, about_keys, about_members, about_names, about_rtt, about_settings, about_troubles,
+    about_versions,
 };
 use self::restart::{about_restart, has_data_dir};
 use self::services::{
@@ -36,19 +37,19 @@ use super::read::EVERY_SERVICE;
 use super::rules::confirmation::spread_within;
 use super::settings::protocol_of_all;
 use super::show::{state, text};
+use super::situation::add_faults;
 use super::sources::about_sources;
 use crate::exit::{CliFailure, Exit};
+use crate::output::faults::MemberFaults;
+pub(super) use crate::output::notices::{NAMED_MAX, named};
 use crate::output::{Output, table};
-use crate::v2::{AgentJson, IdentityJson};
+use crate::v2::{AgentJson, IdentityJson, MembersJson};
 
 /// An answer of the agent that takes longer than this is reported as slow.
 const SLOW: Duration = Duration::from_millis(500);
 
 /// Largest difference in seconds between the clocks of the agent and this machine that is not reported.
 const CLOCK_SECONDS_MAX: i64 = 2;
-
-/// The maximum number of names that a finding lists.
-const NAMED_MAX: usize = 5;
 
 /// Look for problems, and suggest what to do.
 ///
@@ -186,7 +187,9 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     examine(&mut report, api, "member", "/v2/agent", &[about_itself]).await?;
     examine(&mut report, api, "members", "/v2/members", &[about_members, about_troubles, about_names, about_versions])
         .await?;
-    if let Ok(members) = api.read("/v2/members").await {
+    if let Ok(mut members) = api.read::<MembersJson>("/v2/members").await {
+        add_faults(&mut MemberFaults::default(), api, &mut members.members).await;
+        about_faults(&mut report, &members);
         report.decisions = compare_decisions(api, &members).await;
     }
     examine(&mut report, api, "agreement", "/v2/agreement", &[about_agreement]).await?;
@@ -302,10 +305,4 @@ fn about_itself(report: &mut DoctorReport, agent: &AgentJson) {
         ),
         false => report.ok("security", "members need a key"),
     }
-}
-
-/// Joins the first [`NAMED_MAX`] names, and adds how many more there are.
-pub(super) fn named(names: &[String]) -> String {
-    let more = if names.len() > NAMED_MAX { format!(" and {} more", names.len() - NAMED_MAX) } else { String::new() };
-    format!("{}{more}", names.iter().take(NAMED_MAX).map(String::as_str).collect::<Vec<_>>().join(", "))
 }

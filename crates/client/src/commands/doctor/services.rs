@@ -7,7 +7,9 @@ use tidings_core::collect::CollectTree as _;
 use tidings_core::records::Instance;
 
 use super::{DoctorReport, Grade, NAMED_MAX, named};
-use crate::commands::outages::{gone, outage_name, service_arguments};
+use crate::commands::outages::{gone, outage_name};
+use crate::commands::situation;
+use crate::output::notices::{ClusterNotices, service_arguments};
 use crate::v2::{InstanceJson, MemberJson, ServiceSummaryJson, ServicesJson, ViewJson};
 
 pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson) {
@@ -15,7 +17,15 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         let rows = services.services.iter().filter(|row| is_meant(row));
         rows.map(|row| service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref())).collect()
     };
-    let (unhealthy, kept) = (names(&|row| row.healthy == 0), names(&|row| row.kept.is_some()));
+    let last_resorts = situation::of_services(services).last_resorts;
+    let unhealthy = names(&|row| row.called.unwrap_or(row.healthy) == 0);
+    let mut kept = names(&|row| row.kept.is_some() && row.called != Some(0));
+    kept.retain(|name| !last_resorts.contains(name));
+    if let Some(first) = last_resorts.first() {
+        let next = format!("these calls fail if the instances are gone; tidings explain {first}");
+        let found = ClusterNotices { last_resorts: last_resorts.clone(), ..ClusterNotices::default() }.lines().concat();
+        report.say(Grade::Wrong, "services", found, next);
+    }
     let dead = match &services.outages {
         // An agent of an earlier release lists no outages, and nor does one that has reached no other member.
         Some(all) if !services.stale => {
@@ -25,7 +35,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         _ => unhealthy.clone(),
     };
     if let Some(first) = kept.first() {
-        let found = format!("the last known good instances are kept: {}", named(&kept));
+        let found = format!("the last known good instances are kept in reserve: {}", named(&kept));
         report.say(Grade::Wrong, "services", found, format!("most instances were lost at once; tidings get {first}"));
     }
     if let Some(first) = dead.first() {
@@ -33,7 +43,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
         let next = format!("tidings get {first}; where it is registered, tidings registrations says why");
         report.say(Grade::Wrong, "services", found, next);
     }
-    if dead.is_empty() && kept.is_empty() && gone(services).next().is_none() {
+    if dead.is_empty() && kept.is_empty() && last_resorts.is_empty() && gone(services).next().is_none() {
         let draining = if unhealthy.is_empty() { "" } else { ", or is being drained" };
         report.ok("services", format!("each has a healthy instance{draining}"));
     }
@@ -52,11 +62,8 @@ pub(super) fn about_gone_services(report: &mut DoctorReport, services: &Services
 }
 
 pub(super) fn about_failover(report: &mut DoctorReport, services: &ServicesJson) {
-    let outages = services.outages.iter().flatten();
-    let moved: Vec<_> =
-        outages.filter_map(|one| Some(format!("{} to {}", outage_name(one), one.failover.as_ref()?))).collect();
-    if !moved.is_empty() {
-        let found = format!("lookups with failover go to another region: {}", named(&moved));
+    let failovers = situation::of_services(services).failovers;
+    for found in (ClusterNotices { failovers, ..ClusterNotices::default() }).lines() {
         report.say(Grade::Warn, "failover", found, "they return when this region has a healthy instance with a weight");
     }
 }

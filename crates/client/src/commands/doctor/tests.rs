@@ -207,3 +207,28 @@ fn the_advice_for_an_agent_of_0_1_3_names_its_file_of_withheld_entries() {
     about_shared(&mut report, &counters(json!({ "agent_withheld": 1 })));
     assert!(text(&report.findings[0], "/next").contains("withheld.jsonl"));
 }
+
+fn warnings(now: Value, earlier: Value) -> Vec<String> {
+    let http = json!({ "http_grpc_limited": now["http_grpc_limited"].as_u64().unwrap_or_default() });
+    let stats = typed(json!({ "stats": now, "http": http, "earlier": { "ago_ms": 300_000, "values": earlier } }));
+    let findings = found(|report| about_stats(report, &stats));
+    findings.into_iter().filter(|(result, _)| result == "warn").map(|(_, told)| told).collect()
+}
+
+#[test]
+fn a_warning_ends_when_its_counter_has_stopped_growing() {
+    for name in ["driver_stalls", "stream_inbound_failed", "nacos_refused", "log_lines_dropped", "http_grpc_limited"] {
+        assert_eq!(warnings(json!({ name: 9 }), json!({ name: 9 })), [""; 0], "{name}");
+        let told = warnings(json!({ name: 9 }), json!({ name: 7 })).concat();
+        assert!(told.contains('2') && told.ends_with("in the last 5 min"), "{name}: {told}");
+    }
+    let full = json!({ "saved_view_left_out": 9 });
+    assert_eq!(warnings(full.clone(), full).len(), 1, "a gauge warns while it is above 0");
+}
+
+#[test]
+fn streams_that_failed_for_questions_of_operators_do_not_count() {
+    let failed = |count: u64| json!({ "stream_handshakes_failed": count, "operator_requests_unanswered": 2 });
+    assert_eq!(warnings(failed(2), json!({})), [""; 0]);
+    assert_eq!(warnings(failed(5), json!({})), ["stream_handshakes_failed=3 in the last 5 min"]);
+}

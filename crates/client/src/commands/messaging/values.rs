@@ -58,8 +58,14 @@ pub(in crate::commands) async fn run(args: ValuesArgs, output: &Output) -> Resul
         (_, None) => {
             let filters = [("prefix", args.prefix), ("member", args.member)];
             let filters: Vec<_> = filters.into_iter().filter_map(|(name, value)| Some((name, value?))).collect();
-            return read::show((api, screen), &read::with_query("/v2/values", &filters), args.watch, sheet, |_| {})
-                .await;
+            return read::show(
+                (api, screen),
+                &read::with_query("/v2/values", &filters),
+                args.watch,
+                sheet,
+                async |_| {},
+            )
+            .await;
         }
     };
     screen.done(&api.send(method, &path_of("values", "key", &key)?, body.as_ref(), Duration::ZERO).await?).await
