@@ -644,7 +644,7 @@ fn stopped() -> Agent {
         ("GET /livez", 503, Value::from("stopped: it has left\n")),
         ("GET /readyz", 503, Value::from("the agent's member has stopped: it has left\n")),
         ("GET /v2/agent", 503, down()),
-        ("GET /v2/members", 200, members(&[member("b", "unreachable")])),
+        ("GET /v2/members", 200, members(&[member("b", "down")])),
         ("GET /v2/agreement", 503, down()),
         ("GET /v2/services", 200, services()),
         ("GET /v2/rtt", 503, down()),

@@ -42,7 +42,13 @@ fn a_paused_process_is_told_from_an_ended_one_and_doctor_does_not_count_its_own_
     assert!(shown(&http, &["explain", "c"]).contains("Why: its process is paused, and its host runs; "));
     assert!(shown(&http, &["doctor"]).contains("the process is paused, and its host runs: c\n"));
     let stats = get(&http, "/v2/stats");
-    assert!(stats["stats"]["operator_requests_unanswered"].as_u64() > Some(0) && stats["earlier"]["ago_ms"].is_u64());
+    assert!(
+        stats["stats"]["operator_questions_to_lost_members"] == 0 && stats["earlier"]["ago_ms"].is_u64(),
+        "{stats}"
+    );
+    shown(&http, &["keys"]);
+    assert_eq!(get(&http, "/v2/stats")["stats"]["operator_questions_to_lost_members"], 1);
+    assert!(shown(&http, &["doctor"]).contains("ok       quic "));
     drop(c);
     let (d, _) = Process::node("d", &["--key-file", &key, "--join", &seed]);
     until_line(&http, &["members"], &["d ", " reachable"]);

@@ -355,18 +355,23 @@ impl<'a> TimingSearch<'a> {
 
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
     fn confirm(&mut self, settings: TunedSettings, wishes: &TuneRequirements) -> Result<bool, SearchCutShort> {
-        if !self.tried[&settings].figures.has_percentile() {
+        // A measurement ends early if it misses a wish. Together with earlier runs, it may then meet that wish again.
+        while !self.tried[&settings].figures.has_percentile() {
             self.confirmations += 1;
             let seed = self.question.from.wrapping_add(self.confirmations * SEEDS_APART);
             self.progress.begin(format!("confirming {settings}"), 1);
             let effort = TrialEffort::confirmation(seed, self.question.seeds);
             let mut figures = self.measure(settings, effort, Some(wishes))?;
             // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
-            let earlier = &self.tried[&settings].figures;
-            if !earlier.meets(&self.question.wishes) {
-                figures.merge(earlier);
+            let earlier = &self.tried[&settings];
+            if earlier.confirmed_from.is_some() || !earlier.figures.meets(&self.question.wishes) {
+                figures.merge(&earlier.figures);
             }
+            let is_ruled_out = !figures.meets(wishes);
             self.tried.insert(settings, TriedTiming::new(figures, Some(seed)));
+            if is_ruled_out {
+                break;
+            }
         }
         if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);

@@ -103,6 +103,10 @@ export function takeView(view) {
 
 const hasKept = (record) => Boolean(record) && known.keptServices.has(serviceOf(record));
 
+const ownsOneOfAKeptService = (id) =>
+  known.keptServices.size > 0 &&
+  [...known.instances.values()].some((one) => one.memberId === id && known.keptServices.has(one.service));
+
 /** Applies an event to the data. Returns whether the whole view must be read again. */
 export function takeEvent(event) {
   known.eventsSeen += 1;
@@ -110,13 +114,15 @@ export function takeEvent(event) {
   switch (event.event) {
     case 'member_up':
     case 'member_changed':
-    case 'member_down':
+    case 'member_down': {
+      const before = known.members.get(id);
       takeMember(event.member);
-      return known.keptServices.size > 0;
+      return before?.state !== event.member?.state && ownsOneOfAKeptService(id);
+    }
     case 'member_left':
     case 'member_forgotten':
       known.members.delete(id);
-      return known.keptServices.size > 0;
+      return ownsOneOfAKeptService(id);
     case 'service_up':
     case 'service_changed': {
       const before = known.instances.get(placeOf(id, event.instance));

@@ -19,7 +19,7 @@ use crate::http::error_response::versioned;
 use crate::services::{LocalCheck, LocalInstance, Maintenance};
 use tidings::driver::unix_ms;
 use tidings_client::output::calls::unhealthy_reason;
-use tidings_client::output::faults::is_replaced;
+use tidings_client::output::faults::is_replaced_in;
 use tidings_core::collect::CollectTree as _;
 use tidings_core::effect::Partition;
 use tidings_core::membership::Member;
@@ -82,7 +82,7 @@ pub(super) fn member_with_troubles(http: &HttpState, member: &Member) -> MemberJ
 
 /// Adds whether the member was replaced. That is no part of the fingerprint.
 pub(super) fn member_told_apart(http: &HttpState, member: &Member) -> MemberJson {
-    MemberJson { replaced: is_replaced(member, http.reader.members().iter()), ..member_json(http, member) }
+    MemberJson { replaced: is_replaced_in(member, &http.reader.members()), ..member_json(http, member) }
 }
 
 pub(super) fn instance_json(http: &HttpState, listed: ListedInstance<'_>) -> InstanceJson {

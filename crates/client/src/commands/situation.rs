@@ -19,7 +19,9 @@ pub(super) async fn network_lines(api: &AgentClient) -> Vec<String> {
 
 /// The notices about kept instances and failover.
 pub(super) fn of_services(answer: &ServicesJson) -> ClusterNotices {
-    let kept = answer.services.iter().filter(|row| row.called > Some(row.healthy));
+    // An agent of 0.1.3 does not count the instances that get calls.
+    let kept =
+        answer.services.iter().filter(|row| row.healthy == 0 && row.called.map_or(row.kept.is_some(), |all| all > 0));
     let outages = answer.outages.iter().flatten();
     ClusterNotices {
         last_resorts: kept

@@ -1,12 +1,15 @@
 //! What is wrong with the members that do not answer, for the column `WHY`.
 //!
-//! Only the member that reported a silence knows whether the host answered. So a screen asks while it is open, once for
-//! each failure.
+//! Only the member that reported a silence knows whether the host answered. So a screen asks, and only while it is
+//! open.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use tidings_core::membership::{Member, MemberState};
+use tidings_core::view::Members;
 use tokio::task::JoinSet;
 
 use super::table::{Cell, DIM, YELLOW};
@@ -14,46 +17,62 @@ use super::table::{Cell, DIM, YELLOW};
 /// The most members whose fault a screen asks for. A longer list does not fit on it.
 const FAULTS_ASKED_MAX: usize = 32;
 
+/// A paused process may be killed, and a question may have failed. So a screen asks again after this time.
+const ASK_AGAIN_AFTER: Duration = Duration::from_secs(5);
+
 /// The faults of members by their ids, as the words of `MemberFault`.
 #[derive(Default, Debug)]
 pub struct MemberFaults {
-    /// `None` while the answer is on its way, and if it names no fault.
-    known: BTreeMap<String, Option<String>>,
+    known: BTreeMap<String, AskedFault>,
     asks: JoinSet<(String, Option<String>)>,
 }
 
+#[derive(Debug)]
+struct AskedFault {
+    asked_at: Instant,
+    /// The last answer; `None` before the first, and if it names no fault.
+    fault: Option<String>,
+}
+
 impl MemberFaults {
-    /// Takes the answers that have come, forgets members that are back, and asks about those that are new among the
-    /// reported ones. `members` has the id and the state of each. Does not wait.
+    /// Takes the answers that have come, forgets members that are back, and asks about the reported ones that are
+    /// due. `members` has the id and the state of each. Does not wait.
     pub fn update<F: Future<Output = Option<String>> + Send + 'static>(
         &mut self,
         members: impl Iterator<Item = (String, MemberState)>,
         ask: impl Fn(&str) -> F,
     ) {
         while let Some(answer) = self.asks.try_join_next() {
-            self.known.extend(answer.ok());
+            answer.into_iter().for_each(|answer| self.take(answer));
         }
         let mut before = std::mem::take(&mut self.known);
         let reported = members.filter(|(_, state)| matches!(state, MemberState::Unreachable | MemberState::Down));
         for (id, _) in reported.take(FAULTS_ASKED_MAX) {
-            let fault = before.remove(&id).unwrap_or_else(|| {
-                let (id, answer) = (id.clone(), ask(&id));
-                self.asks.spawn(async move { (id, answer.await) });
-                None
-            });
-            self.known.insert(id, fault);
+            let asked = match before.remove(&id) {
+                Some(asked) if asked.asked_at.elapsed() < ASK_AGAIN_AFTER => asked,
+                earlier => {
+                    let (id, answer) = (id.clone(), ask(&id));
+                    self.asks.spawn(async move { (id, answer.await) });
+                    AskedFault { asked_at: Instant::now(), fault: earlier.and_then(|asked| asked.fault) }
+                }
+            };
+            self.known.insert(id, asked);
         }
     }
 
     /// Waits for all answers.
     pub async fn wait(&mut self) {
         while let Some(answer) = self.asks.join_next().await {
-            self.known.extend(answer.ok());
+            answer.into_iter().for_each(|answer| self.take(answer));
         }
     }
 
     pub fn of(&self, member_id: &str) -> Option<String> {
-        self.known.get(member_id).cloned().flatten()
+        self.known.get(member_id)?.fault.clone()
+    }
+
+    fn take(&mut self, (id, fault): (String, Option<String>)) {
+        self.known.entry(id).and_modify(|asked| asked.fault = fault);
     }
 }
 
@@ -68,6 +87,15 @@ pub fn fault_cell(fault: Option<&str>, is_replaced: bool) -> Cell {
         other => other,
     };
     (words.to_owned(), YELLOW)
+}
+
+/// Like [`is_replaced`], for the members of a view. These are sorted by name, so few are compared.
+pub fn is_replaced_in(member: &Member, view: &Members) -> bool {
+    is_replaced(
+        member,
+        view.from(|other| other.name.cmp(&member.name).then(Ordering::Greater))
+            .take_while(|other| other.name == member.name),
+    )
 }
 
 /// Whether a member does not answer, and a reachable one among `all` has its name.

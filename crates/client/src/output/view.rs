@@ -12,7 +12,7 @@ use tidings_core::view::scope::LookupScope;
 use tidings_core::view::{KeepReason, Service, Status, ViewReader};
 
 use super::calls::{InstanceCalls, failover_region};
-use super::faults::is_replaced;
+use super::faults::is_replaced_in;
 use super::notices::{ClusterNotices, service_arguments};
 
 /// The view of one member at one moment.
@@ -97,7 +97,7 @@ impl ShownView {
             state: member.state,
             age: if member.peer.id == peer.id { None } else { registry.age(&member.last_heard) },
             software: Arc::clone(&member.software),
-            replaced: is_replaced(member, listed.iter()),
+            replaced: is_replaced_in(member, &listed),
             fault: None,
         });
         let mut services = Vec::new();
@@ -136,11 +136,11 @@ fn notices(reader: &ViewReader, services: &[Arc<Service>]) -> ClusterNotices {
         is_partition_suspected: reader.partition().is_some(),
         ..ClusterNotices::default()
     };
-    for part in services.iter().flat_map(Service::parts).filter(|part| part.healthy_len() == 0) {
-        let name = service_arguments(part.name(), part.namespace(), part.group());
+    for part in services.iter().flat_map(Service::parts) {
+        let name = || service_arguments(part.name(), part.namespace(), part.group());
         let region = failover_region(&reader.scoped(LookupScope::of(part.namespace(), part.group())), part.name());
-        notices.failovers.extend(region.map(|region| (name.clone(), region.to_string())));
-        notices.last_resorts.extend((called_len(part) > 0).then_some(name));
+        notices.failovers.extend(region.map(|region| (name(), region.to_string())));
+        notices.last_resorts.extend((part.healthy_len() == 0 && called_len(part) > 0).then(name));
     }
     notices
 }

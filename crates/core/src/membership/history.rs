@@ -142,17 +142,6 @@ impl Observation {
         }
     }
 
-    /// Whether the event says that the member answers again.
-    pub const fn ends_silence(&self) -> bool {
-        matches!(
-            self,
-            Self::Answered { .. }
-                | Self::Cleared { .. }
-                | Self::RecoveryPublished { .. }
-                | Self::UpdateApplied { finding: Finding::Clear, .. }
-        )
-    }
-
     /// The event as a sentence. `me` is the name of the member that noted it, and `name` gives those of others.
     pub fn describe(&self, me: &str, name: impl FnOnce(NodeId) -> String) -> String {
         let by = self.by().map(name).unwrap_or_default();

@@ -77,7 +77,8 @@ impl<T> Sorted<T> {
     }
 
     /// The entries from the place of one on. `order` compares an entry of the list with that one.
-    pub(crate) fn from<O: Fn(&T) -> Ordering>(&self, order: O) -> impl Iterator<Item = &T> + use<'_, T, O> {
+    #[doc(hidden)]
+    pub fn from<O: Fn(&T) -> Ordering>(&self, order: O) -> impl Iterator<Item = &T> + use<'_, T, O> {
         let (at, Ok(index) | Err(index)) = self.place(order);
         self.chunks[at..].iter().flat_map(|chunk| chunk.iter()).skip(index)
     }

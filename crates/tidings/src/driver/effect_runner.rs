@@ -649,7 +649,9 @@ impl EffectRunner {
 
     pub(super) fn explain(&self, id: NodeId) -> Option<Explanation> {
         let listed = self.shared.reader.members();
-        Explanation::local(&self.node, &listed, &self.shared.departed.load(), self.shared.clock.now(), id)
+        let local = Explanation::local(&self.node, &listed, &self.shared.departed.load(), self.shared.clock.now(), id);
+        let probes_hosts = self.hosts.is_some() && !self.node.tuning().detector.process_pause.is_zero();
+        local.map(|explanation| if probes_hosts { explanation.with_host_probes() } else { explanation })
     }
 
     pub(super) fn fetch_story(
@@ -661,8 +663,8 @@ impl EffectRunner {
         let (shared, streams) = (Arc::clone(&self.shared), Arc::clone(&self.streams));
         tokio::spawn(self.shared.panics.clone().contained("fetches a story", async move {
             let story = shared.stories.fetch(&streams, &from, &subject).await;
-            if !matches!(story, Err(MissingStory::Gone(_))) {
-                shared.desk.note_request(!matches!(story, Err(MissingStory::NoAnswer(_))));
+            if matches!(story, Err(MissingStory::NoAnswer(_))) {
+                shared.note_failed_question(from.peer.addr);
             }
             // Sending fails only if the caller no longer waits.
             let _ = done.send(story);
@@ -675,11 +677,11 @@ impl EffectRunner {
         request: Bytes,
         done: oneshot::Sender<Result<Bytes, StreamFailure>>,
     ) {
-        let desk = Arc::clone(&self.shared.desk);
-        let streams = Arc::clone(&self.streams);
+        let (shared, streams) = (Arc::clone(&self.shared), Arc::clone(&self.streams));
         tokio::spawn(self.shared.panics.clone().contained("sends an operator's request", async move {
+            let answer = operator::exchange(&shared.desk, &streams, to, request).await;
             // Sending fails only if the caller no longer waits.
-            let _ = done.send(operator::exchange(&desk, &streams, to, request).await);
+            let _ = done.send(answer.inspect_err(|_| shared.note_failed_question(to)));
         }));
     }
 

@@ -83,7 +83,7 @@ pub struct Explanation {
     pub allowed_pause: Duration,
     /// Why the member is not reachable, in one sentence; `None` if it is.
     pub reason: Option<String>,
-    /// What is wrong with the member; `None` if it was not reported, or if the story that would tell is missing.
+    /// What is wrong with the member; `None` if it was not reported, or if no story tells.
     pub fault: Option<MemberFault>,
     /// What the member [`told_by`](Self::told_by) has seen.
     pub story: Story,
@@ -95,6 +95,7 @@ pub struct Explanation {
     pub(crate) reporter: Option<(NodeId, String)>,
     /// Whether the report says only that the member gave no answer.
     is_reported_silent: bool,
+    are_hosts_probed: bool,
 }
 
 impl Explanation {
@@ -121,9 +122,9 @@ impl Explanation {
         let (standing, rtt) =
             node.reachability(id).map_or((node.own_status(), None), |known| (known.status, known.rtt));
         let (history, told_by): (Vec<_>, _) = (node.history(id).copied().collect(), name(me));
-        let answered_at = history.iter().rfind(|event| event.observation.ends_silence()).map(|event| event.at);
+        let heard_at = member.last_heard.last();
         let step = |event: &HistoryEvent| {
-            let is_pause_over = event.observation == Observation::HostAnswered && answered_at >= Some(event.at);
+            let is_pause_over = event.observation == Observation::HostAnswered && heard_at > Some(event.at);
             let earlier = if is_pause_over { "in an earlier pause, " } else { "" };
             StoryStep {
                 ago_ms: now.since(event.at).as_millis() as u64,
@@ -143,7 +144,7 @@ impl Explanation {
         let reporter = report.filter(|report| report.by != me).map(|report| (report.by, name(report.by)));
         let published_by = name(standing.by);
         let pause = node.pause_allowance(id).unwrap_or_default();
-        let mut explanation = Self {
+        Some(Self {
             member,
             standing,
             published_by,
@@ -157,11 +158,17 @@ impl Explanation {
             missing: None,
             reporter,
             is_reported_silent: report.is_some_and(|report| report.finding == Finding::Silent),
-        };
-        if explanation.reporter.is_none() || explanation.has_host_answered() {
-            explanation.name_silence();
+            are_hosts_probed: false,
+        })
+    }
+
+    /// Says that the members of this cluster probe the host of a silent member. Otherwise no story can tell a pause.
+    pub(crate) fn with_host_probes(mut self) -> Self {
+        self.are_hosts_probed = true;
+        if self.reporter.is_none() {
+            self.name_silence();
         }
-        Some(explanation)
+        self
     }
 
     /// Replaces the local story by that of the member that made the report.
@@ -172,19 +179,15 @@ impl Explanation {
 
     /// Tells a paused process from a silent host. No status update says which it is, so the story must.
     fn name_silence(&mut self) {
-        if !self.is_reported_silent || self.fault.is_some() {
+        if !(self.is_reported_silent && self.are_hosts_probed) {
             return;
         }
-        let (fault, words) = match self.has_host_answered() {
+        let (fault, words) = match self.story.steps.iter().any(|step| step.what.starts_with(HOST_ANSWERED)) {
             true => (MemberFault::Paused, "its process is paused, and its host runs"),
             false => (MemberFault::Silent, "its host is silent or cut off"),
         };
         self.fault = Some(fault);
         self.reason = self.reason.take().map(|reason| format!("{words}; {reason}"));
-    }
-
-    fn has_host_answered(&self) -> bool {
-        self.story.steps.iter().any(|step| step.what.starts_with(HOST_ANSWERED))
     }
 }
 

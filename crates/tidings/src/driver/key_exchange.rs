@@ -157,7 +157,7 @@ impl KeyExchange {
                 (member.peer.id, Arc::clone(&member.name), member.peer.addr, ask)
             })
             .collect();
-        let desk = Arc::clone(&self.shared.desk);
+        let shared = Arc::clone(&self.shared);
         tokio::spawn(self.shared.panics.clone().contained("asks members for their keys", async move {
             let permits = Arc::new(Semaphore::new(KEY_ASKS_AT_ONCE));
             let mut tasks = JoinSet::new();
@@ -170,7 +170,7 @@ impl KeyExchange {
                 });
             }
             let mut members = tasks.join_all().await;
-            members.iter().for_each(|member| desk.note_request(member.keys.is_ok()));
+            members.iter().filter(|one| one.keys.is_err()).for_each(|one| shared.note_failed_question(one.addr));
             members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
             // Sending fails only if the caller no longer waits.
             let _ = done.send(Ok(KeysStatus { ours, members }));

@@ -29,7 +29,7 @@ use crate::store::saved_view::SavedView;
 use crate::trust::expiry::CertificateEnd;
 use crate::trust::keys::Keyring;
 use tidings_core::effect::Warning;
-use tidings_core::membership::{Member, NodeId, Peer};
+use tidings_core::membership::{Member, MemberState, NodeId, Peer};
 use tidings_core::view::{Status, StopReason, ViewReader};
 
 /// How many members that are no longer listed keep their names for explanations and events.
@@ -112,6 +112,14 @@ impl SharedDriverState {
     pub(super) fn note_departure(&self, member: &Arc<Member>) {
         let earlier = self.departed.load();
         self.departed.store(Arc::new([member].into_iter().chain(&**earlier).take(DEPARTED_MAX).cloned().collect()));
+    }
+
+    /// Counts a question for an operator that has failed, if no reachable member is at its address. Only a failure at
+    /// a reachable member says something about streams.
+    pub(super) fn note_failed_question(&self, to: SocketAddr) {
+        if !self.reader.members().iter().any(|one| one.peer.addr == to && one.state == MemberState::Reachable) {
+            self.desk.to_lost_members.add(1);
+        }
     }
 
     /// The name of a member that is listed, or has lately left or been forgotten.

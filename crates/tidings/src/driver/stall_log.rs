@@ -54,19 +54,32 @@ pub(super) struct StallLog {
     classes: BTreeMap<u32, StallClass>,
     may_time_closely: bool,
     warnings: Throttle,
+    /// The length of the stall in the last warning.
+    warned_of: Duration,
 }
 
 impl StallLog {
     pub(super) fn new(now: Time) -> Self {
         let (classes, warnings) = (BTreeMap::new(), Throttle::default());
-        Self { began: now, ran_at: now, sleep_squares: 0.0, classes, may_time_closely: false, warnings }
+        Self {
+            began: now,
+            ran_at: now,
+            sleep_squares: 0.0,
+            classes,
+            may_time_closely: false,
+            warnings,
+            warned_of: Duration::ZERO,
+        }
     }
 
     /// Logs that a timer has fired `late`, if that is a stall. Returns whether it has logged a line.
     pub(super) fn warn_if_due(&mut self, now: Time, late: Duration) -> bool {
-        let Some(not_logged) = (late > STALL).then(|| self.warnings.allows_every(WARN_EVERY, now)).flatten() else {
+        // A much longer stall is news: it may be the one for which the member is reported.
+        let every = if late > 2 * self.warned_of { Duration::ZERO } else { WARN_EVERY };
+        let Some(not_logged) = (late > STALL).then(|| self.warnings.allows_every(every, now)).flatten() else {
             return false;
         };
+        self.warned_of = late;
         let (late_ms, not_logged) = (late.as_millis() as u64, (not_logged > 0).then_some(not_logged));
         tracing::warn!(target: NODE_LOG, late_ms, not_logged, "this process has stalled: a timer fired late");
         true
@@ -123,6 +136,7 @@ mod tests {
         let logged: Vec<_> =
             (0..180).filter(|second| log.warn_if_due(Time::from(ms(second * 1_000)), ms(800))).collect();
         assert_eq!(logged, [0, 60, 120]);
+        assert!(log.warn_if_due(Time::from(ms(179_500)), ms(30_000)), "a long freeze is always logged");
     }
 
     #[test]

@@ -78,6 +78,8 @@ pub struct DriverStats {
     pub operator_requests_answered: u64,
     /// Requests of operators that this member passed on, and that got no answer.
     pub operator_requests_unanswered: u64,
+    /// Questions for operators, also about keys and for explanations, that failed at a member that is not reachable.
+    pub operator_questions_to_lost_members: u64,
     /// Requests of operators that came from other members, and were served.
     pub operator_requests_served: u64,
     /// Requests of operators that came from other members, and were refused.
@@ -358,6 +360,7 @@ impl Stats {
             ("program_checks_failing", driver.checks_failing),
             ("operator_requests_answered", driver.operator_requests_answered),
             ("operator_requests_unanswered", driver.operator_requests_unanswered),
+            ("operator_questions_to_lost_members", driver.operator_questions_to_lost_members),
             ("operator_requests_served", driver.operator_requests_served),
             ("operator_requests_refused", driver.operator_requests_refused),
             ("view_members", view.members as u64),

@@ -301,6 +301,10 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
         &[("operator_requests_answered", "answered"), ("operator_requests_unanswered", "unanswered")],
         "Requests of operators that were passed on to another member.",
     ),
+    counter(
+        "tidings_operator_questions_to_lost_members",
+        "Questions for operators that failed at a member that is not reachable. Each also counts as a failed stream.",
+    ),
     counters(
         "tidings_operator_requests_received",
         "result",

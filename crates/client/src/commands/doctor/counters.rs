@@ -35,8 +35,10 @@ fn certificate_end(stats: &StatsJson, gauge: &str) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(*seconds).ok()?).ok()
 }
 
-/// The counters of failed streams that an operator's question to a silent member raises, each by one at most.
-const RAISED_BY_QUESTIONS: [&str; 2] = ["stream_handshakes_failed", "stream_outbound_requests_failed"];
+/// The counters of failed streams. An operator's question to an unreachable member raises each by one: the inbound one, when
+/// that member returns and answers the handshake that was given up.
+const STREAMS_FAILED: [&str; 3] =
+    ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
 
 /// The only gauge among the metrics that are judged by their growth.
 const LEFT_OUT: &str = "saved_view_left_out";
@@ -50,7 +52,7 @@ fn value(stats: &StatsJson, name: &str) -> u64 {
 fn recent_growth(stats: &StatsJson, name: &str) -> u64 {
     let earlier = stats.earlier.as_ref().and_then(|earlier| earlier.values.get(name)).filter(|_| name != LEFT_OUT);
     let of_questions =
-        RAISED_BY_QUESTIONS.contains(&name).then(|| recent_growth(stats, "operator_requests_unanswered"));
+        STREAMS_FAILED.contains(&name).then(|| recent_growth(stats, "operator_questions_to_lost_members"));
     value(stats, name).saturating_sub(earlier.copied().unwrap_or_default() + of_questions.unwrap_or_default())
 }
 
@@ -81,9 +83,8 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         found => report.say(Grade::Warn, check, format!("{} {lately}", found.join(", ")), next),
     };
     let too_large = ["socket_drops_gossip_send_invalid", "socket_drops_quic_too_large"];
-    let streams_failed = ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
     // A path that drops large datagrams silently shows only in failed streams, so these leave the MTU in doubt.
-    if !listed(&too_large).is_empty() || listed(&streams_failed).is_empty() {
+    if !listed(&too_large).is_empty() || listed(&STREAMS_FAILED).is_empty() {
         judge("mtu", &too_large, "datagrams of 1,200 bytes must pass: look at tunnels on the way");
     }
     let cause = if certificate_end(stats, MEMBER_CERTIFICATE_END).is_some_and(|end| end < Timestamp::now()) {
@@ -92,7 +93,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         "streams have failed: a path that passes small datagrams but not those of 1,200 bytes (MTU), other keys, \
          other or expired certificates, a revoked member that still runs, or members that crashed meanwhile"
     };
-    judge("quic", &streams_failed, cause);
+    judge("quic", &STREAMS_FAILED, cause);
     // The counters `stream_inbound_...refused` are not listed: a member that answers many joins at once refuses some,
     // and the others ask again. A member that could not join reports that itself.
     judge(

@@ -46,9 +46,11 @@ pub(super) fn about_members(report: &mut DoctorReport, members: &MembersJson) {
 pub(super) fn about_faults(report: &mut DoctorReport, members: &MembersJson) {
     for (fault, found, next) in [
         ("paused", "the process is paused, and its host runs", "look for a stop signal, a quota or swapping there"),
+        ("ended", "the process has ended, and its host runs", "its log says why; start it again"),
         ("silent", "the host is silent or cut off", "look at the machine, and at the network to it"),
     ] {
-        let such = members.members.iter().filter(|one| one.fault.as_deref() == Some(fault) && !one.replaced);
+        let such =
+            members.members.iter().filter(|one| one.fault.as_deref() == Some(fault) && !one.replaced && !one.ended);
         let names: Vec<_> = such.map(|member| member.member.to_string()).collect();
         if !names.is_empty() {
             report.say(Grade::Warn, "members", format!("{found}: {}", named(&names)), next);

@@ -208,7 +208,15 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
     report.has_data_dir = api.read("/v2/config").await.is_ok_and(|config| has_data_dir(&config));
     examine(&mut report, api, "counters", "/v2/stats", &[about_certificates, about_stats, about_restart, about_shared])
         .await?;
-    if !report.needs_identities {
+    if !report.needs_identities && report.unreachable > 0 {
+        // The agent would ask the unreachable members too, and their streams would fail when they return.
+        report.say(
+            Grade::Skipped,
+            "keys",
+            "they are compared while no member is unreachable; tidings keys asks now",
+            "",
+        );
+    } else if !report.needs_identities {
         examine(&mut report, api, "keys", "/v2/keys", &[about_keys]).await?;
     }
     if let Ok(members) = api.read("/v2/members").await {

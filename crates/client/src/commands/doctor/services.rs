@@ -19,8 +19,7 @@ pub(super) fn about_services(report: &mut DoctorReport, services: &ServicesJson)
     };
     let last_resorts = situation::of_services(services).last_resorts;
     let unhealthy = names(&|row| row.called.unwrap_or(row.healthy) == 0);
-    let mut kept = names(&|row| row.kept.is_some() && row.called != Some(0));
-    kept.retain(|name| !last_resorts.contains(name));
+    let kept = names(&|row| row.kept.is_some() && row.healthy > 0);
     if let Some(first) = last_resorts.first() {
         let next = format!("these calls fail if the instances are gone; tidings explain {first}");
         let found = ClusterNotices { last_resorts: last_resorts.clone(), ..ClusterNotices::default() }.lines().concat();

@@ -227,8 +227,8 @@ fn a_warning_ends_when_its_counter_has_stopped_growing() {
 }
 
 #[test]
-fn streams_that_failed_for_questions_of_operators_do_not_count() {
-    let failed = |count: u64| json!({ "stream_handshakes_failed": count, "operator_requests_unanswered": 2 });
+fn streams_that_failed_for_questions_to_unreachable_members_do_not_count() {
+    let failed = |count: u64| json!({ "stream_handshakes_failed": count, "operator_questions_to_lost_members": 2 });
     assert_eq!(warnings(failed(2), json!({})), [""; 0]);
     assert_eq!(warnings(failed(5), json!({})), ["stream_handshakes_failed=3 in the last 5 min"]);
 }

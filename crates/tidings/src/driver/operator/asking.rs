@@ -159,7 +159,7 @@ pub(crate) async fn exchange(
         Err(StreamFailure::Refused)
     };
     let answer = tokio::time::timeout(ANSWER_WAIT, ask).await.unwrap_or(Err(StreamFailure::Timeout));
-    desk.note_request(answer.is_ok());
+    if answer.is_ok() { &desk.answered } else { &desk.unanswered }.add(1);
     answer
 }
 

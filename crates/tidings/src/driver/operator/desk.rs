@@ -44,8 +44,9 @@ pub struct OperatorDesk {
     accepts_changes: bool,
     parts: Mutex<DeskParts>,
     pub(super) asks: Semaphore,
-    answered: AtomicCounter,
-    unanswered: AtomicCounter,
+    pub(super) answered: AtomicCounter,
+    pub(super) unanswered: AtomicCounter,
+    pub(crate) to_lost_members: AtomicCounter,
     pub(super) served: AtomicCounter,
     pub(super) refused: AtomicCounter,
 }
@@ -81,6 +82,7 @@ impl OperatorDesk {
             asks: Semaphore::new(ASKS_AT_ONCE),
             answered: AtomicCounter::default(),
             unanswered: AtomicCounter::default(),
+            to_lost_members: AtomicCounter::default(),
             served: AtomicCounter::default(),
             refused: AtomicCounter::default(),
         }
@@ -160,14 +162,10 @@ impl OperatorDesk {
         own.chain(readers.iter().flat_map(|read| read())).map(|(name, value)| (name.to_owned(), value)).collect_tree()
     }
 
-    /// Counts a request that this member has sent to another for an operator.
-    pub(crate) fn note_request(&self, is_answered: bool) {
-        if is_answered { &self.answered } else { &self.unanswered }.add(1);
-    }
-
     pub(crate) fn count(&self, stats: &mut DriverStats) {
         stats.operator_requests_answered = self.answered.read();
         stats.operator_requests_unanswered = self.unanswered.read();
+        stats.operator_questions_to_lost_members = self.to_lost_members.read();
         stats.operator_requests_served = self.served.read();
         stats.operator_requests_refused = self.refused.read();
     }
