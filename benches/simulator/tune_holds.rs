@@ -35,6 +35,7 @@ fn main() -> ExitCode {
     let (mut rows, mut failed) = (0, 0);
     for seed in first..first + questions {
         let (words, question) = question(&mut Xoshiro256PlusPlus::seed_from_u64(seed));
+        #[expect(clippy::disallowed_methods, reason = "the search gets as long as a user gives it")]
         let began = Instant::now();
         let advice = advise(&question, false, &|| began.elapsed() > TIME_MAX).expect("the question is valid");
         println!("{seed}: {words}\n  after {:.0?}: {}", began.elapsed(), advice.headline());

@@ -39,6 +39,9 @@ pub struct TuneAdvice {
     /// The limit that the search has reached, if any.
     #[serde(default)]
     pub(super) limit: Option<SearchLimit>,
+    /// Whether the question had a ranking.
+    #[serde(default)]
+    pub(super) is_ranked: bool,
 }
 
 /// What can end a search early.
@@ -144,6 +147,7 @@ impl TuneAdvice {
             nearest,
             candidates,
             limit: None,
+            is_ranked: question.ranking.is_some(),
         }
     }
 

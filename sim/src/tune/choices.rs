@@ -28,13 +28,17 @@ impl TuneAdvice {
     pub(super) fn about_choices(&self) -> Vec<String> {
         let rows: Vec<_> = self.nearest.iter().filter_map(|nearest| Some(self.choice(nearest)?.1)).collect();
         let (confirmed, open): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.figures.has_percentile());
-        let relaxed: Vec<_> = confirmed.iter().filter_map(|row| self.relaxed_for(row)).collect();
+        // A choice that costs calls would not be offered, however far the wish is relaxed.
+        let relaxed: Vec<_> =
+            confirmed.iter().filter(|row| !self.costs_calls(row)).filter_map(|row| self.relaxed_for(row)).collect();
         let mut lines = Vec::new();
-        if !relaxed.is_empty() {
+        if !confirmed.is_empty() {
             lines.push("Each confirmed choice below meets two wishes, and misses the third the least.".to_owned());
         }
         if !relaxed.is_empty() && !self.is_offered() {
-            lines.push(format!("Pick one with --rank, or relax a wish: {}.", relaxed.join(", or ")));
+            let pick =
+                if self.is_ranked { "None is offered for this --rank. Change it" } else { "Pick one with --rank" };
+            lines.push(format!("{pick}, or relax a wish: {}.", relaxed.join(", or ")));
         }
         if !open.is_empty() {
             lines.push("A choice that is not confirmed may owe its figures to luck.".to_owned());

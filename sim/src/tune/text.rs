@@ -28,7 +28,7 @@ impl TuneAdvice {
         [
             "machine, process: the settings machine_pause and process_pause.",
             "mean, slowest: the time until all members knew of a silent crash.",
-            "confirmed: measured again with new seeds, and with enough crashes for 99 of 100.",
+            "confirmed: measured again with new seeds, and with enough crashes for a percentile.",
             "never: some member did not know of one after five minutes.",
             "ejections: running members taken out. *: the wish is not met.",
             &self.call_model.legend(),
@@ -116,8 +116,10 @@ impl TuneAdvice {
             }
             None => None,
         };
-        let in_use = self.candidates.iter().find(|row| row.is_in_use).and_then(|row| self.relaxed_for(row));
-        let in_use = in_use.map(|flags| format!("To keep the settings in use, relax the wishes to about {flags}."));
+        let in_use = self.candidates.iter().find(|row| row.is_in_use).and_then(|row| {
+            let doubt = if row.figures.has_percentile() { "" } else { ", or further: their row is not confirmed" };
+            Some(format!("For the settings in use, relax the wishes to about {}{doubt}.", self.relaxed_for(row)?))
+        });
         limit.map(str::to_owned).into_iter().chain(in_use)
     }
 

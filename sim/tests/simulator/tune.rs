@@ -79,9 +79,10 @@ fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
     assert!(text.contains("ejections,traffic  detection,ejections\n") && !text.contains("[tuning]"), "{text}");
     let confirmed = text.lines().rfind(|line| line.trim_start().starts_with("confirmed ")).expect("a line of choices");
     assert!(confirmed.split_whitespace().rev().take(2).eq(["yes", "yes"]), "{text}");
+    assert!(!text.contains("Pick one"), "both choices cost calls: {text}");
     let relaxed =
-        text.lines().find_map(|line| line.strip_suffix('.')?.split_once(", or --budget ")).expect("a way out").1;
-    let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s --budget {relaxed}"));
+        text.split_once("relax the wishes to about ").and_then(|(_, rest)| rest.split_once(',')).expect("a way out").0;
+    let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s {relaxed}"));
     assert_eq!(code, 0, "{text}");
 }
 

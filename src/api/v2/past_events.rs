@@ -299,7 +299,7 @@ impl PastEventWriter {
             return;
         }
         let Some(what) = failure() else { return self.outages.note_retirement(owner, instance) };
-        let reason = format!("{} on {} {what}", instance.service(), self.members[&owner].name);
+        let reason = format!("{} on {} {what}", instance.service(), self.owner_name(owner));
         self.outages.note_failure(owner, instance, &reason);
     }
 

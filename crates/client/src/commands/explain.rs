@@ -161,7 +161,8 @@ async fn explain_instances(api: &AgentClient, screen: &Screen<'_>, name: &str) -
     if found.len() > 1 && screen.is_table() {
         let called = found.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
         let (all, verb) = (found.len(), if called == 1 { "gets" } else { "get" });
-        screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls"))).await;
+        let healthy = found.iter().filter(|one| one.healthy).count();
+        screen.line(title_line(&format!("{name}: {called} of {all} instances {verb} calls; healthy: {healthy}"))).await;
     }
     if found.iter().any(|one| !one.healthy) {
         found.retain(|one| !one.healthy);

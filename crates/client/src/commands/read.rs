@@ -304,7 +304,7 @@ fn instances_sheet(answer: &Answer<ServiceJson>) -> Sheet<'_, InstanceJson> {
         lines: answer.json_list("instances"),
         rows: &answer.instances,
         columns: INSTANCES,
-        nothing: "no instance matches the selector",
+        nothing: "no instance matches; without --healthy, --tag and --selector each is shown",
         notice: joined_notices(stale_notice(answer.stale).into_iter().chain(notices.lines())),
     }
 }
@@ -519,7 +519,7 @@ fn event_line(event: &EventJson) -> String {
         ("owner=", optional(event.member_name.as_deref().or(event.member_id.as_deref()))),
         ("reason=", optional(event.reason.as_ref())),
         ("lost=", optional(event.lost)),
-        ("kept=", optional(event.kept)),
+        (if name == "mass_drop" { "healthy=" } else { "kept=" }, optional(event.kept)),
         ("tags=", optional(member.map(|member| &member.tags))),
     ];
     let words =

@@ -4,10 +4,10 @@ use super::http::AgentClient;
 use super::outages::outage_name;
 use crate::output::faults::MemberFaults;
 use crate::output::notices::{ClusterNotices, service_arguments};
-use crate::v2::{AgentJson, ExplanationJson, MemberJson, ServicesJson};
+use crate::v2::{AgentJson, ExplanationJson, MemberJson, ServiceSummaryJson, ServicesJson};
 
 /// The notices about an isolation or a partition.
-pub(super) fn of_network(agent: &AgentJson) -> ClusterNotices {
+fn of_network(agent: &AgentJson) -> ClusterNotices {
     let (is_isolated, is_partition_suspected) = (agent.isolated, agent.partition.is_some());
     ClusterNotices { is_isolated, is_partition_suspected, ..ClusterNotices::default() }
 }
@@ -17,6 +17,13 @@ pub(super) async fn network_lines(api: &AgentClient) -> Vec<String> {
     api.read("/v2/agent").await.map(|agent| of_network(&agent).lines()).unwrap_or_default()
 }
 
+/// All notices, for a screen that shows the whole cluster.
+pub(super) fn of_cluster(agent: &AgentJson, answer: &ServicesJson) -> ClusterNotices {
+    let uncalled = answer.services.iter().filter(|row| row.called == Some(0) || row.instances == 0);
+    let ClusterNotices { last_resorts, failovers, .. } = of_services(answer);
+    ClusterNotices { without_calls: uncalled.map(name).collect(), last_resorts, failovers, ..of_network(agent) }
+}
+
 /// The notices about kept instances and failover.
 pub(super) fn of_services(answer: &ServicesJson) -> ClusterNotices {
     // An agent of 0.1.3 does not count the instances that get calls.
@@ -24,12 +31,14 @@ pub(super) fn of_services(answer: &ServicesJson) -> ClusterNotices {
         answer.services.iter().filter(|row| row.healthy == 0 && row.called.map_or(row.kept.is_some(), |all| all > 0));
     let outages = answer.outages.iter().flatten();
     ClusterNotices {
-        last_resorts: kept
-            .map(|row| service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref()))
-            .collect(),
+        last_resorts: kept.map(name).collect(),
         failovers: outages.filter_map(|one| Some((outage_name(one), one.failover.as_deref()?.to_owned()))).collect(),
         ..ClusterNotices::default()
     }
+}
+
+fn name(row: &ServiceSummaryJson) -> String {
+    service_arguments(&row.service, row.namespace.as_deref(), row.group.as_deref())
 }
 
 /// Asks for the faults of members that are newly reported, and gives each member the one that is known so far.

@@ -22,7 +22,7 @@ use super::http::AgentClient;
 use super::outages::add_gone_rows;
 use super::read::{EVERY_SERVICE, INSTANCES, MEMBERS, SERVICES};
 use super::show::Column;
-use super::situation::{self, add_known_faults};
+use super::situation::{self, add_faults, add_known_faults};
 use crate::exit::{CliFailure, Exit};
 use crate::output::calls::InstanceCalls;
 use crate::output::faults::MemberFaults;
@@ -78,6 +78,7 @@ pub(super) async fn run(args: TopArgs) -> Result<(), CliFailure> {
     // The first request is sent before the program takes over the terminal, so that an error is printed normally.
     let mut board = TopScreen::new(ask(api.clone()).await?);
     let mut faults = MemberFaults::default();
+    add_faults(&mut faults, &api, &mut board.answers.members.members).await;
     board.filter = args.text.unwrap_or_default();
     let mut asking: Option<JoinHandle<Result<AgentAnswers, CliFailure>>> = None;
     let mut keys = keys();
@@ -240,10 +241,12 @@ impl TopScreen {
         ])
         .areas(frame.area());
         frame.render_widget(Text::from(heading), head);
+        // The border takes two columns.
+        let width = usize::from(frame.area().width.saturating_sub(2));
         let lists = [
-            (members, list_table("members", &member_rows, MEMBERS, self.list == 0)),
-            (services, list_table("services", &service_rows, SERVICES, self.list == 1)),
-            (instances, list_table("instances", &instance_rows, INSTANCES, self.list == 2)),
+            (members, list_table("members", &member_rows, MEMBERS, self.list == 0, width)),
+            (services, list_table("services", &service_rows, SERVICES, self.list == 1, width)),
+            (instances, list_table("instances", &instance_rows, INSTANCES, self.list == 2, width)),
         ];
         for ((area, table), place) in lists.into_iter().zip(&mut self.places) {
             frame.render_stateful_widget(table, area, place);
@@ -257,7 +260,7 @@ impl TopScreen {
         let reachable = members.iter().filter(|member| member.state == MemberState::Reachable).count();
         let called = instances.iter().filter(|one| InstanceCalls::of_json(one).gets_calls()).count();
         let counts = Line::from(notices::counts((reachable, members.len()), (called, instances.len()))).bold();
-        let notices = [situation::of_network(agent).lines(), situation::of_services(services).lines()].concat();
+        let notices = situation::of_cluster(agent, services).lines();
         [self.headline(), counts].into_iter().chain(notices.into_iter().map(|line| Line::from(line).yellow())).collect()
     }
 
@@ -316,8 +319,14 @@ impl<'a, R> SelectedRows<'a, R> {
     }
 }
 
-/// A list on the screen. `is_here` says whether the keys move in it.
-fn list_table<R>(title: &str, selected: &SelectedRows<'_, R>, columns: &[Column<R>], is_here: bool) -> Table<'static> {
+/// A list on the screen. `is_here` says whether the keys move in it. Cells are cut to fit `width`, with a mark.
+fn list_table<R>(
+    title: &str,
+    selected: &SelectedRows<'_, R>,
+    columns: &[Column<R>],
+    is_here: bool,
+    width: usize,
+) -> Table<'static> {
     let all = &selected.rows;
     // Empty columns are left out, as in other tables.
     let is_used = |column: &&Column<R>| all.is_empty() || all.iter().any(|row| !(column.cell)(row).0.is_empty());
@@ -326,14 +335,20 @@ fn list_table<R>(title: &str, selected: &SelectedRows<'_, R>, columns: &[Column<
         all.iter().map(|row| columns.iter().map(|column| (column.cell)(row)).collect()).collect();
     let widths = columns.iter().enumerate().map(|(index, column)| {
         let widest = cells.iter().map(|row| row[index].0.chars().count()).max().unwrap_or_default();
-        Constraint::Length(u16::try_from(widest.max(column.head.len())).unwrap_or(u16::MAX))
+        widest.max(column.head.len())
     });
-    let body = cells.iter().map(|row| Row::new(row.iter().map(|(text, style)| cell(text, style))));
-    let head = Row::new(columns.iter().map(|column| column.head)).dim();
+    let widths = table::fit(widths.collect(), width);
+    let body = cells.iter().map(|row| {
+        Row::new(row.iter().zip(&widths).map(|((text, style), width)| cell(&table::cut(text, *width), style)))
+    });
+    let head = Row::new(columns.iter().zip(&widths).map(|(column, width)| table::cut(column.head, *width))).dim();
     let block = Block::bordered().title(format!(" {} {title} ", selected.count()));
     let block = block.border_style(if is_here { Style::new().fg(Color::Cyan) } else { Style::new().dim() });
     let mark = if is_here { Style::new().reversed() } else { Style::new() };
-    let table = Table::new(body, widths.collect::<Vec<_>>()).header(head).block(block).row_highlight_style(mark);
+    let table = Table::new(body, widths.iter().map(|width| Constraint::Length(*width as u16)))
+        .header(head)
+        .block(block)
+        .row_highlight_style(mark);
     table.column_spacing(2)
 }
 
@@ -390,6 +405,15 @@ mod tests {
             assert!(text.contains(part), "{part}:\n{text}");
         }
         assert!(text.contains("w\u{fffd}1") && !text.contains('\u{1b}'), "{text}");
+    }
+
+    #[test]
+    fn a_value_that_does_not_fit_is_cut_with_a_mark() {
+        let text = drawn(&mut board(), 52, 30);
+        assert!(
+            text.lines().any(|line| line.contains("w\u{fffd}1") && line.contains("10.0.") && line.contains('…')),
+            "{text}"
+        );
     }
 
     /// Presses the keys, and returns the screen.

@@ -40,7 +40,7 @@ impl InstanceCalls {
     /// For the column `CALLS`.
     pub fn cell(self) -> Cell {
         let (text, style) = match self.verdict {
-            _ if self.gets_calls() && !self.has_weight => ("weight 0", YELLOW),
+            _ if self.gets_calls() && !self.has_weight => ("yes, but weight 0", YELLOW),
             CallVerdict::Healthy => ("yes", GREEN),
             CallVerdict::LastResort => ("yes, kept", YELLOW),
             CallVerdict::Reserve => ("no, in reserve", YELLOW),

@@ -6,11 +6,12 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use tidings_core::membership::{Member, MemberState};
 use tidings_core::view::Members;
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::table::{Cell, DIM, YELLOW};
 

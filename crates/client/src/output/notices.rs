@@ -10,6 +10,8 @@ pub(crate) const NAMED_MAX: usize = 5;
 pub struct ClusterNotices {
     pub is_isolated: bool,
     pub is_partition_suspected: bool,
+    /// The services of which no instance gets calls. Only screens with long lists name them.
+    pub without_calls: Vec<String>,
     /// The services whose calls go to kept instances.
     pub last_resorts: Vec<String>,
     /// The services whose lookups with failover go to another region, each with that region.
@@ -26,6 +28,7 @@ impl ClusterNotices {
         };
         let moved: Vec<_> = self.failovers.iter().map(|(service, region)| format!("{service} to {region}")).collect();
         let about_services = [
+            ("no instance gets calls", &self.without_calls),
             ("no instance is healthy, so the kept ones get the calls", &self.last_resorts),
             ("lookups with failover go to another region", &moved),
         ];

@@ -269,7 +269,7 @@ pub fn table(heads: &[&str], rows: &[Vec<Cell>], width: usize) -> Vec<String> {
 
 /// Reduces the widest columns until the table fits into `width`. If all columns are as narrow as allowed, the last ones
 /// are removed.
-fn fit(mut widths: Vec<usize>, width: usize) -> Vec<usize> {
+pub(crate) fn fit(mut widths: Vec<usize>, width: usize) -> Vec<usize> {
     let total = |widths: &[usize]| widths.iter().sum::<usize>() + GAP.len() * widths.len().saturating_sub(1);
     while total(&widths) > width {
         let columns = widths.len();
@@ -290,7 +290,7 @@ fn chars(text: &str) -> usize {
     text.chars().count()
 }
 
-pub(super) fn cut(text: &str, chars_max: usize) -> String {
+pub(crate) fn cut(text: &str, chars_max: usize) -> String {
     if chars(text) <= chars_max {
         return text.to_owned();
     }

@@ -140,7 +140,11 @@ fn notices(reader: &ViewReader, services: &[Arc<Service>]) -> ClusterNotices {
         let name = || service_arguments(part.name(), part.namespace(), part.group());
         let region = failover_region(&reader.scoped(LookupScope::of(part.namespace(), part.group())), part.name());
         notices.failovers.extend(region.map(|region| (name(), region.to_string())));
-        notices.last_resorts.extend((part.healthy_len() == 0 && called_len(part) > 0).then(name));
+        match (part.healthy_len(), called_len(part)) {
+            (_, 0) => notices.without_calls.push(name()),
+            (0, _) => notices.last_resorts.push(name()),
+            _ => {}
+        }
     }
     notices
 }

@@ -212,6 +212,12 @@ async fn every_interface_gives_the_same_instances_in_every_situation() {
     stage.until_x_and_y_are_lost().await;
     let screens = stage.assert_all_agree(as_in_the_table).await;
     stage.assert_all_say(&screens, "the kept ones get the calls: all-are-killed");
+    for screen in [&screens.top, &screens.table] {
+        assert!(
+            screen.split_whitespace().collect::<String>().contains("noinstancegetscalls:moved-and-down"),
+            "{screen}"
+        );
+    }
     let kept = "the kept ones get the calls: all-are-killed, all-leases-run-out, the-survivor-is-critical\n";
     assert!(
         screens.doctor.contains(kept) && screens.doctor.contains("in reserve: most-are-killed\n"),

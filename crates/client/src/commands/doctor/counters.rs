@@ -35,8 +35,8 @@ fn certificate_end(stats: &StatsJson, gauge: &str) -> Option<Timestamp> {
     Timestamp::from_second(i64::try_from(*seconds).ok()?).ok()
 }
 
-/// The counters of failed streams. An operator's question to an unreachable member raises each by one: the inbound one, when
-/// that member returns and answers the handshake that was given up.
+/// The counters of failed streams. An operator's question to an unreachable member raises each by one: the inbound one,
+/// when that member returns and answers the handshake that was given up.
 const STREAMS_FAILED: [&str; 3] =
     ["stream_handshakes_failed", "stream_inbound_failed", "stream_outbound_requests_failed"];
 
