@@ -23,6 +23,11 @@ not_run=(
     "embedding: Make a key 1 = tests/system/guides/embedding.py runs it"
     "embedding: Start on each machine 1 = tests/system/guides/embedding.py runs it"
     "embedding: Look at the cluster 1 = tests/system/guides/embedding.py runs it"
+    "python: Install 1 = an optimised build takes minutes; .ci/bindings builds a wheel without that, and installs it"
+    "python: Serve and call 3 = bindings/python/tests/test_processes.py lets these examples call each other"
+    "node: Install 1 = an optimised build takes minutes; .ci/bindings builds the package without that"
+    "node: Install 2 = it needs the archive of the block before"
+    "node: Serve and call 3 = bindings/node/tests/processes.test.mjs lets these examples call each other"
     "upgrade: Kubernetes 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
     "kubernetes: Prepare 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
     "kubernetes: An agent on each node 1 = tests/system/kubernetes/kubernetes_guide.py runs it"
@@ -174,6 +179,22 @@ $(block first-cluster 'Kill one' 2) || true
 } | grep 'unreachable: '
 tidings explain \$(uname -n)-8080 | grep '^Why: '
 $(block first-cluster 'End it')
+wait"
+
+step "messaging.md"
+# A person types these commands, so each one in the background is ready before the next begins.
+typed() { block "$@" | sed 's/&$/\& sleep 1/'; }
+on 1 "
+tidings dev >/dev/null &
+until_true 'tidings members'
+{
+$(typed messaging 'Try it')
+$(typed messaging 'Over HTTP')
+} >said
+until_true '[ \$(grep -c user:17 said) -ge 3 ]'
+grep 'load .*0.7' said
+[ \$(grep -c 'load average' said) = 2 ]
+kill \$(jobs -p)
 wait"
 
 step "three-machines.md"
