@@ -59,7 +59,7 @@ enum SimCommand {
     },
     /// Run a scenario with every combination of the given settings.
     ///
-    /// Exit code 0: all runs passed. 1: at least one failed.
+    /// Exit code 0: all runs passed, or the scenario has `known_to_fail`. 1: at least one failed.
     Sweep(SweepArgs),
     /// Find the heartbeat interval and the timeout for your cluster.
     ///
@@ -114,10 +114,10 @@ struct RunArgs {
     /// `detect_within=2s`) or a field of the scenario (`topology.link.loss=5%`). May be given several times.
     #[arg(long, value_name = "SETTING=VALUE")]
     set: Vec<Axis>,
-    /// Write one line of text per event to this file
+    /// Write one line of text per event to this file; only with one seed
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
-    /// Write the result to this file as JSON, for `tidings-sim report`
+    /// Write the result to this file as JSON, for `tidings-sim report`; only with one seed
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
 }

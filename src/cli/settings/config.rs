@@ -34,7 +34,7 @@ the first that exists of:
   /etc/tidings/tidings.toml
 
 The file can name commands to run. A file that other users can write is therefore refused. ./tidings.toml is also \
-refused if it or its directory belongs to another user.
+refused if other users can write its directory, or if it or its directory belongs to another user than you or root.
 
 Example:
   cluster = \"demo\"

@@ -75,7 +75,8 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
                               the answer names members without a key
 
 Exit codes: 2 if a setting is wrong, 6 if no member answers the join, 7 if the member is refused, as for a name that \
-is in use, 8 if its drain timed out, 9 after --exit-after-isolation, and 1 for other failures.";
+is in use or an address without protection, 8 if its drain timed out, 9 after --exit-after-isolation, and 1 for other \
+failures.";
 
 /// The default address of a member.
 pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
@@ -86,7 +87,7 @@ pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
 /// a line.
 ///
 /// SIGTERM or SIGINT drains the member, leaves the cluster and ends with code 0. A second signal ends the process at
-/// once. SIGUSR2 ends it for a restart: its services keep their calls meanwhile.
+/// once. SIGUSR2 ends it for a restart: with --data-dir, its services keep their calls meanwhile.
 ///
 /// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
 /// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
@@ -104,7 +105,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_CLUSTER", value_parser = |name: &str| checked("cluster name", name))]
     pub(crate) cluster: String,
 
-    /// The UDP address to listen on; without a cluster key or an identity it must be a loopback address
+    /// The UDP address to listen on; beyond loopback it needs a cluster key, an identity or --insecure
     #[arg(long, env = "TIDINGS_BIND", value_name = "ADDR", default_value = GOSSIP, value_parser = parse_bind)]
     pub(crate) bind: SocketAddr,
 

@@ -31,7 +31,8 @@ pub(crate) struct RegionArgs {
 
     /// Let other regions import this service, or * for all; repeatable or comma-separated
     ///
-    /// They read it on the HTTP port. A line `TOKEN export` in --http-tokens opens only that.
+    /// They read it on the HTTP port, which needs HTTPS except on loopback.
+    /// A line `TOKEN export` in --http-tokens opens only that.
     #[arg(long, env = "TIDINGS_EXPORT", value_name = "SERVICE", value_delimiter = ',')]
     export: Vec<String>,
 

@@ -181,6 +181,7 @@ pub struct DrainArgs {
     instance: Option<String>,
 
     /// How long the drain may take; a longer drain is cut off, and this command ends with code 8
+    /// [default: that of the agent]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     drain_timeout: Option<Duration>,
 }
@@ -217,7 +218,7 @@ pub struct ForgetArgs {
     #[arg(required_unless_present = "unreachable")]
     member: Option<String>,
 
-    /// Remove all unreachable members
+    /// Remove all unreachable members, and those that are down because they fell silent
     #[arg(long, conflicts_with = "member")]
     unreachable: bool,
 

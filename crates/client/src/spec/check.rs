@@ -29,15 +29,16 @@ Keys:
   id=ID  name=TEXT  notes=TEXT
   successes=1             successes in a row until the check passes
   failures=1              failures in a row until it is critical
-  warnings=1              failures in a row until it warns
-  hold=on                 after many failures, it must pass for longer
+  warnings=N              the same until it warns; default: as failures
+  hold=on                 after many failures, it must pass for longer;
+                          off by default for ttl, alias and member
   deregister_after=TIME   removes an instance that is critical so long
 
 Keys for http:
   method=GET  'header=NAME: VALUE'  body=TEXT  redirects=on
 
 Keys for https and grpc:
-  tls=off  tls_verify=on  tls_name=HOST
+  tls_verify=on  tls_name=HOST  tls=off (only grpc)
 
 Keys for udp:
   payload=TEXT  answer=off";

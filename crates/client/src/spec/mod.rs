@@ -33,7 +33,7 @@ A service instance, as comma-separated key=value pairs. name and addr are requir
   check=CHECK          a health check; repeatable
   warning_weight=N     the weight while its status is warning
 
-NAME:PORT and 'NAME HOST:PORT' are short for these two keys. \\, is a comma, \\\\ a backslash, \\n a line break, and \
+NAME:PORT and 'NAME HOST:PORT' are short for name and addr. \\, is a comma, \\\\ a backslash, \\n a line break, and \
 \\= an equals sign in a key.";
 
 /// The allowed keys, as error messages list them.

@@ -41,7 +41,8 @@ member stops, the command is stopped too, and killed 10 s later.
 
 When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
-cannot be run. It is 8 if the drain timed out and the command did not fail, and 1 or 7 if the member failed.
+cannot be run. It is 8 if the drain timed out and the command did not fail, 6 if no member answered the join, \
+and 1 or 7 if the member failed.
 
 All options of tidings node are allowed except --output, --control, --exit-on-eof, --exit-after-isolation and \
 --restart-timeout, also in the environment. Other settings of a configuration file apply only if --config names it.";
