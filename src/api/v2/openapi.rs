@@ -19,11 +19,12 @@ use crate::http::error_response::{SCHEMA_VERSION, with_type};
 
 const DESCRIPTION: &str = "\
     JSON in UTF-8. Times are in milliseconds, unless the name says otherwise.\n\n\
-    Reads are answered from the agent's own view, without asking other members. While the agent has not joined \
-    or is isolated, responses have `stale: true`.\n\n\
+    Lists of members, instances and values come from the agent's own view, without asking other members. While the \
+    agent has not joined or is isolated, they have `stale: true`.\n\n\
     If the agent was given tokens, every request but `/livez` and `/readyz` needs one: `Authorization: Bearer \
-    TOKEN`, `X-Consul-Token: TOKEN` or `?token=TOKEN`. Operations with the tag `write` need one with the scope \
-    `write`.\n\n\
+    TOKEN`, `X-Consul-Token: TOKEN` or `?token=TOKEN`. `GET` needs the scope `read`, except for `/v2/keys`. The \
+    other operations need `write`. A token with the scope `register` is enough to change the instances of its \
+    services, and to use its topics. A token file can also allow requests without a token.\n\n\
     Clients of Consul can use `/v1` instead.";
 
 /// The statuses whose responses have an `Error` as their body.
@@ -32,17 +33,22 @@ const ERRORS: &[(u16, &str)] = &[
     (401, "The request has no token, or an unknown one."),
     (
         403,
-        "The token's scope is not sufficient (`forbidden`). Or a request without a token names a host that is not \
-         this agent (`wrong_host`), or comes from a foreign web page (`wrong_origin`).",
+        "The token or the policy does not allow this (`forbidden`), or the other member refuses (`owner_refused`). Or \
+         a request without a token names a host that is not this agent (`wrong_host`), or comes from a foreign web \
+         page (`wrong_origin`).",
     ),
     (404, "The requested object does not exist."),
     (405, "The path does not support this method."),
     (408, "The request body took too long to arrive."),
     (409, "The current state does not allow this; `message` says why."),
-    (413, "The request body is larger than the limit."),
+    (413, "The request body, or the data in it, is larger than the limit."),
     (429, "The agent is at a limit of its rate; try again later."),
-    (500, "An internal error, such as a bug or a full disk; `message` says which."),
-    (503, "The member has stopped, or a limit is reached at the moment."),
+    (
+        500,
+        "An internal error, such as a bug or a full disk. Or the agent cannot tell, because it has reached no other \
+         member or does not know the region. `message` says which.",
+    ),
+    (503, "The member is joining, leaving or stopped, another member does not answer, or a limit is reached."),
 ];
 
 /// The errors of every operation that needs a token.

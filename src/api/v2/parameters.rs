@@ -175,7 +175,7 @@ pub(super) const VALUE_KEY: Parameter =
     Parameter { name: "key", description: "The key of a value, such as `cache/size`.", schema: name_schema };
 
 pub(super) const VALUES_UNDER: Parameter =
-    Parameter { name: "key", description: "Only values under this key.", schema: || json!({ "type": "string" }) };
+    Parameter { name: "key", description: "Only values with this key.", schema: || json!({ "type": "string" }) };
 
 pub(super) const VALUE_PREFIX: Parameter = Parameter {
     name: "prefix",

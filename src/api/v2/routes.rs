@@ -122,7 +122,7 @@ fn reads() -> Vec<Operation> {
             .with(&[AFTER, HISTORY_OF])
             .answers::<HistoryJson>(),
         Operation::new(Method::GET, "/v2/rtt", read::rtt)
-            .about("rtt", "The round-trip times from this member to the members that it has probed.")
+            .about("rtt", "The round-trip times from this member to the others, where it has probed them.")
             .answers::<RttsJson>(),
         Operation::new(Method::GET, "/v2/services", read::services)
             .about("services", "All services with known instances.")
@@ -258,6 +258,7 @@ fn instance_writes() -> Vec<Operation> {
                 "drain_instance",
                 "Drain an instance: publish that it takes no new work, wait until all members know, then withdraw it.",
             )
+            .details("When the timeout is over, the instance is withdrawn even if some members do not know.")
             .with(&[INSTANCE, OWNER])
             .may_take::<DrainRequestJson>()
             .answers::<DoneJson>()
@@ -297,15 +298,19 @@ fn member_writes() -> Vec<Operation> {
     vec![
         Operation::new(Method::POST, "/v2/members/{member}/forget", forget::one)
             .about("forget", "Forget an unreachable member everywhere in the cluster.")
-            .details("Other members first check once more whether they reach it. That takes a few seconds at most.")
+            .details(
+                "Other members first check once more whether they reach it. That takes a few seconds at most. A \
+                 silent member that is down but not known to have ended is forgotten without this check.",
+            )
             .with(&[MEMBER, FORCE_FORGET])
             .answers::<DoneJson>()
             .fails(&[404, 409]),
         Operation::new(Method::POST, "/v2/forget", forget::unreachable)
             .about("forgetUnreachable", "Forget all unreachable members everywhere in the cluster.")
             .details(
-                "That takes a few seconds for each 64 members. If some of them are refused, the others are still \
-                 forgotten.",
+                "It also forgets the silent members that are down but not known to have ended. With `force`, it also \
+                 forgets the suspect ones, and at an isolated agent all others. That takes a few seconds for each 64 \
+                 members. If some of them are refused, the status is 409, and the others are still forgotten.",
             )
             .with(&[FORCE_FORGET])
             .answers::<DoneJson>()

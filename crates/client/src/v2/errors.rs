@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The body of every response with a status of 400 or above.
+/// The body of every response of `/v2` with a status of 400 or above.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorJson {
     pub error: ErrorDetailsJson,

@@ -19,9 +19,9 @@ pub struct IdentityJson {
     pub mode: IdentityMode,
     /// The patterns of the identities whose rules the agent takes.
     pub operators: Vec<String>,
-    /// The certificates of the members that are not down, including the agent's own.
+    /// The certificates of the members that are neither down nor left, including the agent's own.
     pub members: Vec<MemberCertificateJson>,
-    /// The names of the members that are not down and have no identity.
+    /// The names of the members that have no identity, and are neither down nor left.
     pub without_identity: Vec<Arc<str>>,
     /// How many running members have no valid identity, or records that the policy forbids; absent in the mode `sign`,
     /// and before the first count.

@@ -31,7 +31,7 @@ pub struct MeasurementJson {
     pub duration_ms: u64,
     /// The number of present members, including this one.
     pub members: usize,
-    /// How many of them are unreachable. These are not probed.
+    /// How many of the present members are unreachable. These are not probed.
     pub unreachable: usize,
     /// The agent's own zone, then the others by their size.
     pub zones: Vec<MeasuredZoneJson>,
@@ -58,7 +58,7 @@ pub struct ProbedMemberJson {
     pub zone: String,
     /// The probes before the last answered one. Later ones do not count, because the member may have stopped.
     pub probes: usize,
-    /// How many of these got no answer.
+    /// How many of the `probes` got no answer.
     pub lost: usize,
     /// The answers that were not late.
     pub timely: usize,
@@ -69,7 +69,7 @@ pub struct ProbedMemberJson {
     /// The mean round trip of the timely answers; absent if there was none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rtt_us: Option<u64>,
-    /// Their mean deviation from `rtt_us`; absent if there was none.
+    /// The mean deviation of the timely answers from `rtt_us`; absent if there was none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deviation_us: Option<u64>,
 }

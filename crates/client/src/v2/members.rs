@@ -96,7 +96,7 @@ pub struct OneMemberJson {
 pub struct PartitionJson {
     /// The number of unreachable members.
     pub lost: usize,
-    /// The number of other members, including this one.
+    /// The number of the remaining members, including this one.
     pub kept: usize,
     pub lost_names: SplitNamesJson,
     pub kept_names: SplitNamesJson,
