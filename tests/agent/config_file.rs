@@ -123,6 +123,14 @@ fn tables_and_services_merge_entry_by_entry() {
 }
 
 #[test]
+fn a_region_is_overridden_with_all_its_gateways() {
+    let file = "peer = ['us=https://u1:1,https://u2:1', 'eu=https://e1:1,https://shared:1']";
+    let text = shown(file, &[("TIDINGS_PEER", "us=https://x:1,asia=https://y:1,https://shared:1")], &[]);
+    let stronger = r#""us=https://x:1", "asia=https://y:1", "https://shared:1""#;
+    assert!(text.contains(&format!(r#"peer = [{stronger}, "eu=https://e1:1", "https://shared:1"]"#)), "{text}");
+}
+
+#[test]
 fn every_empty_or_blank_variable_is_not_set() {
     let (_, help, _) = output(&mut tidings(&["node", "--help"]));
     let names = help.split("[env: ").skip(1).filter_map(|rest| rest.split('=').next()).chain(["TIDINGS_KEY"]);

@@ -98,11 +98,12 @@ impl MergedArguments {
         let member = self.first("name").unwrap_or_default().to_string_lossy().into_owned();
         let arguments = self.commands.iter_mut().flat_map(|command| &mut command.arguments);
         for GivenArgument { definition, sources } in arguments.filter(|argument| argument.sources.len() > 1) {
-            let key = |value: &OsString| entry_key(definition.get_id().as_str(), &value.to_string_lossy(), &member);
             let mut taken = BTreeSet::new();
             for source in sources {
-                source.values.retain(|value| !taken.contains(&key(value)));
-                taken.extend(source.values.iter().map(key));
+                let keys = entry_keys(definition.get_id().as_str(), &source.values, &member);
+                let entries = std::mem::take(&mut source.values).into_iter().zip(&keys);
+                source.values = entries.filter(|(_, key)| !taken.contains(*key)).map(|(value, _)| value).collect();
+                taken.extend(keys);
             }
         }
     }
@@ -203,6 +204,18 @@ fn takes_more(argument: &Arg, sources: &[GivenValues]) -> bool {
     sources.is_empty()
         || is_table(argument)
         || ["service", "fallback", "map_prefix"].contains(&argument.get_id().as_str())
+}
+
+/// The key of each value of one source.
+fn entry_keys(id: &str, values: &[OsString], member: &str) -> Vec<String> {
+    let mut keys = Vec::<String>::new();
+    for value in values.iter().map(|value| value.to_string_lossy()) {
+        // In `us=URL,URL`, the second gateway must stay or go with the first. Otherwise another region would get it.
+        let continues_entry = id == "peer" && !value.contains('=');
+        let key = keys.last().filter(|_| continues_entry).cloned();
+        keys.push(key.unwrap_or_else(|| entry_key(id, &value, member)));
+    }
+    keys
 }
 
 /// What makes two entries of the argument `id` the same: the key in a table, or the id of an instance at this member.
