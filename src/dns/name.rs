@@ -33,8 +33,7 @@ pub(super) enum QueriedName<'t> {
 /// Parses a name in lower case, without the dot at the end. Returns also the position of its domain in `domains`, or 0
 /// if it is in none.
 pub(super) fn read<'t>(text: &'t str, domains: &[impl AsRef<str>], datacenter: &str) -> (QueriedName<'t>, usize) {
-    let found = domains.iter().enumerate().find_map(|(at, domain)| Some((below(text, domain.as_ref())?, at)));
-    match found {
+    match below_innermost(text, domains) {
         Some((inside, at)) => (read_inside(inside, datacenter), at),
         None => (reverse(text).map_or(QueriedName::OtherDomain, QueriedName::Reverse), 0),
     }
@@ -42,8 +41,15 @@ pub(super) fn read<'t>(text: &'t str, domains: &[impl AsRef<str>], datacenter: &
 
 /// The last label before the domain, or before `.dc` and the domain. It may be the name of a datacenter.
 pub(super) fn datacenter_label<'t>(text: &'t str, domains: &[impl AsRef<str>]) -> Option<&'t str> {
-    let inside = domains.iter().find_map(|domain| below(text, domain.as_ref()))?;
+    let (inside, _) = below_innermost(text, domains)?;
     below(inside, "dc").unwrap_or(inside).rsplit('.').next()
+}
+
+/// The part of a name before its domain, and the position of that domain. If one domain is within another, a name
+/// belongs to the inner one.
+fn below_innermost<'t>(text: &'t str, domains: &[impl AsRef<str>]) -> Option<(&'t str, usize)> {
+    let found = domains.iter().enumerate().filter_map(|(at, domain)| Some((below(text, domain.as_ref())?, at)));
+    found.min_by_key(|(inside, _)| inside.len())
 }
 
 /// The part of a name before `parent`, without the dot between them; empty for `parent` itself. `None` if the name is

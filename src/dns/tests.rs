@@ -540,6 +540,14 @@ fn the_domain_itself_has_an_soa_and_a_name_server_that_has_an_address() {
 }
 
 #[test]
+fn a_reverse_lookup_names_the_main_domain_also_if_an_alternative_is_longer() {
+    let mut lab = Lab::offering([(1, at("web", "10.7.7.7:80"))]);
+    (lab.config.domain, lab.config.alternatives) = ("lan".into(), vec!["inner.lan".into()]);
+    assert_eq!(lab.told("7.7.7.10.in-addr.arpa", RecordType::PTR), ["web.service.lan."]);
+    assert_eq!(lab.told("web.service.inner.lan", A), ["10.7.7.7"]);
+}
+
+#[test]
 fn addresses_lead_back_to_names() {
     let external = ExternalNode { node: "rds".into(), address: "10.0.0.9".into(), id: "db-1".into() };
     let marked = at("db", "10.0.0.9:5432")

@@ -202,6 +202,7 @@ impl AddressTables {
 /// Everything from which DNS responses are made.
 pub(super) struct DnsZone {
     pub(super) config: DnsServerConfig,
+    /// The main domain, and then the alternatives.
     pub(super) texts: Vec<Arc<str>>,
     pub(super) domains: Vec<DnsDomain>,
     pub(super) reader: ViewReader,
@@ -248,8 +249,6 @@ impl DnsZone {
                 texts.push(Arc::clone(text));
             }
         }
-        // The longest domain comes first: if one domain is within another, a name belongs to the inner one.
-        texts.sort_by_key(|text| std::cmp::Reverse(text.len()));
         let zone = Self {
             domains: texts.iter().map(|text| DnsDomain::new(text, &config.datacenter)).collect(),
             texts,
