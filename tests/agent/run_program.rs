@@ -1,6 +1,7 @@
 //! What the program of `tidings run` inherits, how all its processes are stopped, and how it talks to its member.
 #![cfg(target_os = "linux")]
 
+use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
@@ -284,6 +285,17 @@ fn a_node_ends_with_its_input_only_if_it_is_told_to() {
     assert_eq!(child.end().code(), Some(0));
     let (code, _, error) = output(&mut tidings(&["node", "--name", "b", "--cluster", cluster(), "--exit-on-eof"]));
     assert!(code == Some(2) && error.contains("--control"), "{error}");
+}
+
+#[test]
+fn a_node_prints_the_events_of_earlier_commands_before_it_ends() {
+    // The event and the last command arrive together, so one start would pass by chance.
+    for _ in 0..20 {
+        let mut node = Process::start(node("a", &[]).stdin(Stdio::piped()));
+        let mut stdin = node.child.stdin.take().expect("it is piped");
+        stdin.write_all(b"register name=web,addr=127.0.0.1:80,id=web\nwithdraw web\ndrain\n").expect("it reads");
+        node.until("service_down", |line| line["service"] == "web");
+    }
 }
 
 #[test]

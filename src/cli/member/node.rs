@@ -204,6 +204,10 @@ async fn show(
                 None => return Ok(stopped(registry)?),
             },
             lines = next_lines(&mut lines, args.exit_on_eof) => {
+                // These lines may end the node, so the events of earlier ones are printed first.
+                if let Some(first) = events.try_next_report() {
+                    printer.print_events(first, &mut events).await?;
+                }
                 let lines = lines.ok_or(PrintEnd::Closed)?;
                 let control = Control::new(registry, services, dns, me, args.drain_timeout);
                 for (answer, next) in join_all(lines.into_iter().map(|line| control.execute(line))).await {
