@@ -34,6 +34,10 @@ use tidings_core::view::ViewReader;
 /// the same time.
 const SAVE_EVERY: Duration = Duration::from_secs(10);
 
+/// A view without changes is saved again after this time. A start does not use a view that was saved long ago, and
+/// after a power cut it cannot know that nothing had changed.
+const VIEW_RENEW_EVERY: Duration = Duration::from_secs(24 * 60 * 60);
+
 /// How long a member that leaves waits for its last write to the data directory.
 const LEAVE_SAVE_MAX: Duration = Duration::from_millis(500);
 
@@ -321,12 +325,17 @@ async fn save_changes(
     let figures = Arc::clone(&view.figures);
     let mut has_failed = figures.is_failing.load(Ordering::Relaxed);
     let mut ring_kept = None;
-    let mut view_kept = 0;
+    let mut view_kept = Some(0);
+    let mut renewals = tokio::time::interval_at(tokio::time::Instant::now() + VIEW_RENEW_EVERY, VIEW_RENEW_EVERY);
     let mut rules_kept = 0;
     loop {
         let more = tokio::select! {
             changed = told.changed() => changed.is_ok(),
             () = tokio::time::sleep(SAVE_EVERY), if has_failed => true,
+            _ = renewals.tick() => {
+                view_kept = None;
+                true
+            }
         };
         if !more {
             return;
@@ -345,7 +354,7 @@ async fn save_changes(
         } = told.borrow_and_update().clone();
         let new_ring = ring.clone().filter(|_| ring != ring_kept).zip(configured.clone());
         let dir = Arc::clone(&dir);
-        let new_view = (view_now != view_kept).then(|| view.clone());
+        let new_view = (Some(view_now) != view_kept).then(|| view.clone());
         let rules_written = figures.rules_written.clone();
         let save = move || {
             let mut dir = dir.lock().unwrap_or_else(PoisonError::into_inner);
@@ -359,7 +368,7 @@ async fn save_changes(
         has_failed = !matches!(saved, Ok(Ok(())));
         figures.is_failing.store(has_failed, Ordering::Relaxed);
         match saved {
-            Ok(Ok(())) => (ring_kept, view_kept, rules_kept) = (ring, view_now, rules_version),
+            Ok(Ok(())) => (ring_kept, view_kept, rules_kept) = (ring, Some(view_now), rules_version),
             Ok(Err(error)) => {
                 tracing::warn!(target: NODE_LOG, "{error}; trying again in {} s", SAVE_EVERY.as_secs());
             }
@@ -369,5 +378,56 @@ async fn save_changes(
                 Err(_) => return,
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::saved_view::SAVED_AGE_MAX;
+    use tidings_core::effect::Event;
+    use tidings_core::membership::{Generation, Member};
+    use tidings_core::records::Instance;
+    use tidings_core::view::View;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_view_without_changes_is_saved_again_before_it_is_too_old() {
+        let (folder, addr) = (tempfile::tempdir().unwrap(), SocketAddr::from(([127, 0, 0, 1], 7_900)));
+        let other = Peer { id: NodeId(2), addr, generation: Generation::first(1), nonce: 1 };
+        let mut view = View::new();
+        view.apply(&Event::MemberUp(Arc::new(Member::new(other, "other"))));
+        view.apply(&Event::ServiceUp { owner: NodeId(2), instance: Arc::new(Instance::new("web", addr).unwrap()) });
+        view.publish();
+        view.set_ready();
+        let mut config = Config {
+            cluster: "test".into(),
+            name: "me".into(),
+            zone: "".into(),
+            addr,
+            id: NodeId(1),
+            epoch: 1,
+            nonce: 2,
+            seed: 3,
+            seeds: Vec::new(),
+            must_join: false,
+            remembered: Vec::new(),
+            tuning: Default::default(),
+        };
+        let (path, panics) = (folder.path().to_owned(), Panics::new(Arc::new(|_, _| ())));
+        let (writer, _) =
+            DataDirWriter::open(path, &mut config, &mut Trust::default(), view.reader(), &panics).unwrap();
+        let mut writes = writer.figures.rules_written.subscribe();
+        let mut wait_for_write = async || {
+            tokio::time::timeout(SAVED_AGE_MAX / 2, writes.changed()).await.expect("a write begins").unwrap();
+            // The write has the lock until it ends.
+            drop(writer.dir.lock());
+        };
+        writer.changed_services.lock().unwrap().insert("web".into());
+        writer.state.send_modify(|known| known.view += 1);
+        wait_for_write().await;
+        std::fs::remove_file(folder.path().join("view.jsonl")).expect("the change was saved");
+
+        wait_for_write().await;
+        assert_eq!(SavedView::read(folder.path(), unix_ms() / 1_000).unwrap().map(|saved| saved.len()), Some(1));
     }
 }
