@@ -29,9 +29,9 @@ Keys:
   id=ID  name=TEXT  notes=TEXT
   successes=1             successes in a row until the check passes
   failures=1              failures in a row until it is critical
-  warnings=N              the same until it warns; default: as failures
-  hold=on                 after many failures, it must pass for longer;
-                          off by default for ttl, alias and member
+  warnings=N              the same until it warns; by default failures
+  hold=on                 after many failures, it must pass for longer
+                          (off by default for ttl, alias and member)
   deregister_after=TIME   removes an instance that is critical so long
 
 Keys for http:
