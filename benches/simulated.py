@@ -6,7 +6,6 @@ is 1 if a run of tidings failed a check, and 2 if a run gave no result.
 """
 
 import argparse
-import datetime
 import json
 import os
 import re
@@ -36,7 +35,6 @@ class Run(TypedDict):
 class Measurement(TypedDict):
     """All seeds of a row, and where they ran."""
 
-    date: str
     machine: str
     runs: list[Run]
 
@@ -233,7 +231,7 @@ def measure(simulator: str, row: Row) -> Measurement:
     shown = {column.figure for table in TABLES if row in table.rows for column in table.columns}
     for run in runs:
         run["figures"] = {name: round(value, 6) for name, value in run["figures"].items() if name in shown}
-    return {"date": datetime.date.today().isoformat(), "machine": machine(), "runs": runs}
+    return {"machine": machine(), "runs": runs}
 
 
 def run_seed(simulator: str, row: Row, seed: int) -> Run:
@@ -277,7 +275,7 @@ def put(name: str, text: str) -> None:
 def origin(results: dict[str, Measurement]) -> str:
     """Names the machine only for the cost of a simulation: simulated times do not depend on it."""
     timed = (results[row.key] for row in SILENT if row.key in results)
-    places = sorted({f"on {measurement['date']}, on one core of {measurement['machine']}" for measurement in timed})
+    places = sorted({f"on one core of {measurement['machine']}" for measurement in timed})
     return textwrap.fill(f"Measured {'; '.join(places)}." if places else "Not measured.", 120)
 
 

@@ -12,7 +12,6 @@ figures, and its table then stays as it is. MEMBER is by default the library's m
 """
 
 import argparse
-import datetime
 import json
 import os
 import re
@@ -271,9 +270,8 @@ def run(command: str, output: Path) -> None:
 
 def markdown(table: Table, outputs: list[Path]) -> str:
     head, *rows = table.rows(*(output.read_text() for output in outputs))
-    date = datetime.datetime.fromtimestamp(outputs[-1].stat().st_mtime, datetime.UTC).date()
     spans = [f"`{step}`" for command in table.commands for step in command.split(" && ")]
-    origin = f"Measured on {date} by" + (f" {spans[0]}." if len(spans) == 1 else ":\n\n- " + "\n- ".join(spans))
+    origin = "Measured by" + (f" {spans[0]}." if len(spans) == 1 else ":\n\n- " + "\n- ".join(spans))
     lines = "".join(f"| {' | '.join(line)} |\n" for line in [head, ["---"] * len(head), *rows])
     return f"{lines}\n{origin}"
 

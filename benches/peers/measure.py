@@ -1,7 +1,5 @@
 """Runs the same trials on every system, and writes each sample to results.json. Arguments: DIRECTORY [TRIALS].
 
-With --only-tidings, it measures today's tidings and its release, and keeps the samples of the other systems.
-With --everyday, it measures all systems without faults, and keeps the samples of the other rows.
 With the further arguments PHASES PROGRAM..., it compares builds of the tidings member instead, and prints the figures.
 
 Each cluster has one thread, and the thread has its own network namespace, which its processes inherit.
@@ -26,23 +24,12 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
-IS_ONLY_TIDINGS = "--only-tidings" in sys.argv
-if IS_ONLY_TIDINGS:
-    sys.argv.remove("--only-tidings")
-IS_EVERYDAY = "--everyday" in sys.argv
-if IS_EVERYDAY:
-    sys.argv.remove("--everyday")
 BUILDS = sys.argv[4:]
-RELEASE, RELEASE_COMMIT = "tidings-0.1.2", "d5a7355"  # run.sh builds it.
-OTHERS = ["serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
-SYSTEMS = BUILDS or ["tidings", RELEASE, *([] if IS_ONLY_TIDINGS else OTHERS)]
+SYSTEMS = BUILDS or ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
 ALL_PHASES = ["idle", "lookup", "change", "kill", "silence", "leave", "freezes", "loss10", "loss30"]
-EVERYDAY_PHASES = ["idle", "lookup", "change", "leave"]
-PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else EVERYDAY_PHASES if IS_EVERYDAY else ALL_PHASES
-# All series of phases run at the same time. Two systems in four series are as many clusters as eight systems in one.
-SERIES = [ALL_PHASES[:-3], ["freezes"], ["loss10"], ["loss30"]] if IS_ONLY_TIDINGS else [PHASES]
+PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else ALL_PHASES
 MEMBERS = 16
 TIMEOUT_S = 40  # Longer than the 30 s after which serf, memberlist and foca repair a view.
 WARM_S = 15 if BUILDS else 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
@@ -68,7 +55,7 @@ RULES = """table ip peers {
 }"""
 
 turn = threading.Lock()  # Only one system at a time does work that is measured in milliseconds.
-barriers = [threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1)) for _ in SERIES]
+barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1))
 aborted = threading.Event()
 
 
@@ -265,8 +252,7 @@ def freezes(cluster):
         os.killpg(cluster.members[name].pid, signal.SIGSTOP)
         pause(seconds)
         os.killpg(cluster.members[name].pid, signal.SIGCONT)
-        # 0.1.2 ignores short freezes for ten seconds after a member came back. That must not help the next trial.
-        pause(11 if seconds < 1 else 6)
+        pause(6)
         cluster.read()
         subjects = [subject for _, subject in cluster.dropped.keys() & cluster.pairs()]
         cluster.samples[f"freeze {seconds}"].append(subjects.count(name))
@@ -276,7 +262,7 @@ def freezes(cluster):
             cluster.samples["freeze reported"].append(None if None in times else max(times) - began)
 
 
-def loss(cluster, percent, barrier):
+def loss(cluster, percent):
     """One trial on a new cluster, which has not adapted to any loss or freeze."""
     start(cluster, FRESH_S)
     cluster.settle()
@@ -290,9 +276,9 @@ def loss(cluster, percent, barrier):
     barrier.wait()
 
 
-def measure(system, names, barrier):
+def measure(system):
     samples = defaultdict(list)
-    if phases := [phase for phase in [idle, lookup, change, kill, silence, leave, freezes] if phase.__name__ in names]:
+    if phases := [phase for phase in [idle, lookup, change, kill, silence, leave, freezes] if phase.__name__ in PHASES]:
         with contextlib.closing(Cluster(system, samples)) as cluster:
             for phase in [start, *phases]:
                 phase(cluster)
@@ -300,10 +286,10 @@ def measure(system, names, barrier):
                 print(f"{time.strftime('%X')} {system}: {phase.__name__} done\n", end="", flush=True)
                 if phase in [start, idle, phases[-1]]:
                     barrier.wait()
-    for percent in [percent for percent in [10, 30] if f"loss{percent}" in names]:
+    for percent in [percent for percent in [10, 30] if f"loss{percent}" in PHASES]:
         for _ in range(TRIALS):
             with contextlib.closing(Cluster(system, samples)) as cluster:
-                loss(cluster, percent, barrier)
+                loss(cluster, percent)
         print(f"{time.strftime('%X')} {system}: loss{percent} done\n", end="", flush=True)
     return samples
 
@@ -342,12 +328,8 @@ def run(*command):
 def circumstances():
     versions = dict(re.findall(r'name = "(.*)"\nversion = "(.*)"', Path("Cargo.lock").read_text()))
     for system, package in [("serf", "serf"), ("etcd", "etcd-server"), ("ZooKeeper", "zookeeper")]:
-        if system in SYSTEMS:
-            versions[system] = re.match(r"[\d.]+", run("dpkg-query", "-Wf", "${Version}", package))[0]
-    versions[RELEASE] = f"({RELEASE_COMMIT})"
+        versions[system] = re.match(r"[\d.]+", run("dpkg-query", "-Wf", "${Version}", package))[0]
     versions["tidings"] = re.search(r'(?m)^version = "(.*)"', Path("../../Cargo.toml").read_text())[1]
-    with contextlib.suppress(OSError, subprocess.CalledProcessError):
-        versions["tidings"] += f" ({run('git', 'log', '-1', '--format=%h', '../../crates')})"
     model = re.findall(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text()) or [os.uname().machine]
     return {
         "date": time.strftime("%Y-%m-%d"),
@@ -355,27 +337,14 @@ def circumstances():
         "versions": {system: versions[system] for system in SYSTEMS},
         "rustc": run("rustc", "-V").split()[1],
         "trials": TRIALS,
-        "note": os.environ.get("PEERS_NOTE", ""),
     }
 
 
 def save(this_run, samples):
-    """Writes results.json. A system that was not measured keeps its samples, and the run that they are from."""
-    path, runs = Path("results.json"), [this_run]
-    if IS_ONLY_TIDINGS:
-        earlier = json.loads(path.read_text())
-        for kept in [one for one in earlier["runs"] if "etcd" in one["versions"]]:
-            runs.append(kept | {"versions": {system: kept["versions"][system] for system in OTHERS}})
-        samples = samples | {system: earlier["samples"][system] for system in OTHERS}
-    if IS_EVERYDAY:
-        earlier = json.loads(path.read_text())
-        kept = [one | {"rows": "faults"} for one in earlier["runs"] if one.get("rows") != "everyday"]
-        runs = [this_run | {"rows": "everyday"}, *kept]
-        samples = {system: earlier["samples"][system] | samples[system] for system in SYSTEMS}
-    results = {"members": MEMBERS, "timeout_s": TIMEOUT_S, "runs": runs, "samples": samples}
+    results = {"members": MEMBERS, "timeout_s": TIMEOUT_S, "run": this_run, "samples": samples}
     rounded = json.loads(json.dumps(results), parse_float=lambda text: float(f"{float(text):.4g}"))
     # One line for each list of samples.
-    path.write_text(re.sub(r"\n {4}(?!\")|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
+    Path("results.json").write_text(re.sub(r"\n {4}(?!\")|\n {3}(?=])", " ", json.dumps(rounded, indent=1)) + "\n")
 
 
 def compare(samples):
@@ -391,25 +360,17 @@ def main():
     assert set(PHASES) <= set(ALL_PHASES), f"phases must be some of {','.join(ALL_PHASES)}, not {','.join(PHASES)}"
     assert len(sys.argv) != 4, "name at least one program after the phases"
     assert len(set(BUILDS)) == len(BUILDS), "a program is named twice: make a copy of it"
-    assert not (BUILDS and IS_ONLY_TIDINGS), "--only-tidings takes no phases and programs"
-    assert not (IS_EVERYDAY and (BUILDS or IS_ONLY_TIDINGS)), "--everyday takes only a number of trials"
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     this_run, began = {} if BUILDS else circumstances(), time.time()
-    samples = {system: defaultdict(list) for system in SYSTEMS}
-    with ThreadPoolExecutor(len(SYSTEMS) * len(SERIES)) as pool:
-        futures = {
-            pool.submit(measure, system, names, barrier): system
-            for names, barrier in zip(SERIES, barriers)
-            for system in SYSTEMS
-        }
+    samples = dict.fromkeys(SYSTEMS)
+    with ThreadPoolExecutor(len(SYSTEMS)) as pool:
+        futures = {pool.submit(measure, system): system for system in SYSTEMS}
         try:
             for future in as_completed(futures):
-                for row, values in future.result().items():
-                    samples[futures[future]][row] += values
+                samples[futures[future]] = future.result()
         finally:
             aborted.set()
-            for barrier in barriers:
-                barrier.abort()
+            barrier.abort()
     if BUILDS:
         compare(samples)
     else:

@@ -9,9 +9,7 @@ from html import escape
 from pathlib import Path
 
 RESULTS = json.loads(Path("results.json").read_text())
-# An earlier release is measured to find regressions, and is not published.
-EARLIER = "tidings-0."
-SAMPLES = {system: rows for system, rows in RESULTS["samples"].items() if not system.startswith(EARLIER)}
+SAMPLES = RESULTS["samples"]
 PANEL_HEIGHT = 41 + 17 * len(SAMPLES)
 
 
@@ -46,7 +44,6 @@ ROWS = {
     "memory": ("Idle: memory, MiB", lambda size: number(size / 2**20)),
     "heap": ("Idle: heap and stacks, MiB", lambda size: number(size / 2**20)),
 }
-MEASURED_ROWS = {"everyday": "The rows without faults, for ", "faults": "Crashes, freezes and loss, for ", None: ""}
 
 
 def figures(system, row):
@@ -69,24 +66,15 @@ def cell(system, row, mark):
     return f"{texts[0]} [{texts[1]}{timeouts}]"
 
 
-def origin(run):
-    """Says which columns are from this run."""
-    text = "- {list}: on {date} in {minutes:.0f} minutes, with at least {trials} trials and rustc {rustc}, "
-    text += "on {machine}. {note}"
-    shown = (f"{system} {version}" for system, version in run["versions"].items() if not system.startswith(EARLIER))
-    versions = MEASURED_ROWS[run.get("rows")] + ", ".join(shown)
-    return text.format(**run, minutes=run["duration_s"] / 60, list=versions).strip()
-
-
 def caption():
-    legend = (
-        f"Median [worst] with {RESULTS['members']} members. Lower is better. ★ marks a figure that is better than that "
-        "of tidings."
+    run = RESULTS["run"]
+    versions = ", ".join(f"{system} {version}" for system, version in run["versions"].items())
+    text = (
+        f"Median [worst] of at least {run['trials']} trials with {RESULTS['members']} members. Lower is better. "
+        f"★ marks a figure that is better than that of tidings. All figures are from one run on {run['machine']}, "
+        f"with rustc {run['rustc']}, {versions}."
     )
-    if len(RESULTS["runs"]) > 1:
-        legend += " The figures are from several runs. Between these, CPU and times below 50 ms cannot be compared."
-    item = textwrap.TextWrapper(120, subsequent_indent="  ", break_on_hyphens=False)
-    return [*textwrap.wrap(legend, 120), "", *(line for run in RESULTS["runs"] for line in item.wrap(origin(run)))]
+    return textwrap.wrap(text, 120, break_on_hyphens=False)
 
 
 def table():
