@@ -86,7 +86,7 @@
     - name: "consul_kv: refused with a reason"
       community.general.consul_kv: {key: x, value: y}
       register: done
-      failed_when: not done.failed or "keys and values" not in done | string
+      failed_when: not done.failed or "no store that all can write" not in done | string
     - name: "consul_session: refused with a reason"
       community.general.consul_session: {name: x}
       register: done

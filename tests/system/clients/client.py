@@ -119,6 +119,6 @@ expect("no key is found", agent.kv.get("x")[1] is None, "a value")
 try:
     agent.kv.put("x", "y")
 except Exception as error:  # each client has an exception of its own
-    expect("kv is refused with a reason", "keys and values" in str(error), error)
+    expect("kv is refused with a reason", "no store that all can write" in str(error), error)
 else:
     sys.exit("the key-value store must be refused, but it answered")
