@@ -112,6 +112,8 @@ async fn a_query_goes_to_the_members_that_meet_all_conditions() {
     }
     cluster.settle().await.unwrap();
     let a = cluster.member("a");
+    let primaries = || a.members().iter().filter(|member| member.tags.get("role").is_some()).count();
+    eventually("a knows the tags, for which `settle` does not wait", async || primaries() == 2).await;
     let doubling = cluster.member("b").answer_json("double", |n: u32| async move { Ok(2 * n) }).unwrap();
     assert!(matches!(cluster.member("b").handle_queries("double"), Err(MessagingError::TopicHasHandler(_))));
 
