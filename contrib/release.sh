@@ -5,10 +5,15 @@
 #
 #   contrib/release.sh
 #
-# Needs Debian or Ubuntu with Rust, gcc, git, jq, python3 and umoci, and a checkout without changes. Takes 15 to 25
+# Needs Debian or Ubuntu with Rust, gcc, git, jq, python3, umoci and xz, and a checkout without changes. Takes 15 to 25
 # minutes on two cores.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+# Some of these are used only after the long builds.
+for tool in cargo dpkg-deb gcc git jq python3 umoci xz; do
+    command -v "$tool" >/dev/null || { echo "$tool is missing: install it, and run this script again" >&2; exit 1; }
+done
 
 readonly TARGET=x86_64-unknown-linux-gnu
 # The user of the image. Kubernetes accepts only a number for runAsNonRoot.
