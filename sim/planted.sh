@@ -19,8 +19,15 @@ export CARGO_TARGET_DIR="${PLANTED_TARGET_DIR:-$work/target}"
 mkdir "$work/tree"
 git ls-files -z -- . ':!sim/planted' | xargs -0 cp --parents -t "$work/tree"
 
+# The workspace's profile is made for one build. Here each patch needs another, which should reuse most of the last.
+incremental=()
+for package in tidings-core tidings-sim; do
+    incremental+=(--config "profile.dev.package.$package.incremental=true")
+    incremental+=(--config "profile.dev.package.$package.codegen-units=256")
+done
+
 build() {
-    (cd "$work/tree" && cargo build --locked --quiet -p tidings-sim)
+    (cd "$work/tree" && cargo build --locked --quiet -p tidings-sim "${incremental[@]}")
 }
 
 # Tries the seeds in batches, so that a bug that fails early takes little time. Prints the first line of the failure.
