@@ -230,11 +230,15 @@ mod tests {
     async fn dropping_the_register_future_leaves_nothing_registered() {
         let a = member("a", &[]).await;
         let mut events = a.events();
+        // The driver has a thread of its own, and could answer within the first poll.
+        let (resume, resumed) = std::sync::mpsc::channel();
+        soon(a.driver().request(|paused| DriverCommand::Pause { paused, resumed })).await.unwrap();
         {
             let mut register = pin!(a.register(web(80)));
             let mut context = Context::from_waker(Waker::noop());
             assert!(register.as_mut().poll(&mut context).is_pending(), "it waits for the driver");
         }
+        drop(resume);
         let mut seen = Vec::new();
         while seen.len() < 2 {
             match soon(events.next()).await {
