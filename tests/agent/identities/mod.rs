@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 
 use crate::support::blocking::block_on;
 use crate::support::cluster;
-use crate::support::polling::poll;
+use crate::support::polling::{eventually, poll};
 use crate::support::process::{ANY_PORT, Process, node, output, tidings};
 use crate::support::request::request;
 

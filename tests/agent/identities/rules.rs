@@ -208,6 +208,8 @@ fn the_saved_view_has_no_instance_of_a_revoked_identity() {
     let data = site.0.path().join("data");
     let saved = || tidings::registry::SavedView::read(&data, unix_ms() / 1_000).unwrap();
     block_on(poll(async || saved().filter(|view| view.len() == 2).map(drop).ok_or("it is not saved".to_owned())));
+    // A start uses the saved view only if it remembers members, and their file is written after the view.
+    block_on(eventually("the members are saved", async || site.read("data/member.jsonl").contains(&db.addr)));
     let alone = format!("--identity a --data-dir data --join-policy warn --join-timeout 1s --join {}", db.addr);
     drop((a, web, db));
     let a = site.agent("a", &alone);
