@@ -72,10 +72,22 @@ def medians(pattern: str, output: str) -> list[float]:
     return [statistics.median(map(float, column)) for column in zip(*matches(pattern, output))]
 
 
-def rounded(duration: str) -> str:
-    """Writes a duration as Rust prints it, such as 670.35ms, with three digits and a space."""
-    ((number, unit),) = matches(r"^([\d.]+)([nµm]?s)$", duration)
-    return f"{float(number):.3g} {unit}"
+def rounded(cell: str) -> str:
+    """Leaves three digits of each figure, and writes a thousand milliseconds or more as seconds."""
+
+    def figure(match: re.Match[str]) -> str:
+        number, unit = match.groups("")
+        if len(re.sub(r"\D", "", number).lstrip("0")) <= 3:
+            return match[0]
+        value = float(f"{float(number.replace(',', '')):.3g}")
+        return f"{value / 1000:g} s" if unit and value >= 1000 else f"{value:,.12g}{unit}"
+
+    return re.sub(r"(\d+(?:,\d{3})*(?:\.\d+)?)( ms)?", figure, cell)
+
+
+def spaced(figure: str) -> str:
+    """Puts a space before the unit of a duration as Rust prints it, such as 670.35ms."""
+    return re.sub(r"(?<=\d)(?=[nµm]?s$)", " ", figure)
 
 
 def size(count: float) -> str:
@@ -87,14 +99,14 @@ def large(output: str) -> Rows:
     """Leaves out the processor time, so that the run may share its machine."""
     head, *steps = ([step, time, sent, memory] for step, time, sent, _, memory in printed(output))
     rows = (
-        [step, rounded(time), size(int(sent)), size(int(memory.split()[0]) * 1e6)] for step, time, sent, memory in steps
+        [step, spaced(time), size(int(sent)), size(int(memory.split()[0]) * 1e6)] for step, time, sent, memory in steps
     )
     return [head, *rows]
 
 
 def packed(*outputs: str) -> Rows:
     figures = (matches(r"^(.*?)(?: with \d{6,} instances)?: (\S+(?: bytes)?)", output) for output in outputs)
-    tables = ([[name, text if text.endswith("bytes") else rounded(text)] for name, text in rows] for rows in figures)
+    tables = ([[name.replace("10000", "10,000"), spaced(text)] for name, text in rows] for rows in figures)
     return side_by_side(["instances", "100,000", "1,000,000"], *tables)
 
 
@@ -269,7 +281,8 @@ def run(command: str, output: Path) -> None:
 
 
 def markdown(table: Table, outputs: list[Path]) -> str:
-    head, *rows = table.rows(*(output.read_text() for output in outputs))
+    head, *exact = table.rows(*(output.read_text() for output in outputs))
+    rows = ([title, *map(rounded, cells)] for title, *cells in exact)
     spans = [f"`{step}`" for command in table.commands for step in command.split(" && ")]
     origin = "Measured by" + (f" {spans[0]}." if len(spans) == 1 else ":\n\n- " + "\n- ".join(spans))
     lines = "".join(f"| {' | '.join(line)} |\n" for line in [head, ["---"] * len(head), *rows])

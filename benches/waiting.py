@@ -143,7 +143,7 @@ def delays(command: Command) -> list[list[float]]:
 def compare_delays(ours: str, theirs: str) -> None:
     print("| median [worst] | registration | kill |\n|---|---|---|")
     for name, command in ("tidings", functools.partial(tidings, ours)), ("Consul", functools.partial(consul, theirs)):
-        cells = (f"{statistics.median(times):,.1f} [{max(times):,.1f}] ms" for times in delays(command))
+        cells = (f"{statistics.median(times):,.1f} ms [{max(times):,.1f} ms]" for times in delays(command))
         print(f"| {name} | {' | '.join(cells)} |", flush=True)
 
 
@@ -228,7 +228,7 @@ def compare_load(programs: list[str]) -> None:
     for count in SERVICE_COUNTS:
         rounds = [[load(program, count) for program in programs] for _ in range(LOAD_RUNS)]
         medians = (map(statistics.median, zip(*runs)) for runs in zip(*rounds))
-        cells = "".join(f" {share:.1%} | {answers:,.0f} |" for share, answers in medians)
+        cells = "".join(f" {share * 100:.0f} % | {answers:,.0f} |" for share, answers in medians)
         print(f"| {count:,} |{cells}", flush=True)
 
 
