@@ -36,7 +36,7 @@ pub(super) const INDEX: Parameter = Parameter {
 
 pub(super) const WAIT: Parameter = Parameter {
     name: "wait",
-    description: "How long to wait for a change: a number with `ms`, `s` or `m`; 5 m by default, 10 m at most.",
+    description: "How long to wait for a change: a whole number with `ms`, `s` or `m`; 5 m by default, 10 m at most.",
     schema: || json!({ "type": "string", "pattern": "^[0-9]{1,9}(ms|s|m)$" }),
 };
 

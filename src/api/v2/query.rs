@@ -93,7 +93,7 @@ fn blocking(query: &QueryString) -> Result<BlockingQuery, ErrorResponse> {
     let wait = match query.value("wait") {
         None => WAIT_DEFAULT,
         Some(text) => parse_duration(text).filter(|_| is_plain(text)).ok_or_else(|| {
-            ErrorResponse::bad_request(format!("wait must be a number with ms, s or m, not {text:?}"))
+            ErrorResponse::bad_request(format!("wait must be a whole number with ms, s or m, not {text:?}"))
         })?,
     };
     Ok(BlockingQuery { index, wait: wait.min(WAIT_MAX) })
