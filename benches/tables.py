@@ -161,7 +161,7 @@ def kills(output: str) -> Rows:
 def pauses(output: str) -> Rows:
     rows = [["pause", "`probe_timeout`", "failed calls", "avoided after its end", "at most for"]]
     for pause in 100, 200, 300:
-        for timeout, setup in ("default", "Default"), ("320 ms", "LongTimeout"):
+        for timeout, setup in ("default", "NoAllowance"), ("320 ms", "LongTimeout"):
             runs = experiments(f"pause_{pause}_{setup}", output)
             failed = statistics.fmean(run["calls_failed"] for run in runs)
             avoided = [run["avoided_ms"] for run in runs if run["avoided_ms"]]

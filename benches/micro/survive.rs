@@ -56,13 +56,18 @@ enum Setup {
     NoNeighbourConnections,
     /// Each server holds 500 MiB, which its kernel frees before it closes the sockets.
     LargeProcess,
-    /// The probe timeout is so long that pauses of 300 ms are hardly ever reported.
+    /// The members do not wait out the pause of a process, so they may report it.
+    NoAllowance,
+    /// The same, but the probe timeout is so long that pauses of 300 ms are hardly ever reported.
     LongTimeout,
 }
 
 impl Setup {
     async fn member(self, name: &str, seed: Option<&str>) -> Result<Registry> {
         let mut tuning = tidings_core::node::Tuning::default();
+        if matches!(self, Self::NoAllowance | Self::LongTimeout) {
+            tuning.detector.process_pause = Duration::ZERO;
+        }
         if self == Self::LongTimeout {
             tuning.detector.probe_timeout *= 4;
         }
@@ -356,7 +361,7 @@ async fn pauses(trials: u64) -> Result<()> {
     let mut failover = Failover::single_try();
     failover.per_try = Some(Duration::from_millis(100));
     for (trial, pause_ms) in (0..trials).flat_map(|trial| [100, 200, 300].map(|pause_ms| (trial, pause_ms))) {
-        for setup in [Setup::Default, Setup::LongTimeout] {
+        for setup in [Setup::NoAllowance, Setup::LongTimeout] {
             let calling = Calling::start(failover, setup).await?;
             let server = Pid::from_child(&calling.servers[0].child);
             tokio::time::sleep(Duration::from_millis(1_000 + trial * 450 / trials)).await;
