@@ -21,6 +21,13 @@ fn get(http: &str, path: &str) -> Value {
     serde_json::from_str(&request(http, "GET", path, "", &Value::Null).expect("an answer").1).expect("JSON")
 }
 
+/// The counters of failed streams that `doctor` names, each as `name=count`.
+fn failed_streams(http: &str) -> Vec<String> {
+    let report = shown(http, &["doctor"]);
+    let finding = report.lines().find(|line| line.split_whitespace().nth(1) == Some("quic")).expect("it is checked");
+    finding.split_whitespace().filter(|word| word.contains('=')).map(str::to_owned).collect()
+}
+
 /// An agent and one further member. Returns them with the agent's addresses for HTTP and for gossip.
 fn two_members(more: &[&str]) -> ([Process; 2], String, String) {
     let (a, http) = Process::agent("a", more);
@@ -46,9 +53,15 @@ fn a_paused_process_is_told_from_an_ended_one_and_doctor_does_not_count_its_own_
         stats["stats"]["operator_questions_to_lost_members"] == 0 && stats["earlier"]["ago_ms"].is_u64(),
         "{stats}"
     );
-    shown(&http, &["keys"]);
-    assert_eq!(get(&http, "/v2/stats")["stats"]["operator_questions_to_lost_members"], 1);
-    assert!(shown(&http, &["doctor"]).contains("ok       quic "));
+    // A stream of the protocol may have been open when the process stopped. It fails a little later, and does count.
+    let mut questions = 0;
+    eventually("a question leaves the finding about streams as it is", || {
+        let before = failed_streams(&http);
+        shown(&http, &["keys"]);
+        questions += 1;
+        assert_eq!(get(&http, "/v2/stats")["stats"]["operator_questions_to_lost_members"], questions);
+        failed_streams(&http) == before
+    });
     drop(c);
     let (d, _) = Process::node("d", &["--key-file", &key, "--join", &seed]);
     until_line(&http, &["members"], &["d ", " reachable"]);
