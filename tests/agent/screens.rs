@@ -62,6 +62,12 @@ fn a_paused_process_is_told_from_an_ended_one_and_doctor_does_not_count_its_own_
         assert_eq!(get(&http, "/v2/stats")["stats"]["operator_questions_to_lost_members"], questions);
         failed_streams(&http) == before
     });
+    let report = shown(&http, &["doctor"]);
+    let stats = get(&http, "/v2/stats")["stats"].take();
+    let protocol_has_failed = ["anti_entropy_exchanges_failed", "stream_inbound_failed"]
+        .map(|counter| stats[counter].as_u64().expect("a counter") > 0)
+        .contains(&true);
+    assert!(report.contains("ok       quic ") || protocol_has_failed, "{report}{stats}");
     drop(c);
     let (d, _) = Process::node("d", &["--key-file", &key, "--join", &seed]);
     until_line(&http, &["members"], &["d ", " reachable"]);
