@@ -21,7 +21,7 @@ from typing import NoReturn, TypedDict
 
 ROOT = Path(__file__).resolve().parent.parent
 PAGE = ROOT / "docs/reference/performance.md"
-FOR_MAINTAINERS = ROOT / "benches/RESULTS.md"
+FOR_MAINTAINERS = ROOT / "docs/design/results.md"
 RESULTS = ROOT / "benches/simulated.json"
 
 

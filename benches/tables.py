@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the benchmarks that do not write their own table, and writes their tables into the pages of results.
 
-These are docs/reference/performance.md and benches/RESULTS.md.
+These are docs/reference/performance.md and docs/design/results.md.
 
     benches/tables.py NAME ...           runs the commands of these tables, one after another
     benches/tables.py --kept NAME ...    writes them from the output of the last run, which stays in target/tables

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Writes what is published for x86-64 Linux to dist/: the static program; a tar archive, a Debian package and an OCI
 # image, which also contain the simulator; the verified crates, the licences of everything in the programs, and
-# checksums. docs/operations/install.md describes the files.
+# checksums. docs/guides/install.md describes the files.
 #
 #   contrib/release.sh
 #

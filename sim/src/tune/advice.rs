@@ -207,7 +207,7 @@ fn far_regions(network: &Network) -> Option<String> {
         format!(
             "Round trips take up to {} ms. If they cross regions, do not run one cluster: it notices crashes late, and \
              loss between regions takes healthy members out. Run a cluster in each region, connect them with gateways \
-             (docs/concepts/regions.md), and tune each by itself.",
+             (docs/guides/regions.md), and tune each by itself.",
             longest.as_millis()
         )
     })

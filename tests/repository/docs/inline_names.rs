@@ -12,13 +12,13 @@ use crate::support::files::{File, files, none, root};
 use crate::support::process::output;
 
 /// These pages tell users of a release which of its names have changed.
-const PAGES_WITH_OLD_NAMES: [&str; 2] = ["CHANGELOG.md", "docs/guides/upgrade.md"];
+const PAGES_WITH_OLD_NAMES: [&str; 2] = ["CHANGELOG.md", "docs/reference/upgrade-notes.md"];
 
 /// Flags of other programs, on the page that names them without their program.
 const FOREIGN_FLAGS: [(&str, &str); 3] = [
-    ("docs/guides/from-etcd.md", "--prefix"),
+    ("docs/interfaces/etcd.md", "--prefix"),
     ("docs/guides/container.md", "--publish"),
-    ("docs/operations/install.md", "--entrypoint"),
+    ("docs/guides/install.md", "--entrypoint"),
 ];
 
 /// A path that begins with one of these starts at the root of the repository, or beside its page.

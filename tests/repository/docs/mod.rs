@@ -104,7 +104,7 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
         }
     }
     assert!(
-        shown.contains("README.md") && shown.contains("docs/interfaces/library.md"),
+        shown.contains("README.md") && shown.contains("docs/reference/library.md"),
         "only {shown:?} show examples"
     );
 }

@@ -32,7 +32,7 @@ fn every_rust_name_in_the_guide_to_the_library_is_a_link() {
         }
     }
     assert!(links > 30, "found only {links} links: this test looks in the wrong place");
-    none("every Rust name in docs/interfaces/library.md is a link", breaches);
+    none("every Rust name in docs/reference/library.md is a link", breaches);
 }
 
 #[test]

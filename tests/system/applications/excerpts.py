@@ -12,7 +12,7 @@ PAGES = {"python": "python-at-an-agent"}
 def stray_blocks() -> list[str]:
     found = []
     for guide, language, ending in KINDS:
-        page = f"docs/guides/{PAGES.get(guide, guide)}.md"
+        page = f"docs/interfaces/{PAGES.get(guide, guide)}.md"
         sources = [without_indentation(file.read_text()) for file in (HERE / guide).rglob(f"*.{ending}")]
         for block in re.findall(f"(?ms)^```{language}\n(.*?)^```", (ROOT / page).read_text()):
             if not any(without_indentation(block) in source for source in sources):

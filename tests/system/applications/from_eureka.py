@@ -1,4 +1,4 @@
-"""A Spring caller with the YAML of docs/guides/from-eureka.md finds a service at its agent, and does not register."""
+"""A Spring caller with the YAML of docs/interfaces/eureka.md finds a service at its agent, and does not register."""
 
 import os
 import re
@@ -25,7 +25,7 @@ def start_server(work: Path) -> Process:
 
 
 def start_caller(work: Path) -> Process:
-    [block] = re.findall(r"(?s)```yaml\n(.*?) *```", (ROOT / "docs/guides/from-eureka.md").read_text())
+    [block] = re.findall(r"(?s)```yaml\n(.*?) *```", (ROOT / "docs/interfaces/eureka.md").read_text())
     (work / "guide.yaml").write_text(textwrap.dedent(block))
     # The file replaces application.properties, which alone reads the address in the arguments.
     options = ["-Dspring.config.location=file:guide.yaml", "-Dspring.application.name=shop", "-Dserver.port=8081"]

@@ -85,4 +85,4 @@ def with_token_and_tls(migration: Migration) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/guides/from-consul.md", {})
+    main(cases, "docs/interfaces/consul.md", {})

@@ -98,4 +98,4 @@ def with_user_and_tls(migration: Migration) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/guides/from-etcd.md", {})
+    main(cases, "docs/interfaces/etcd.md", {})

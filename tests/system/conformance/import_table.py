@@ -103,4 +103,4 @@ def cases(servers: Servers, table: Table) -> None:
 
 
 if __name__ == "__main__":
-    main(cases, "docs/guides/from-consul.md", INTENDED)
+    main(cases, "docs/interfaces/consul.md", INTENDED)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the commands of README.md, docs/guides/, docs/operations/install.md and docs/guides/from-consul.md as they are written there. Four
+# Runs the commands of README.md, docs/guides/ and docs/interfaces/consul.md as they are written there. Four
 # machines boot systemd, each with its own network and a copy of this system's files that is dropped at the end. Podman
 # runs the containers. tests/system/kubernetes/kubernetes.sh tests what the guide for Kubernetes uses.
 #
@@ -11,6 +11,7 @@ root=$(cd "$here/../../.." && pwd)
 
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
 not_run=(
+    "consul: Consul API 1 = tests/system/conformance/run.sh tests these routes"
     "README: Run and test 1 = .ci/run runs all tests, and the demo is one of them"
     "README: Run and test 3 = tests/system/install/install_from_source.sh runs it"
     "README: As a node 1 = tests/repository/docs/mod.rs runs it"
@@ -68,7 +69,7 @@ cd "$root"
 
 # --- the guides --------------------------------------------------------------------------------------------------
 
-readonly GUIDES=("$root"/{README,docs/operations/install,docs/guides/*}.md)
+readonly GUIDES=("$root"/{README,docs/interfaces/consul,docs/guides/*}.md)
 
 # block GUIDE HEADING [N]: prints the N-th code block below a heading, by default the first.
 block() {
@@ -76,7 +77,7 @@ block() {
         FNR == 1 { is_guide = substr(FILENAME, length(FILENAME) - length(guide) + 1) == guide }
         !is_guide { next }
         /^ *```/ { inside = !inside; if (inside && found) blocks++; next }
-        !inside && /^##? / { found = substr($0, index($0, " ") + 1) == heading }
+        !inside && /^#+ / { found = substr($0, index($0, " ") + 1) == heading }
         inside && found && blocks == wanted { print; printed = 1 }
         END { exit !printed }' "${GUIDES[@]}" || echo "$1.md has no block ${3:-1} below $2" >>"$work/missing"
     echo "$1: $2 ${3:-1}" >>"$work/run"
@@ -252,21 +253,21 @@ $(block backup Restore)
 until_true 'tidings get web | grep -c passing | grep 2'
 until_true 'tidings registrations | grep web'"
 
-step "certificates.md"
+step "secure.md"
 on 1 "
-$(block certificates 'Make a certificate')
-$(block certificates 'Make a token')
-$(settings certificates 'Turn on HTTPS')
-$(block certificates 'Turn on HTTPS' 2)
+$(block secure 'Make a certificate')
+$(block secure 'Make a token')
+$(settings secure 'Turn on HTTPS')
+$(block secure 'Turn on HTTPS' 2)
 cp ca.crt token /shared"
 on 2 "
 cp /shared/ca.crt /shared/token .
-$(block certificates 'Use it')"
+$(block secure 'Use it')"
 on 1 "
 served() { openssl s_client -connect 10.0.0.1:8500 </dev/null 2>/dev/null | openssl x509 -noout -serial; }
 old=\$(served)
-$(block certificates 'Make a certificate' | sed -n '/-days 365 /,$p' | sed '1s/^/true \&\& /')
-$(block certificates Renew)
+$(block secure 'Make a certificate' | sed -n '/-days 365 /,$p' | sed '1s/^/true \&\& /')
+$(block secure Renew)
 until_true '[ \"\$(served)\" != \"'\$old'\" ]'"
 
 step "install.md"
@@ -279,7 +280,7 @@ hash -r
 $(block install 'Debian and Ubuntu')
 systemctl disable --now tidings"
 
-step "from-consul.md"
+step "consul.md"
 on 5 "
 mkdir /etc/consul.d
 cat >/etc/consul.d/agent.hcl <<'HCL'
@@ -302,23 +303,23 @@ JSON
 systemd-run --quiet python3 -m http.server 8080
 systemd-run --quiet consul agent -config-dir /etc/consul.d
 until_true 'consul catalog services | grep web'
-$(block from-consul 'Try it in a minute' | sed '$d')
+$(block consul 'Try it in a minute' | sed '$d')
 until_true 'tidings services | grep web'
 kill \$!
 wait \$! || true
 unset TIDINGS_HTTP_ADDR
 { sleep 1; curl --silent 127.0.0.1:8500/v1/agent/services >/dev/null; } &
 {
-$(block from-consul 'Do you use only services?' | sed 's/timeout 60/timeout 3/') || true
+$(block consul 'Do you use only services?' | sed 's/timeout 60/timeout 3/') || true
 } | grep agent/services
 tidings keygen --output cluster.key
 $(block three-machines 'Make a key' 2)
-$(settings from-consul "1. Start an agent beside Consul's")
-$(block from-consul "1. Start an agent beside Consul's" 2)
+$(settings consul "1. Start an agent beside Consul's")
+$(block consul "1. Start an agent beside Consul's" 2)
 until_true 'tidings get web | grep passing && tidings get db | grep passing'
-$(block from-consul '2. Switch the programs') | grep web
-$(block from-consul '3. Move the services of files')
-$(block from-consul '3. Move the services of files' 2)
+$(block consul '2. Switch the programs') | grep web
+$(block consul '3. Move the services of files')
+$(block consul '3. Move the services of files' 2)
 until_true 'tidings registrations | grep -c passing | grep 2'
 list() { curl -s 127.0.0.1:\$1/v1/health/service/web?passing | jq -c 'map(.Service.Tags | sort)'; }
 until_true '[ \$(list 8500) = \$(list 8510) ]'
@@ -385,7 +386,8 @@ step "every command was run"
 awk '
     FNR == 1 { guide = FILENAME; gsub(/.*\/|\.md$/, "", guide) }
     /^ *```/ { inside = !inside; if (inside && ++blocks && $1 == "```sh") print guide ": " heading " " blocks; next }
-    !inside && /^##? / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" |
+    !inside && /^#+ / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" |
+    grep -vE '^(register|find|failures|troubleshoot|regions|tuning): ' | # Examples, whose arguments a Rust test checks.
     grep -v '^identities: ' >"$work/all" # identities.py checks that it runs all of these.
 printf '%s\n' "${not_run[@]% = *}" >>"$work/run"
 if [ -e "$work/missing" ]; then

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs the commands of docs/guides/identities.md as they are written, on three hosts of harness/hosts.py.
+"""Runs the commands of both pages on identities as they are written, on three hosts of harness/hosts.py.
 
     tests/system/guides/identities.py BINARY
 
@@ -19,7 +19,8 @@ from harness.agents import Process
 from harness.hosts import Host, Network, inside, isolate
 from harness.waiting import until
 
-GUIDE = (Path(__file__).resolve().parents[3] / "docs/guides/identities.md").read_text()
+DOCS = Path(__file__).resolve().parents[3] / "docs"
+GUIDE = (DOCS / "guides/identities.md").read_text() + (DOCS / "reference/identities.md").read_text()
 # The hosts have no SSH server. The folder of each has the name of its address.
 PRELUDE = 'scp() { local to="${*: -1}"; cp "${@:1:$#-1}" "../${to%:}"; }\n'
 FEW_SECONDS = 3

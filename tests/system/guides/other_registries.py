@@ -29,17 +29,17 @@ from harness.nacos import NacosConnection
 from harness.waiting import until
 from harness.zookeeper import Session
 
-GUIDES = Path(__file__).resolve().parents[3] / "docs/guides"
+GUIDES = Path(__file__).resolve().parents[3] / "docs/interfaces"
 NEED = Path(__file__).resolve().parents[1] / "harness/need.sh"
 SERVER = "127.0.0.1:8080"
 ETCD_PORT = 2379
 
 
 class Guide:
-    """One page, and a folder for the files of its agent."""
+    """The steps of one page for a move, and a folder for the files of its agent."""
 
     def __init__(self, name: str, program: str, work: Path) -> None:
-        self.text = (GUIDES / f"{name}.md").read_text()
+        self.text = (GUIDES / f"{name}.md").read_text().split("\n## Move from ")[1].split("\n## ")[0]
         self.program = program
         self.work = work / name
         self.work.mkdir()
@@ -136,7 +136,7 @@ def main() -> None:
     program = str(Path(sys.argv[1]).resolve())
     with tempfile.TemporaryDirectory() as work:
         for follow in [from_etcd, from_eureka, from_nacos, from_zookeeper]:
-            name = follow.__name__.replace("_", "-")
+            name = follow.__name__.removeprefix("from_")
             follow(Guide(name, program, Path(work)))
             print(f"{name}.md passed")
 

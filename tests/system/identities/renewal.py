@@ -45,7 +45,7 @@ def renew(cluster: IdentityCluster, authority: str) -> None:
 
 
 def change_authority(cluster: IdentityCluster) -> None:
-    """The steps of docs/guides/identities.md."""
+    """The steps of docs/reference/identities.md."""
     cluster.cli("ca init --cluster shop --dir new-ca")
     old, new = cluster.dir / "ca/ca.crt", cluster.dir / "new-ca/ca.crt"
     only_new = new.read_text()

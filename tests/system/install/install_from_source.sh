@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the install commands of README.md and docs/operations/install.md, into a temporary directory, and tests the
+# Runs the install commands of README.md and docs/guides/install.md, into a temporary directory, and tests the
 # programs that they install. The first failure ends the test with exit code 1.
 #
 #   tests/system/install/install_from_source.sh [path] [git]
@@ -9,7 +9,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 
-readonly PAGE=docs/operations/install.md
+readonly PAGE=docs/guides/install.md
 # Without this variable, `cargo install --git` builds everything in a temporary directory.
 CARGO_TARGET_DIR="$(realpath -m "${CARGO_TARGET_DIR:-target}")"
 export CARGO_TARGET_DIR

@@ -1,4 +1,4 @@
-//! Formats events and answers for programs: one JSON object per line, with `ts` and `event`. `docs/interfaces/cli.md`
+//! Formats events and answers for programs: one JSON object per line, with `ts` and `event`. `docs/reference/output.md`
 //! documents every field.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! Identities: certificates, the keys of one start, signatures, the policy and revocations. `docs/identity.md` has the
-//! design. Nothing here reads a clock or draws random bytes, so the simulator runs the same checks.
+//! Identities: certificates, the keys of one start, signatures, the policy and revocations. `docs/design/identity.md`
+//! has the design. Nothing here reads a clock or draws random bytes, so the simulator runs the same checks.
 
 mod access;
 mod certificate;

@@ -2,7 +2,7 @@
 //!
 //! The agent that takes a registration holds a *copy* of it, as a record of its own. Removals and operators' changes
 //! are *statements*, also in records of the agent that took them. Each write has a *rank*, and `merge` decides from
-//! the ranks what counts. So no write waits for another agent. `docs/concepts/shared-instances.md` has the guarantees.
+//! the ranks what counts. So no write waits for another agent. `docs/design/shared-instances.md` has the guarantees.
 //!
 //! Every member has a [`Ledger`] between its node and its view. This is the half that reads:
 //!
