@@ -387,7 +387,7 @@ awk '
     FNR == 1 { guide = FILENAME; gsub(/.*\/|\.md$/, "", guide) }
     /^ *```/ { inside = !inside; if (inside && ++blocks && $1 == "```sh") print guide ": " heading " " blocks; next }
     !inside && /^#+ / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" |
-    grep -vE '^(register|find|failures|troubleshoot|regions|tuning): ' | # Examples, whose arguments a Rust test checks.
+    grep -vE '^(register|find|failures|operate|troubleshoot|regions|tuning): ' | # Examples, whose arguments a Rust test checks.
     grep -v '^identities: ' >"$work/all" # identities.py checks that it runs all of these.
 printf '%s\n' "${not_run[@]% = *}" >>"$work/run"
 if [ -e "$work/missing" ]; then
