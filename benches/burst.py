@@ -99,14 +99,14 @@ def compare(tidings: str, etcd: str, release: str | None, clients: str, runs: in
         cases.append(("tidings", release, MANY))
     rounds = [[burst(kind, program, clients, count) for kind, program, count in cases] for _ in range(runs)]
     medians = [Figures(*map(statistics.median, zip(*results))) for results in zip(*rounds)]
-    print("| | seconds | processor seconds | MB written | processor seconds of the clients | of a template |")
+    print("| | seconds | CPU seconds | MB written | CPU seconds of the clients | of a template |")
     print("|---" * 6 + "|")
     for name, (_, _, count), figures in zip(names, cases, medians):
         print(f"| {name}, {count:,} | {' | '.join(f'{figure:,.2f}' for figure in figures)} |")
     few, many, *_ = medians
     print(f"\n{MANY // FEW} times the registrations cost {many.processor_s / few.processor_s:.1f} times", end=" ")
-    print(f"the processor time, and {many.written_mb / few.written_mb:.1f} times the bytes.")
-    print(f"A template costs {many.template_processor_s / few.template_processor_s:.1f} times the processor time.")
+    print(f"the CPU time, and {many.written_mb / few.written_mb:.1f} times the bytes.")
+    print(f"A template costs {many.template_processor_s / few.template_processor_s:.1f} times the CPU time.")
 
 
 def main() -> None:

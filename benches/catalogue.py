@@ -67,7 +67,7 @@ def join(reader: Agent, total: int) -> Figures:
     return {
         "a join, until the agent is ready": f"{ready_s:.1f} s",
         "a join, until it has printed every instance": f"{time.monotonic() - began:.1f} s",
-        "processor time of the join": f"{reader.processor_s():.2f} s",
+        "CPU time of the join": f"{reader.processor_s():.2f} s",
         "bytes of the join for each instance": f"{(sent_bytes() - before) // total:,}",
     }
 
@@ -86,7 +86,7 @@ def change(owners: list[Agent], reader: Agent, total: int, changes: int) -> Figu
         time.sleep(1 / CHANGES_PER_SECOND)
     time.sleep(2)
     return {
-        "processor time of the reader for a change": f"{(reader.processor_s() - spent) / changes * 1e6:.0f} µs",
+        "CPU time of the reader for a change": f"{(reader.processor_s() - spent) / changes * 1e6:.0f} µs",
         "bytes for a change and a member": f"{(sent_bytes() - before) // changes // (len(owners) + 1):,}",
     }
 

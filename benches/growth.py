@@ -6,7 +6,7 @@
     benches/growth.py instances TIDINGS ...   1,000 and 10,000 instances in the service that changes and is read
 
 Each program runs one agent for the clients. These agents are in one cluster, and get the same changes. The figures are
-their processor time, less that of an idle while, as medians of several runs. The first program also runs the owners.
+their CPU time, less that of an idle while, as medians of several runs. The first program also runs the owners.
 
 Needs Linux, ip (iproute2), and the right to make a network namespace, in which everything runs.
 docs/design/results.md has the results.

@@ -92,10 +92,10 @@ def measure_rolling(commands: list[list[str]], template_program: str | None, cha
         after = [sum(processor_s(agent.pid) for agent in agents), template.processor_s() if template else 0]
     agents_ms, template_ms = ((late - early) / changes * 1e3 for early, late in zip(before, after))
     return {
-        "processor time of both agents for a change": f"{agents_ms:.1f} ms",
+        "CPU time of both agents for a change": f"{agents_ms:.1f} ms",
         "a blocking query has it after": f"{statistics.median(of_queries):.0f} ms",
         "the slowest has it after": f"{max(of_queries):.0f} ms",
-        "processor time of the template for a change": f"{template_ms:.0f} ms" if template else "",
+        "CPU time of the template for a change": f"{template_ms:.0f} ms" if template else "",
         "the template has it after": f"{statistics.median(of_template):.0f} ms" if template else "",
         "the slowest file has it after": f"{max(of_template):.0f} ms" if template else "",
     }

@@ -1,4 +1,4 @@
-"""The part `saved` of catalogue.py: what a data directory adds to the processor time and the memory of an agent."""
+"""The part `saved` of catalogue.py: what a data directory adds to the CPU time and the memory of an agent."""
 
 import argparse
 import contextlib

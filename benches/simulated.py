@@ -132,7 +132,7 @@ ARRIVAL = [
 ]
 # The simulator does not print these two: `run_seed` takes them from the kernel.
 COST = [
-    Column("processor time of a run", "processor_ms", mean, duration),
+    Column("CPU time of a run", "processor_ms", mean, duration),
     Column("memory", "memory_mib", max, "{:,.0f} MiB".format),
 ]
 
@@ -149,7 +149,7 @@ KILLED = [
     Row("128, a process ends", "killed-processes --nodes 128", 10),
     Row("1,000, a process ends", f"killed-processes {LARGE}", 1),
 ]
-# The seeds are chosen so that all rows together take less than four minutes of processor time.
+# The seeds are chosen so that all rows together take less than four minutes of CPU time.
 TABLES = [
     Table("crashes", "members, fault", [MEDIAN, WORST, WRONG], SILENT + KILLED),
     Table("loss", "loss", [MEDIAN, WORST, WRONG, PACKETS], [

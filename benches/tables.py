@@ -96,7 +96,7 @@ def size(count: float) -> str:
 
 
 def large(output: str) -> Rows:
-    """Leaves out the processor time, so that the run may share its machine."""
+    """Leaves out the CPU time, so that the run may share its machine."""
     head, *steps = ([step, time, sent, memory] for step, time, sent, _, memory in printed(output))
     rows = (
         [step, spaced(time), size(int(sent)), size(int(memory.split()[0]) * 1e6)] for step, time, sent, memory in steps

@@ -196,7 +196,7 @@ def processor_s(process: subprocess.Popen[bytes]) -> float:
 
 
 def load(program: str, service_count: int) -> tuple[float, float]:
-    """Returns the processor time of the agent that the clients ask, and its answers, both for each second."""
+    """Returns the CPU time of the agent that the clients ask, and its answers, both for each second."""
     services = [f"s{number}" for number in range(service_count)]
     with cluster(functools.partial(tidings, program), 2) as agents, select.epoll() as poller:
         for service in services:

@@ -1,5 +1,5 @@
 // Registers instances at an agent, or puts the same texts into etcd, from 64 clients with a connection each. Prints the
-// seconds that this took, and the processor seconds of the clients. Arguments: tidings|etcd ADDRESS COUNT.
+// seconds that this took, and the CPU seconds of the clients. Arguments: tidings|etcd ADDRESS COUNT.
 package main
 
 import (
@@ -33,7 +33,7 @@ func definition(n int) string {
 	return fmt.Sprintf(format, n, n/instancesOfService, 1+n)
 }
 
-// Without the client of net/http, which needs more processor time than the agent.
+// Without the client of net/http, which needs more CPU time than the agent.
 func tidings(address string) func(int, string) {
 	const head = "PUT /v1/agent/service/register HTTP/1.1\r\nhost: localhost\r\ncontent-length: %d\r\n\r\n%s"
 	connection := must(net.Dial("tcp", address))
