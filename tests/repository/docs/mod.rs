@@ -103,10 +103,7 @@ fn the_programs_in_the_docs_are_the_examples_that_are_tested() {
             shown.insert(file.name.clone());
         }
     }
-    assert!(
-        shown.contains("README.md") && shown.contains("docs/reference/library.md"),
-        "only {shown:?} show examples"
-    );
+    assert!(shown.contains("README.md") && shown.contains("docs/reference/library.md"), "only {shown:?} show examples");
 }
 
 #[test]
