@@ -182,6 +182,23 @@ tidings explain \$(uname -n)-8080 | grep '^Why: '
 $(block first-cluster 'End it')
 wait"
 
+step "register.md, find.md and operate.md"
+on 1 "
+tidings dev >/dev/null &
+until_true 'tidings members'
+$(block register 'Run a program')
+until_true 'tidings get shop | grep passing'
+$(block register 'At run time')
+tidings register name=web,addr=:8080
+$(block find 'On the command line')
+$(block find 'Over HTTP' | sed 's/INDEX/0/; s/^curl/curl --fail/')
+$(block find 'Over DNS') | grep 8080
+tidings register name=shop,addr=:8080,id=shop@b:8080
+$(block operate 'Take an instance out')
+until_true 'tidings history shop | grep \"after a drain\"'
+kill \$(jobs -p)
+wait"
+
 step "messaging.md"
 # A person types these commands, so each one in the background is ready before the next begins.
 typed() { block "$@" | sed 's/&$/\& sleep 1/'; }
@@ -387,7 +404,7 @@ awk '
     FNR == 1 { guide = FILENAME; gsub(/.*\/|\.md$/, "", guide) }
     /^ *```/ { inside = !inside; if (inside && ++blocks && $1 == "```sh") print guide ": " heading " " blocks; next }
     !inside && /^#+ / { heading = substr($0, index($0, " ") + 1); blocks = 0 }' "${GUIDES[@]}" |
-    grep -vE '^(register|find|failures|operate|troubleshoot|regions|tuning): ' | # Examples, whose arguments a Rust test checks.
+    grep -vE '^(failures|regions|tuning): ' | # Examples, whose arguments a Rust test checks.
     grep -v '^identities: ' >"$work/all" # identities.py checks that it runs all of these.
 printf '%s\n' "${not_run[@]% = *}" >>"$work/run"
 if [ -e "$work/missing" ]; then
