@@ -140,7 +140,7 @@ steps! {
     disk_full: HostSelector,
     /// Other programs take this share of the processors; only where all hosts share a machine, as in `loopback`.
     busy: Share,
-    /// Members send forged gossip several times a second, see `SECURITY.md`.
+    /// Members send forged gossip several times a second, see `docs/reference/threat-model.md`.
     lie: HostSelector,
     /// Another version of the software is installed. Processes run it from their next start on.
     install: Install,
