@@ -624,6 +624,15 @@ fn patient(is_well: bool) -> Agent {
 }
 
 #[test]
+fn the_doctor_calls_nothing_healthy_after_a_warning_or_a_failure() {
+    // Even the well patient gets a warning, because its responses have a fixed date.
+    for is_well in [true, false] {
+        let (_, report, _) = patient(is_well).run(&["doctor"]);
+        assert!(report.contains("warn     clock") && !report.contains("Healthy"), "{report}");
+    }
+}
+
+#[test]
 fn the_doctor_says_what_is_wrong_and_what_to_do_about_it() {
     let well = patient(true).shows(&["doctor"]);
     assert!(well.contains("ok       members") && well.contains("skipped  keys"), "{well}");

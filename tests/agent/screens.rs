@@ -115,3 +115,12 @@ fn a_line_about_a_change_names_the_field_and_the_member() {
     let line = agent.until("service_changed", |_| true);
     assert_eq!((&line["changed"][0], &line["gets_calls"]), (&"meta.load".into(), &true.into()), "{line}");
 }
+
+#[test]
+fn a_healthy_doctor_leads_with_one_line_that_says_so() {
+    // On a busy machine an agent may stall, and `doctor` warns of that for minutes. So each attempt has a new agent.
+    eventually("doctor says that all is healthy", || {
+        let (_agent, http) = Process::agent("a", &[]);
+        shown(&http, &["doctor"]).starts_with("Healthy: ")
+    });
+}

@@ -54,7 +54,7 @@ const CLOCK_SECONDS_MAX: i64 = 2;
 /// Look for problems, and suggest what to do.
 ///
 /// The command looks from the point of view of one agent, which also reports what it knows about all other members. It
-/// ends with code 1 if something is wrong, but not for warnings alone.
+/// exits with code 1 if something is wrong, but not for warnings alone.
 #[derive(Debug, clap::Args)]
 pub struct DoctorArgs {
     #[command(flatten)]
@@ -110,6 +110,18 @@ impl DoctorReport {
         self.findings
     }
 
+    /// The line that leads the report if no check has failed or warned.
+    fn healthy_line(&self) -> Option<String> {
+        if self.count(Grade::Wrong) + self.count(Grade::Warn) > 0 {
+            return None;
+        }
+        let passed = self.count(Grade::Ok);
+        Some(match self.count(Grade::Skipped) {
+            0 => format!("Healthy: all {passed} checks passed."),
+            skipped => format!("Healthy: {passed} checks passed, {skipped} skipped."),
+        })
+    }
+
     /// Returns how many findings have this grade.
     fn count(&self, result: Grade) -> usize {
         self.findings.iter().filter(|finding| finding["result"] == result.as_str()).count()
@@ -121,6 +133,9 @@ pub(super) async fn run(args: DoctorArgs, output: &Output) -> Result<(), CliFail
     let report = run_checks(&api).await?;
     let whole = json!({ "agent": api.address().to_string(), "findings": report.findings });
     if screen.is_table() {
+        if let Some(line) = report.healthy_line() {
+            screen.line(line).await;
+        }
         // The findings are not printed as a table, because a table would cut the advice.
         for row in &report.findings {
             for line in finding_lines(row) {
