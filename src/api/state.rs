@@ -189,7 +189,7 @@ impl HttpState {
     /// Says so if the member's loop stands still.
     pub(crate) fn why_frozen(&self) -> Option<String> {
         let late = self.registry.seam().pulse().standstill()?;
-        Some(format!("the agent's member has stood still for {} s: what it knows is old", late.as_secs()))
+        Some(format!("the agent's member has been stalled for {} s: its view is stale", late.as_secs()))
     }
 
     /// A reader that sees only the instances in `scope`.

@@ -67,7 +67,8 @@ pub(super) fn arranged(tidings: Command, arguments: &[OsString]) -> Command {
     let groups = GROUPS.map(|(heading, names)| group(&tidings, heading, names)).join("\n");
     let style = *STYLES.get_header();
     let tidings = tidings.help_template(format!(
-        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}\n{style}Options:{style:#}\n{{options}}{{after-help}}"
+        "{{before-help}}{{about}}\n\n{{usage-heading}} {{usage}}\n\n\
+         {groups}\n{style}Options:{style:#}\n{{options}}{{after-help}}"
     ));
     // clap has only one replacement for both `-h` and `--help`.
     if arguments.iter().find(|word| *word == "-h" || *word == "--help").is_none_or(|word| word != "-h") {

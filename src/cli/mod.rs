@@ -53,20 +53,21 @@ const STYLES: Styles = Styles::styled()
 /// How long the exit waits for blocking work, such as a write to a disk that hangs.
 const BLOCKING_WAIT_MAX: Duration = Duration::from_millis(500);
 
-/// The end of the help: what a new user tries first.
+/// The beginning of the help: what a new user tries first.
 const START: &str = "\
 Start with:
   tidings dev                      a member on your machine, with a web page
   tidings run web:8080 -- PROGRAM  a program that the others find as web
-  tidings get web                  its address, and whether it is healthy
+  tidings get web                  its address, and whether it is healthy";
 
-tidings help COMMAND explains a command.";
+const MORE_HELP: &str = "tidings help COMMAND explains a command.";
 
 /// A service registry without a central server: members gossip their service instances, and each member knows all of
 /// them.
 #[derive(Debug, clap::Parser)]
 #[command(name = "tidings", version, long_version = long_version(), styles = STYLES)]
-#[command(arg_required_else_help = true, after_help = START, after_long_help = format!("{START}\n\n{}", exit::HELP))]
+#[command(arg_required_else_help = true, before_help = START)]
+#[command(after_help = MORE_HELP, after_long_help = format!("{MORE_HELP}\n\n{}", exit::HELP))]
 pub(crate) struct Cli {
     /// The format of log lines
     #[arg(long, global = true, env = "TIDINGS_LOG_FORMAT", value_enum, value_name = "FORMAT", default_value = "text")]
@@ -84,7 +85,7 @@ pub(crate) struct Cli {
 enum CliCommand {
     /// Run a member for your own machine, with HTTP, DNS and a web page
     ///
-    /// It needs no options, and only this machine can reach it. SIGTERM or Ctrl-C ends it.
+    /// It needs no options, and only this machine can reach it. SIGTERM or Ctrl-C stops it.
     #[command(mut_args(dev::option), after_help = dev::HELP)]
     Dev(Box<node_args::NodeArgs>),
     #[cfg(unix)]
@@ -299,7 +300,8 @@ fn manual(of: Option<&str>) -> Result<String, CliFailure> {
     let mut all = Cli::command();
     all.build();
     let command = match of {
-        None => all,
+        // A manual page has no place for the text before the help.
+        None => all.after_long_help(format!("{START}\n\n{MORE_HELP}\n\n{}", exit::HELP)),
         Some(name) => {
             let known = all.get_subcommands().map(clap::Command::get_name);
             let hint = spec::nearest(name, known).map(|known| format!(", did you mean {known}?")).unwrap_or_default();
@@ -327,8 +329,8 @@ mod tests {
     fn badly_broken_lines(command: &clap::Command, found: &mut Vec<String>) {
         // clap indents the texts of options by ten columns.
         let options = command.get_arguments().filter_map(|option| Some((70, option.get_long_help()?.to_string())));
-        let ends = [command.get_after_help(), command.get_after_long_help()].into_iter().flatten();
-        let texts = ends.map(|text| (80, text.to_string())).chain(options);
+        let ends = [command.get_before_help(), command.get_after_help(), command.get_after_long_help()];
+        let texts = ends.into_iter().flatten().map(|text| (80, text.to_string())).chain(options);
         for (columns, text) in texts {
             let lines: Vec<&str> = text.lines().collect();
             let is_indented = |line: &str| line.starts_with(' ');

@@ -17,7 +17,7 @@ const COMMANDS: &str = "\
 # Commands
 
 This page has every command of `tidings` with its options, as their help describes them.
-[The command line](../guides/find.md) says which command to use for what, and has
+[Find services](../guides/find.md) introduces the command line, and another page has
 [all exit codes](output.md#exit-codes). A command looks like this:
 
 ```sh
@@ -38,7 +38,7 @@ data_dir = \"/var/lib/tidings\"
 ```
 
 [Settings](settings.md) says where the file is, which of the three wins, and how values are written.
-[Agent](services.md#services) has the keys of a `[[service]]` table and of its checks.
+[Services and checks](services.md#services) has the keys of a `[[service]]` table and of its checks.
 
 <!-- Generated: UPDATE_DOCS=1 cargo test reference -->
 ";

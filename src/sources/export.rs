@@ -64,6 +64,6 @@ pub(crate) fn own_instances(service: &Arc<Service>) -> Vec<Import> {
 /// Why this agent cannot speak for its cluster; `None` if it can. Others would take its empty view for the truth.
 pub(crate) fn why_unfit_to_export(registry: &Registry, fallback: &Fallback) -> Option<&'static str> {
     let is_cut_off = || fallback.is_active().then_some("the agent has reached no other member since its start");
-    let stands_still = || registry.seam().pulse().standstill().map(|_| "the agent's member stands still");
+    let stands_still = || registry.seam().pulse().standstill().map(|_| "the agent's member is stalled");
     sources::why_unfit_to_export(&registry.reader()).or_else(is_cut_off).or_else(stands_still)
 }

@@ -78,6 +78,14 @@ fn help_and_version_are_no_errors() {
 }
 
 #[test]
+fn the_help_begins_with_how_to_start() {
+    for flag in ["-h", "--help"] {
+        let (_, help, _) = run(&[flag]);
+        assert!(help.starts_with("Start with:\n  tidings dev "), "{help}");
+    }
+}
+
+#[test]
 fn the_help_groups_the_commands() {
     let (_, help, _) = run(&["--help"]);
     assert!(help.contains("\n\nCommands to find a problem:\n  doctor "), "{help}");

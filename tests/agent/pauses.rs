@@ -71,7 +71,7 @@ fn short_stops_show_as_a_stall_figure_and_wake_no_watcher() {
     assert_eq!(watched(&http), before);
     let shown = |arguments: &[&str]| output(&mut tidings_at(&http, arguments)).1;
     assert!(shown(&["members"]).contains("STALLS"));
-    assert!(shown(&["explain", "b"]).contains("Pauses: its stall figure is"));
+    assert!(shown(&["explain", "b"]).contains("Pauses: its longest recent stall is"));
     let stats = get(&http_of_b, "/v2/stats")["stats"].take();
     assert!(stats["stall_figure_ms"].as_u64() > Some(0), "{stats}");
     assert_eq!(["neighbours_refused", "view_instances", "view_services"].map(|name| &stats[name]), [0, 1, 1]);

@@ -69,7 +69,7 @@ pub(super) async fn apply_rules(
     let signed = SignedRules::try_from(&read::<SignedRulesJson>(body)?)
         .map_err(|error| ErrorResponse::bad_request(format!("chain and signature must be Base64: {error}")))?;
     if !http.registry.seam().apply_rules(signed).await.map_err(refusal)? {
-        let text = "the agent has these or later rules already; read them, and repeat the change";
+        let text = "the agent has these or later rules already; read them, and retry the change";
         return Err(ErrorResponse::new(StatusCode::CONFLICT, text));
     }
     Ok(done("the rules are in force"))

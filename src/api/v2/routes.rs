@@ -44,9 +44,9 @@ fn health() -> Vec<Operation> {
             .about("livez", "Whether the agent runs.")
             .without_token()
             .answers_raw(200, &["text/plain"], "The agent runs.")
-            .answers_raw(503, &["text/plain"], "The agent's member has stopped or stands still."),
+            .answers_raw(503, &["text/plain"], "The agent's member has stopped or is stalled."),
         Operation::new(Method::GET, "/readyz", readyz)
-            .about("readyz", "Whether the agent has joined, and is not isolated, draining or standing still.")
+            .about("readyz", "Whether the agent has joined, and is not isolated, draining or stalled.")
             .without_token()
             .answers_raw(200, &["text/plain"], "The agent is ready.")
             .answers_raw(503, &["text/plain"], "The agent is not ready; the text says why."),

@@ -49,7 +49,7 @@ async fn follow(http: &HttpCheck) -> Result<(StatusCode, Vec<u8>), RunError> {
             method = Method::GET;
         }
     }
-    Err(format!("more than {REDIRECTS_MAX} redirections").into())
+    Err(format!("more than {REDIRECTS_MAX} redirects").into())
 }
 
 fn is_redirect(status: StatusCode) -> bool {

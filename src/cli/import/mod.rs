@@ -70,7 +70,7 @@ enum ImportSource {
         /// The address of services that have none: auto (that of their member), ADDR, iface:NAME or cidr:NET
         #[arg(long, value_name = "ADDR", default_value = "auto")]
         address: Advertise,
-        /// Print no tables, and end with code 1, if anything is left out
+        /// Print no tables, and exit with code 1, if anything is left out
         #[arg(long)]
         strict: bool,
     },

@@ -28,7 +28,7 @@ use tidings_client::output::jsonl::{self, OwnMember};
 use tidings_client::output::printer::{PrintMode, Printer, REDRAW_EVERY};
 use tidings_client::output::{Closed, Output, print_to_stderr};
 
-/// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to end.
+/// Runs `tidings node`: starts the member, prints its view, and leaves the cluster when told to stop.
 pub(crate) async fn run(args: NodeArgs, settings: MemberSettings, output: &Output) -> Result<(), CliFailure> {
     let mode = args.print_mode();
     run_in_mode(args, mode, settings, |_, _| String::new(), output).await

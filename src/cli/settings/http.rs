@@ -55,7 +55,7 @@ pub(crate) struct HttpArgs {
     /// Serve HTTPS with this certificate, in PEM, followed by the intermediate certificates
     ///
     /// SIGHUP reads the certificate and its key again.
-    /// If they are invalid, expired or do not match, the old certificate stays, and the node tries again for a minute.
+    /// If they are invalid, expired or do not match, the old certificate stays, and the node retries for a minute.
     #[arg(long, env = "TIDINGS_HTTP_CERT", value_name = "FILE")]
     http_cert: Option<PathBuf>,
 

@@ -25,7 +25,7 @@ pub(crate) struct IsolationArgs {
     #[arg(long, env = "TIDINGS_FALLBACK", value_name = "SPEC", value_delimiter = '\n', value_parser = parse_fixed)]
     fallback: Vec<Instance>,
 
-    /// End with code 9 after this long without any of the other members, such as 10m [default: never]
+    /// Exit with code 9 after this long without any of the other members, such as 10m [default: never]
     #[arg(long, env = "TIDINGS_EXIT_AFTER_ISOLATION", value_name = "TIME", value_parser = parse_limit)]
     pub(crate) exit_after_isolation: Option<Duration>,
 }

@@ -64,8 +64,8 @@ Commands of --control stdin, one per line. The answer to each is one line of JSO
   tags set KEY=VALUE,... | tags remove KEY,...
                               change tags of this member
   drain                       accept no new work, wait until the other members
-                              have confirmed this, then leave and end
-  leave                       leave the cluster and end
+                              have confirmed this, then leave and exit
+  leave                       leave the cluster and exit
   view                        print the whole view
   stats                       print the counters
   explain MEMBER              print why a member is in its state
@@ -86,8 +86,8 @@ pub(crate) const GOSSIP: &str = "127.0.0.1:7900";
 /// On a terminal the view is a table that is updated in place. In a pipe, or with --control, each change is printed as
 /// a line.
 ///
-/// SIGTERM or SIGINT drains the member, leaves the cluster and ends with code 0. A second signal ends the process at
-/// once. SIGUSR2 ends it for a restart: with --data-dir, its services keep their calls meanwhile.
+/// SIGTERM or SIGINT drains the member, leaves the cluster and exits with code 0. A second signal ends the process at
+/// once. SIGUSR2 stops it for a restart: with --data-dir, its services keep their calls meanwhile.
 ///
 /// SIGHUP reads the configuration again: service, tags, drain_timeout, log_level and the files of http_tokens,
 /// http_cert and http_key take effect at once. If another setting changed, the node reports that it needs a restart.
@@ -252,7 +252,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, env = "TIDINGS_CONTROL", value_enum, value_name = "WHERE", help_heading = None::<&str>)]
     pub(crate) control: Option<ControlFrom>,
 
-    /// Drain and end when the input of --control ends, so that the node ends with the program that has started it
+    /// Drain and exit when the input of --control ends, so that the node exits with the program that has started it
     #[arg(long, env = "TIDINGS_EXIT_ON_EOF", help_heading = None::<&str>)]
     pub(crate) exit_on_eof: bool,
 
@@ -334,7 +334,7 @@ impl NodeArgs {
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
 enum JoinPolicyOption {
-    /// End with code 6 after --join-timeout
+    /// Exit with code 6 after --join-timeout
     Require,
     /// Continue alone after --join-timeout, with a warning, and keep trying
     Warn,

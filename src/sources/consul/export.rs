@@ -79,7 +79,7 @@ async fn stay_registered(
         sleep(EXPORTER_RENEW_EVERY).await;
         // The mirror may not show yet that another exporter has taken over.
         if renewed_at.elapsed() >= EXPORTER_TTL {
-            return Err(SourceError::new("the export has stood still"));
+            return Err(SourceError::new("the export has stalled"));
         }
         own.require_view()?;
         consul.renew(&id, status()).await?;

@@ -11,7 +11,7 @@ const INTRODUCTION: &str = "\
 # The HTTP API
 
 This page has every route of an agent's own API, with its parameters and its JSON. An agent serves the same description
-as `/v2/openapi.json`, from which you can generate a client. [Agent](../guides/find.md#over-http) introduces the
+as `/v2/openapi.json`, from which you can generate a client. [A chapter](../guides/find.md#over-http) introduces the
 API. For example, this lists the instances of `web` that get calls:
 
 ```sh

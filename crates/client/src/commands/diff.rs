@@ -14,8 +14,8 @@ use crate::output::Output;
 
 /// Compare the views of two agents.
 ///
-/// The command ends with code 1 if they differ. Two views can differ for a moment while an update spreads. If you see a
-/// difference, look again after a second. The row "decisions" says that the agents differ in which registrations and
+/// The command exits with code 1 if they differ. Two views can differ for a moment while an update spreads. If you see
+/// a difference, look again after a second. The row "decisions" says that the agents differ in which registrations and
 /// operators' changes of shared instances count.
 #[derive(Debug, clap::Args)]
 pub struct DiffArgs {

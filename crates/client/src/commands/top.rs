@@ -36,7 +36,7 @@ const KEYS_WAITING_MAX: usize = 64;
 
 /// Show the cluster on the whole terminal, as it changes.
 ///
-/// Tab selects the next list, the arrow and page keys move in it, p pauses, and q ends. / starts a filter, Enter
+/// Tab selects the next list, the arrow and page keys move in it, p pauses, and q quits. / starts a filter, Enter
 /// ends the typing, and Escape clears the filter.
 #[derive(Debug, clap::Args)]
 pub struct TopArgs {

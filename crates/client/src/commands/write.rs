@@ -167,7 +167,7 @@ pub struct WeightArgs {
 
 /// Drain the agent, or an instance of any member.
 ///
-/// A drained agent leaves the cluster and ends. It first waits until all reachable members have confirmed that they
+/// A drained agent leaves the cluster and exits. It first waits until all reachable members have confirmed that they
 /// send no new work, then until the current work is done.
 #[derive(Debug, clap::Args)]
 pub struct DrainArgs {
@@ -180,7 +180,7 @@ pub struct DrainArgs {
     /// The id of an instance to drain, or HOST:PORT for all instances at that address; the agent continues to run
     instance: Option<String>,
 
-    /// How long the drain may take; a longer drain is cut off, and this command ends with code 8
+    /// How long the drain may take; a longer drain is cut off, and this command exits with code 8
     /// [default: that of the agent]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     drain_timeout: Option<Duration>,
@@ -201,7 +201,7 @@ pub struct JoinArgs {
     join_timeout: Duration,
 }
 
-/// Let the agent leave the cluster and end.
+/// Let the agent leave the cluster and exit.
 #[derive(Debug, clap::Args)]
 pub struct LeaveArgs {
     #[command(flatten)]

@@ -50,7 +50,7 @@ pub struct MemberJson {
     /// True during a planned restart of the member, and absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarting: bool,
-    /// How long the member has stood still lately, in milliseconds; absent if it has published no stall figure. Only
+    /// How long the member has stalled recently, in milliseconds; absent if it has published no stall figure. Only
     /// `/v2/members` and `/v2/members/{member}` have it. A new figure changes no index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stall_figure_ms: Option<u64>,

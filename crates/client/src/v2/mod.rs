@@ -39,7 +39,7 @@ const HEX_16: &str = "^[0-9a-f]{16}$";
 
 /// The description of `stale`.
 const STALE: &str = "Whether the data may be outdated, because the member has not joined yet, is isolated from all \
-    others, stands still, or has stopped.";
+    others, is stalled, or has stopped.";
 
 /// A span of time as the keys that end in `_ms` have it.
 pub fn millis(span: std::time::Duration) -> u64 {

@@ -273,7 +273,7 @@ pub struct CheckSpecJson {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     #[schemars(length(max = 65_536))]
     pub body: String,
-    /// `http`: follow redirections; true by default.
+    /// `http`: follow redirects; true by default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redirects: Option<bool>,
     /// `udp`: pass only if the datagram is answered.

@@ -77,7 +77,7 @@ pub struct Explanation {
     pub published_by: String,
     /// The round-trip time from the local member to the explained one, if it was probed.
     pub rtt: Option<Rtt>,
-    /// How long the explained member has stood still lately, by its own measurement.
+    /// How long the explained member has stalled recently, by its own measurement.
     pub stall_figure: Duration,
     /// How long the local member waits out a silence of the explained member's machine.
     pub allowed_pause: Duration,

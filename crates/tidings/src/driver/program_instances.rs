@@ -195,7 +195,7 @@ impl ProgramInstances {
         match progress {
             RuntimeProgress::Stalled => {
                 effects.stats.runtime_stalls += 1;
-                tracing::warn!(target: NODE_LOG, "the program's runtime stands still: its instances become critical \
+                tracing::warn!(target: NODE_LOG, "the program's runtime is blocked: its instances become critical \
                     where others can take their calls. Does a task block its thread?");
             }
             RuntimeProgress::StallAnnounced => {}

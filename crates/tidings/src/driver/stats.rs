@@ -62,9 +62,9 @@ pub struct DriverStats {
     pub slow_subscribers: u64,
     /// The values of all members.
     pub values: u64,
-    /// 1 while the watchdog finds that the program's runtime stands still.
+    /// 1 while the watchdog finds that the program's runtime is blocked.
     pub runtime_stalled: u64,
-    /// Times that the watchdog found the program's runtime standing still.
+    /// Times that the watchdog found the program's runtime blocked.
     pub runtime_stalls: u64,
     /// Times that the program's runtime ran again after a stall.
     pub runtime_recoveries: u64,
@@ -118,7 +118,7 @@ pub struct HealthStats {
     /// The 99th percentile of the smoothed round-trip times to the members that were probed, in microseconds; 0 if none
     /// was.
     pub rtt_us_p99: u64,
-    /// The stall figure that this member has published, in milliseconds: how long it has stood still lately.
+    /// The stall figure that this member has published, in milliseconds: how long it has stalled recently.
     pub stall_figure_ms: u64,
     /// How long members with the same settings wait out a silence of this member's machine, in milliseconds.
     pub allowed_pause_ms: u64,

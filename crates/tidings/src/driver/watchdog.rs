@@ -1,4 +1,4 @@
-//! Notices that the program's runtime stands still. [`tidings_core::own`] decides what the instances show meanwhile.
+//! Notices that the program's runtime is blocked. [`tidings_core::own`] decides what the instances show meanwhile.
 //!
 //! The watchdog works in two steps, so that it never empties a service. First it only adds the metadata key
 //! [`STALLED_META`], and the instances still serve. A second later, an instance becomes critical, but only while

@@ -16,7 +16,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
         .of("rtt_us_p50", 1e-6),
     gauge("tidings_link_rtt_p99_seconds", "99th percentile of the smoothed round-trip times to others.")
         .of("rtt_us_p99", 1e-6),
-    gauge("tidings_stall_figure_seconds", "How long this member has stood still lately, as it tells the others.")
+    gauge("tidings_stall_figure_seconds", "How long this member has stalled recently, as it tells the others.")
         .of("stall_figure_ms", 1e-3),
     gauge("tidings_allowed_pause_seconds", "How long a silence of this member's machine is waited out.")
         .of("allowed_pause_ms", 1e-3),
@@ -54,7 +54,7 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     counter("tidings_heartbeats_sent", "Heartbeats sent to the member that observes this one."),
     counter("tidings_probes_sent", "Probes sent: direct, indirect and recovery probes."),
     counter("tidings_probes_answered", "Probes that were answered."),
-    counter("tidings_probes_failed", "Times that a member answered neither a probe nor its repeats."),
+    counter("tidings_probes_failed", "Times that a member answered neither a probe nor its retries."),
     counter("tidings_ports_closed", "Answers that the port of a member is closed (ICMP), or has another process."),
     counter("tidings_doubts", "Connections to members that were closed or refused; each causes a probe at most."),
     counter("tidings_swim_messages_received", "Messages of SWIM received: probes, their answers and gossip."),
@@ -284,8 +284,8 @@ pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     gauge("tidings_work_tasks", "Jobs inside the gate."),
     counter("tidings_work_refused", "Calls and jobs refused while draining."),
     // The health of a program that embeds the member.
-    gauge("tidings_program_stalled", "1 while the watchdog finds that the program's runtime stands still."),
-    counter("tidings_program_stalls", "Times that the watchdog found the program's runtime standing still."),
+    gauge("tidings_program_stalled", "1 while the watchdog finds that the program's runtime is blocked."),
+    counter("tidings_program_stalls", "Times that the watchdog found the program's runtime blocked."),
     counter("tidings_program_recoveries", "Times that the program's runtime ran again after a stall."),
     counters(
         "tidings_program_checks",

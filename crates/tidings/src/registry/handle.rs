@@ -494,7 +494,7 @@ impl Registry {
         self.driver.request(DriverCommand::Rtts).await
     }
 
-    /// The stall figure of a member, also of this one: how long it has stood still lately, by its own measurement.
+    /// The stall figure of a member, also of this one: how long it has stalled recently, by its own measurement.
     /// `None` if it has published none. A new figure shows here after about a second, and causes no event.
     pub fn stall_figure(&self, member: NodeId) -> Option<Duration> {
         self.driver.shared().stall_figures.load().get(&member).copied()

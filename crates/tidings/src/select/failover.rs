@@ -73,7 +73,7 @@ impl Default for Failover {
 /// A setting of [`Failover`] or [`Budget`] is invalid.
 #[derive(Clone, PartialEq, Eq, thiserror::Error)]
 pub enum FailoverError {
-    /// The number of tries is 0, or more than a call can remember.
+    /// The number of attempts is 0, or more than a call can remember.
     #[error("tries_max must be 1 to {limit}, not {tries}", limit = Call::TRIES_MAX)]
     Tries {
         /// The invalid number of tries.
@@ -194,7 +194,7 @@ pub enum GiveUp {
     #[error("the call must not be made twice")]
     NotRepeatable,
     /// The call was tried as often as [`Failover::tries_max`] allows.
-    #[error("the maximum number of tries is reached")]
+    #[error("the maximum number of attempts is reached")]
     Tries,
     /// The deadline has passed, or would pass before the next try.
     #[error("the deadline has passed, or would before the next try")]

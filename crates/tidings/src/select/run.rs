@@ -67,7 +67,7 @@ pub enum CallError<E> {
     #[error("the call was rejected")]
     Rejected(E),
     /// Every try failed.
-    #[error("{tries} {} failed: {why}", if *.tries == 1 { "try" } else { "tries" })]
+    #[error("{tries} {} failed: {why}", if *.tries == 1 { "attempt" } else { "attempts" })]
     Failed {
         /// How many instances were tried.
         tries: usize,
@@ -510,7 +510,7 @@ mod tests {
         let caller = caller(&fleet, Failover::default());
         let failing = async |_| Err::<(), _>(Failure::Failed("broken"));
         let error = caller.call(Call::new(), failing).await.unwrap_err();
-        assert_eq!(error.to_string(), "1 try failed: the call must not be made twice");
+        assert_eq!(error.to_string(), "1 attempt failed: the call must not be made twice");
         let rejecting = async |_| Err::<(), _>(Failure::Rejected("no such customer"));
         let error = caller.call(Call::new().idempotent(), rejecting).await.unwrap_err();
         assert_eq!(error, CallError::Rejected("no such customer"));
@@ -616,7 +616,7 @@ mod tests {
         let one = Fleet::of_weights(&[1]);
         let failing = async |_| Err::<(), _>(Failure::Failed("broken"));
         let error = caller(&one, Failover::default()).call(Call::new().idempotent(), failing).await.unwrap_err();
-        assert_eq!(error.to_string(), "1 try failed: every instance of \"web\" was tried: 1 of 1");
+        assert_eq!(error.to_string(), "1 attempt failed: every instance of \"web\" was tried: 1 of 1");
     }
 
     fn patient() -> Failover {

@@ -39,7 +39,7 @@ killed after --drain-timeout. A second signal is passed on at once. SIGHUP, SIGQ
 otherwise passed on at once. Ctrl-C reaches the command without a drain, unless standard input is no terminal. If the \
 member stops, the command is stopped too, and killed 10 s later.
 
-When the command ends, its instances are removed from every view. tidings then ends with the exit code of the command, \
+When the command exits, its instances are removed from every view. tidings then exits with the code of the command, \
 or with 128 plus the number of the signal that killed it. The code is 127 if the command does not exist, and 126 if it \
 cannot be run. It is 8 if the drain timed out and the command did not fail, 6 if no member answered the join, \
 and 1 or 7 if the member failed.
@@ -50,7 +50,7 @@ All options of tidings node are allowed except --output, --control, --exit-on-eo
 /// Run a command, and register its services while it runs.
 ///
 /// This is for programs that do not embed the tidings library. A member runs beside the command, registers its
-/// services, checks them, and drains before the command is told to end.
+/// services, checks them, and drains before the command is told to stop.
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, mut_args(option))]
 #[group(skip)]
@@ -80,7 +80,7 @@ pub(crate) struct RunCommandArgs {
     #[arg(help_heading = "Services")]
     pub(super) stop_signal: Option<Signal>,
 
-    /// The command is a job: if it ends with code 0, its services are drained, and their end is no outage
+    /// The command is a job: if it exits with code 0, its services are drained, and their end is no outage
     #[arg(long, env = "TIDINGS_JOB", help_heading = "Services")]
     pub(super) job: bool,
 

@@ -1,5 +1,5 @@
 //! `tidings run web:8080 -- COMMAND` runs a command together with a member. The member registers the services of the
-//! command, checks them, drains before the command is told to end, and leaves when the command has ended.
+//! command, checks them, drains before the command is told to stop, and leaves when the command has ended.
 
 mod args;
 mod health_report;

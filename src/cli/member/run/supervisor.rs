@@ -48,7 +48,7 @@ pub(super) struct Supervisor<'a> {
 /// How the program has ended.
 pub(super) struct ProgramEnd {
     pub(super) status: ExitStatus,
-    /// Whether it was told to end, and did not end in time.
+    /// Whether it was told to stop, and did not end in time.
     pub(super) has_timed_out: bool,
 }
 

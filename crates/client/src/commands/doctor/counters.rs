@@ -109,7 +109,7 @@ pub(super) fn about_stats(report: &mut DoctorReport, stats: &StatsJson) {
         ],
         "a limit was reached: docs/reference/limits.md lists them",
     );
-    judge("stalls", &["driver_stalls"], "the process stood still: is its machine overloaded, or was it paused?");
+    judge("stalls", &["driver_stalls"], "the process stalled: is its machine overloaded, or was it paused?");
     let refused = listed(&["zookeeper_refused", "nacos_refused"]);
     if !refused.is_empty() {
         let found = format!("clients have asked for what tidings does not do: {} {lately}", refused.join(", "));

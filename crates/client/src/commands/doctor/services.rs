@@ -84,7 +84,7 @@ pub(super) fn about_weights(report: &mut DoctorReport, view: &ViewJson) {
 /// Reports instances that an automatic protection has marked. They may look healthy.
 pub(super) fn about_marks(report: &mut DoctorReport, view: &ViewJson) {
     let marks = [
-        (Instance::STALLED, "the program stands still", "look for a deadlock, a blocking call or overload there"),
+        (Instance::STALLED, "the program hangs", "look for a deadlock, a blocking call or overload there"),
         (
             Instance::FLAPPING,
             "a check fails again and again, and the instance serves only because no other can",

@@ -88,7 +88,7 @@ pub struct TemplateArgs {
     #[arg(long, value_name = "OUT:COMMAND")]
     check: Vec<FileCheck>,
 
-    /// Create each file once, run the commands of the files that changed, and end
+    /// Create each file once, run the commands of the files that changed, and exit
     #[arg(long)]
     once: bool,
 

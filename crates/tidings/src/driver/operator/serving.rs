@@ -96,7 +96,7 @@ impl OperatorServer {
             return unavailable("this agent is starting; try again");
         }
         if is_change && registry.seam().clock().now() < self.refuses_changes_until {
-            return unavailable("this member has just stood still, so the request may be old; try again");
+            return unavailable("this member has just stalled, so the request may be old; try again");
         }
         Ok(request)
     }

@@ -106,7 +106,7 @@ pub enum OpenError {
         is_hello: bool,
     },
     /// The datagram was received before, or is too old to tell whether it was.
-    #[error("a repeated datagram")]
+    #[error("a replayed datagram")]
     Repeat,
     /// The datagram is too short or too long.
     #[error("a datagram must have {HEADER_BYTES} to {DATAGRAM_BYTES_MAX} bytes, not {bytes}")]
