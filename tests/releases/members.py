@@ -49,7 +49,10 @@ def programs_of(commit: str, *names: str) -> list[Path]:
     if missing := [program for program in programs if not program.exists()]:
         with sources_of(commit) as sources:
             build = ["cargo", "build", "--locked", "--target-dir", str(RELEASES_TARGET)]
-            subprocess.run([*build, *(f"--bin={program.name}" for program in missing)], cwd=sources, check=True)
+            for program in missing:
+                # The simulator is not a default member of the workspace.
+                package = ["--package", program.name] if program.name == "tidings-sim" else []
+                subprocess.run([*build, *package, f"--bin={program.name}"], cwd=sources, check=True)
         for program in missing:
             program.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(RELEASES_TARGET / "debug" / program.name, program)
