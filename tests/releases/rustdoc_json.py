@@ -39,6 +39,7 @@ PUBLIC_MODULES = {
     "rand_core::": "rand",
     "rustls::": "rustls",
     "rustls_pki_types::": "rustls::pki_types",
+    "serde_core::de::DeserializeOwned": "serde::de",
     "serde_core::de::Deserialize": "serde",
     "serde_core::ser::Serialize": "serde",
     "serde_json::": "serde_json",
