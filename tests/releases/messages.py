@@ -1,4 +1,4 @@
-"""Messages, values and queries beside members of a release that has none of them. Part of mixed.py."""
+"""Messages, values and queries between the versions, or beside a release that has none of them. Part of mixed.py."""
 
 import json
 import sys
@@ -10,9 +10,20 @@ from typing import Any
 
 from members import PATIENCE_S, TODAY, Member, until
 
+BEFORE_MESSAGES = ["f32790b", "d5a7355", "d28bbb6"]
+MESSAGES_FROM_RELEASE = 500
+
 
 def events(response: HTTPResponse) -> Iterator[Any]:
-    return (json.loads(line[5:]) for line in response if line.startswith(b"data:"))
+    """The agent sends keep-alive comments, so the timeout of the socket never ends the wait for an event."""
+    deadline = time.monotonic() + PATIENCE_S
+    for line in response:
+        if line.startswith(b"data:"):
+            yield json.loads(line[5:])
+            deadline = time.monotonic() + PATIENCE_S
+        elif time.monotonic() > deadline:
+            sys.exit(f"FAILED: waited {PATIENCE_S} s for an event")
+    sys.exit("FAILED: the stream of events has ended")
 
 
 def publish(member: Member, count: int) -> None:
@@ -29,12 +40,39 @@ def publish(member: Member, count: int) -> None:
             time.sleep(0.05)
         else:
             sys.exit(f"FAILED: {member.name} does not publish: {answer!r}")
+    if number < count:
+        print(f"{member.name} has published only {number} of {count} messages in time", file=sys.stderr)
 
 
-def exchange_messages(members: list[Member], count: int) -> None:
-    """The first member of today's version publishes, and the second one subscribes."""
-    sender, receiver, *_ = (member for member in members if member.program == TODAY)
+def exchange_messages(commit: str, members: list[Member], count: int) -> None:
+    """Each version sends to the other. If the release has no messages, two members of today exchange them."""
+    new = [member for member in members if member.program == TODAY]
     old = [member for member in members if member.program != TODAY]
+    if commit in BEFORE_MESSAGES:
+        exchange(new[0], new[1], members, old, count)
+        return
+    exchange(new[0], old[0], members, [], count)
+    exchange(old[0], new[0], members, [], MESSAGES_FROM_RELEASE)
+    answer_query(new[0], old[0])
+    answer_query(old[0], new[0])
+
+
+def answer_query(sender: Member, receiver: Member) -> None:
+    connection = HTTPConnection(receiver.http, timeout=PATIENCE_S)
+    connection.request("POST", "/v2/handlers/echo")
+    queries = events(connection.getresponse())
+    with ThreadPoolExecutor(1) as pool:
+        asking = pool.submit(sender.must, "POST", "/v2/queries/echo", {"data": "hello", "members": [receiver.name]})
+        query = next(queries)
+        receiver.must("POST", f"/v2/answers/{query['id']}", {"data": query["data"].upper()})
+        answers = json.loads(asking.result())["answers"]
+    connection.close()
+    if [answer.get("data") for answer in answers] != ["HELLO"]:
+        sys.exit(f"FAILED: a query of {sender.name} to {receiver.name} has the results {answers}")
+
+
+def exchange(sender: Member, receiver: Member, members: list[Member], old: list[Member], count: int) -> None:
+    """`old` are the members that have no messages."""
     before = [member.get("/v2/view")["fingerprint"] for member in old]
     connection = HTTPConnection(receiver.http, timeout=PATIENCE_S)
     connection.request("GET", "/v2/messages/load")
@@ -60,3 +98,4 @@ def exchange_messages(members: list[Member], count: int) -> None:
     if {answer["member"]: answer["result"] for answer in answers} != wanted:
         sys.exit(f"FAILED: a query has the results {answers}")
     sender.must("DELETE", "/v2/values/large")
+    until("the value is gone", lambda: not any(one.get("/v2/values")["values"] for one in (sender, receiver)))

@@ -4,7 +4,7 @@
 Four members are upgraded one by one, and rolled back. After each step, every member changes its instances, and all must
 see that. Members that know tags also change those. Halfway, a member of each version crashes, and each version changes
 the key. With a release that has identities, all this runs a second time with them in place of the key: each version
-then renews a certificate, applies a policy and revokes an identity. Today's members also exchange messages: see
+then renews a certificate, applies a policy and revokes an identity. The members also exchange messages: see
 messages.py. Then a tag and an import cross a member of the release, and each version imports a region of the other.
 At last, clients of other registries move between the versions: see moves.py.
 """
@@ -303,9 +303,9 @@ def upgrade_and_roll_back(commit: str, released: Path, kind: type[Cluster]) -> N
             print(f"{commit}: {step} of m{number}, with {cluster.kind}", flush=True)
             if number + 1 == MEMBERS // 2:
                 count = MESSAGES[cluster.kind] if step == "upgrade" else MESSAGES[Cluster.kind]
-                exchange_messages(cluster.members, count)
+                exchange_messages(commit, cluster.members, count)
                 cluster.change_everywhere()
-                print(f"{commit}: {count} messages beside members of the release", flush=True)
+                print(f"{commit}: {count} messages in the mixed cluster", flush=True)
                 for one, other in permutations([0, MEMBERS - 1]):
                     cluster.crash(one)
                     cluster.change_secrets(cluster.members[one], cluster.members[other])
