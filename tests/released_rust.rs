@@ -21,6 +21,7 @@ include_releases! {
     release_f32790b = "releases/f32790b/rust/tidings_agent.rs",
     release_d5a7355 = "releases/d5a7355/rust/tidings_agent.rs",
     release_d28bbb6 = "releases/d28bbb6/rust/tidings_agent.rs",
+    release_bd0cbe0 = "releases/bd0cbe0/rust/tidings_agent.rs",
 }
 
 fn releases() -> PathBuf {

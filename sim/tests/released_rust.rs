@@ -18,6 +18,7 @@ include_releases! {
     release_f32790b = "../../tests/releases/f32790b/rust/tidings_sim.rs",
     release_d5a7355 = "../../tests/releases/d5a7355/rust/tidings_sim.rs",
     release_d28bbb6 = "../../tests/releases/d28bbb6/rust/tidings_sim.rs",
+    release_bd0cbe0 = "../../tests/releases/bd0cbe0/rust/tidings_sim.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.

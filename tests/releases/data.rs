@@ -14,6 +14,7 @@ use tonic::transport::Channel;
 
 use crate::agent::{Agent, MEMBERS, leaves, list, text};
 use crate::command_line::{CommandLine, captured};
+use crate::handover::handover;
 use crate::release::{Facts, Program, Release, files_below};
 use crate::signed_data::signed_data;
 use crate::support::blocking::{block_on, eventually};
@@ -35,6 +36,9 @@ fn what_each_release_stored_opens_whole() {
         }
         if !release.plan["policy"].is_null() {
             found.extend(signed_data(&tidings, &release));
+        }
+        if !release.plan["handed_on"].is_null() {
+            found.extend(handover(&tidings, &release));
         }
         if !release.plan["tokens"].is_null() {
             found.extend(token_decisions(&tidings, &release));
@@ -60,6 +64,11 @@ fn saved_views(dir: &Path) -> Facts {
 fn restored(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     let agents = MEMBERS.map(|name| Agent::start(tidings, release, name, &format!("--data-dir {name}")));
     let ids = agents.each_ref().map(|agent| text(&agent.get("/v2/agent")["member"]["member_id"]).to_owned());
+    // Since 0.1.4, beta has saved alpha's entries. It takes them on in the background, because it cannot reach alpha.
+    for id in list(&release.plan["taken_on_by_beta"]) {
+        let fact = format!("registrations: beta {}", text(id));
+        eventually("beta has taken the entry on", || registrations("beta", &agents[1]).contains(&fact));
+    }
     let mut found = Facts::new();
     for ((name, agent), id) in MEMBERS.into_iter().zip(&agents).zip(&ids) {
         found.insert(format!("id: {name} {id}"));
@@ -129,7 +138,7 @@ fn registrations(name: &str, agent: &Agent) -> Facts {
     found
 }
 
-fn checks(name: &str, agent: &Agent) -> Facts {
+pub(crate) fn checks(name: &str, agent: &Agent) -> Facts {
     let fact = |check: &Value| {
         let (id, kind) = (text(&check["id"]), text(&check["kind"]));
         // The status of any other check depends on what runs on this machine.
@@ -169,18 +178,21 @@ pub(crate) fn state_file_entries(path: &Path) -> Vec<Value> {
     entries.into_values().collect()
 }
 
-/// A statement has a key in place of an id.
+/// An entry of the file of statements has a key in place of an id.
 fn id_of(entry: &Value) -> &Value {
-    if entry["statement"].is_null() && entry["clock"].is_null() { &entry["id"] } else { &entry["key"] }
+    let has_key = ["statement", "clock", "copy", "contact"].iter().any(|kind| !entry[kind].is_null());
+    &entry[if has_key { "key" } else { "id" }]
 }
 
 /// Paths with their values, but for those that change while a member runs.
-fn lasting_fields(value: &Value) -> impl Iterator<Item = String> {
+pub(crate) fn lasting_fields(value: &Value) -> impl Iterator<Item = String> {
     let changing = [".registered_at", ".status", ".since_ms", ".level", ".healthy"];
     let is_lasting = move |path: &str| !changing.iter().any(|it| path.contains(it));
     let shown =
         |(path, leaf): (String, &Value)| format!("{path} {}", leaf.as_str().map_or(leaf.to_string(), str::to_owned));
-    leaves(value).into_iter().filter(move |(path, _)| is_lasting(path)).map(shown)
+    // The metadata of an entry has the state of its checks, as JSON in a string.
+    let has_check_state = |leaf: &Value| text(leaf).contains("\"since_ms\"");
+    leaves(value).into_iter().filter(move |(path, leaf)| is_lasting(path) && !has_check_state(leaf)).map(shown)
 }
 
 /// The configuration files that are accepted, and whose settings match their lines `# shows: PATTERN`.

@@ -18,6 +18,7 @@ from urllib.parse import urlencode
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
+from handover import store_handover
 from members import (
     ENVIRONMENT,
     HERE,
@@ -31,6 +32,7 @@ from members import (
     sources_of,
     until,
 )
+from node_api import freeze_declarations
 from signed_data import store_signed_data
 
 PROGRAMS = ["tidings", "tidings-sim"]
@@ -167,6 +169,15 @@ def write_as_nacos_client(member: Member) -> None:
         post(f"http://{address}/nacos/v1/ns/instance", urlencode({"ip": "127.0.0.1", "port": 1, **instance}).encode())
 
 
+def send_messages(member: Member) -> None:
+    """The recording then has the commands and the datagrams of wire version 3."""
+    member.must("PUT", "/v2/values/load", {"data": "0.7"})
+    member.must("PUT", "/v2/values/removed", {"data": "1"})
+    member.must("DELETE", "/v2/values/removed")
+    member.must("POST", "/v2/messages/cache/invalidate", {"data": "user:17"})
+    member.must("POST", "/v2/queries/load", {"data": "now"})
+
+
 def store_data(tidings: Path, options: dict[str, str]) -> None:
     """Writes the data directories of two members, and a recording. Runs in a network namespace."""
     Path("throwaway.key").write_text(run(tidings, "keygen"))
@@ -177,6 +188,8 @@ def store_data(tidings: Path, options: dict[str, str]) -> None:
         members[name].must("PUT", path, body)
     write_as_etcd_client(alpha)
     write_as_nacos_client(alpha)
+    send_messages(alpha)
+    send_messages(beta)
     alpha.rotate_key()
     until("both members have saved a view", lambda: all(Path(name, "view.jsonl").exists() for name in members))
     beta.must("PUT", "/v2/maintenance", {"reason": "moving"})
@@ -194,6 +207,7 @@ def store_data(tidings: Path, options: dict[str, str]) -> None:
 def store_results(simulator: Path) -> None:
     Path("results").mkdir()
     run(simulator, "run", "scenarios/plain.toml", "--result", "results/run.json")
+    run(simulator, "run", "scenarios/messaging.toml", "--result", "results/messaging.json")
     grid = ["--grid", "probe_interval=500ms,1s", "--seeds", "2", "--format", "json"]
     Path("results/sweep.json").write_text(run(simulator, "sweep", "scenarios/plain.toml", *grid))
     # With pauses, the answer is not the default.
@@ -212,10 +226,10 @@ def write_lists(commit: str, programs: Path) -> None:
     lists = [HERE / commit / name for name in ("data.txt", "surface.txt")]
     for path in lists:
         path.touch()
-    targets = ["--test", "releases", "--test", "simulator"]
-    tests = ["cargo", "test", "--locked", *targets, "each_release", "--", "--test-threads", "1"]
     environment = {**os.environ, "FREEZE_RELEASE": commit, "FREEZE_PROGRAMS": str(programs)}
-    subprocess.run(tests, cwd=ROOT, env=environment, check=True)
+    for target in (["--test", "releases"], ["-p", "tidings-core", "-p", "tidings-sim", "--test", "simulator"]):
+        tests = ["cargo", "test", "--locked", *target, "each_release", "--", "--test-threads", "1"]
+        subprocess.run(tests, cwd=ROOT, env=environment, check=True)
     for path in lists:
         path.write_text("".join(sorted(set(path.read_text().splitlines(keepends=True)))))
 
@@ -226,6 +240,15 @@ def write_from_sources(commit: str) -> None:
             copy(sources / source, HERE / commit / name)
         rust_api = [sys.executable, "-B", str(HERE / "rust_api.py"), str(sources), str(HERE / commit / "rust")]
         subprocess.run(rust_api, env={**os.environ, "CARGO_TARGET_DIR": str(RELEASES_TARGET)}, check=True)
+        freeze_declarations(sources / "bindings/node", HERE / commit / "node")
+        (HERE / commit / "python.txt").write_text(python_api(sources / "bindings/python"))
+
+
+def python_api(package: Path) -> str:
+    subprocess.run([sys.executable, "-m", "venv", package / "venv"], check=True)
+    python = package / "venv/bin/python"
+    subprocess.run([python, "-m", "pip", "install", "--quiet", "-r", package / "requirements.txt"], check=True)
+    return run(python, str(HERE / "python_api.py"), "--list", str(package / "src"))
 
 
 def store(commit: str) -> None:
@@ -240,6 +263,7 @@ def store(commit: str) -> None:
     options = json.loads(Path("plan.json").read_text())["members"]
     store_data(tidings, options)
     store_signed_data(tidings, options)
+    store_handover(tidings, options)
     store_results(simulator)
     shutil.copytree(".", HERE / commit)
 

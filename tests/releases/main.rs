@@ -8,6 +8,7 @@ mod agent;
 mod command_line;
 mod data;
 mod frozen;
+mod handover;
 mod release;
 mod signed_data;
 mod surface;

@@ -1,9 +1,7 @@
 """Fills the data directories of two members with identities: rules, statements and a withheld instance."""
 
-import ctypes
-import json
+import shutil
 import sys
-import time
 from pathlib import Path
 
 from harness import etcd
@@ -20,6 +18,7 @@ CLAIMS = [
 ]
 TTL_S = 3600
 GAMMA, DELTA = Endpoint("gamma", port_offset=2), Endpoint("delta", port_offset=3)
+STOLEN = Endpoint("stolen", port_offset=7)
 
 
 def store_signed_data(tidings: Path, options: dict[str, str]) -> None:
@@ -33,16 +32,19 @@ def store_signed_data(tidings: Path, options: dict[str, str]) -> None:
     for folder, identity in IDENTITIES.items():
         run(tidings, "ca", "issue", identity, "--dir", "identities/ca", "--out", f"identities/{folder}")
     gamma = start(GAMMA)
-    etcd.put(GAMMA, "/services/withheld/1", "127.0.0.1:7010")
-    gamma.stop()
-    save_dropped_removal(Path(DELTA.name))
-    delta = start(DELTA)
-    gamma = start(GAMMA, f"--join {delta.gossip}")
-    until("gamma withholds its instance", Path("gamma/withheld.jsonl").exists)
-
     operator = ["--identity", "identities/ann", "--api", gamma.http]
     run(tidings, "policy", "apply", "policy.toml", *operator)
+
+    # The entries of a revoked holder are withheld.
+    stolen = start(STOLEN, f"--join {gamma.gossip}")
+    etcd.put(STOLEN, "/services/stolen/1", "127.0.0.1:7010")
+    until("gamma has saved the entry", lambda: "/services/stolen/1" in text_of("gamma/statements.jsonl"))
     run(tidings, "revoke", IDENTITIES["stolen"], *operator)
+    until("gamma withholds the entry", lambda: "/services/stolen/1" in text_of("gamma/withheld.jsonl"))
+    stolen.kill()
+    shutil.rmtree(STOLEN.name)
+
+    delta = start(DELTA, f"--join {gamma.gossip}")
     until("delta has saved the revocation", lambda: "stolen" in text_of("delta/rules.jsonl"))
 
     lease = register_at_delta()
@@ -52,24 +54,8 @@ def store_signed_data(tidings: Path, options: dict[str, str]) -> None:
     gamma.kill()
     if "/services/deleted/1" not in text_of("delta/services.jsonl"):
         sys.exit("FAILED: delta has no copy that only a statement of gamma removes")
-    for member in (gamma, delta):
+    for member in (gamma, delta, stolen):
         member.log.unlink()
-
-
-def save_dropped_removal(folder: Path) -> None:
-    """Writes what an agent has saved that has just dropped a removal. A real one does so only after seven days."""
-    now_us = time.time_ns() // 1000
-    clock = {"time_us": now_us, "horizons_us": [now_us, now_us], "informed_until_us": 0}
-    folder.mkdir()
-    entries = [{"format": 1, "entries": 1}, {"key": "clock", "clock": clock}]
-    (folder / "statements.jsonl").write_text("".join(map(line_of_state_file, entries)))
-
-
-def line_of_state_file(entry: object) -> str:
-    xxh3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
-    xxh3.restype, xxh3.argtypes = ctypes.c_uint64, [ctypes.c_char_p, ctypes.c_size_t]
-    text = json.dumps(entry, separators=(",", ":"))
-    return f'{{"checksum":{xxh3(text.encode(), len(text))},"entry":{text}}}\n'
 
 
 def register_at_delta() -> int:

@@ -26,8 +26,7 @@ const OTHER_FOLDERS: [&str; 2] = ["ann", "stolen"];
 /// What a release with identities has stored. `tidings` runs in a copy of it.
 pub(crate) fn signed_data(tidings: &CommandLine<'_>, release: &Release) -> Facts {
     for name in MEMBERS {
-        let renewal = format!("tidings ca issue agent/{name} --dir identities/ca --out identities/{name}");
-        assert_eq!(tidings.run(&renewal).code, Some(0), "{renewal} fails with the authority of {}", release.commit);
+        renew_certificate(tidings, release, name);
     }
     let mut found = signatures(&release.dir);
     found.extend(saved_again(tidings, release));
@@ -35,6 +34,12 @@ pub(crate) fn signed_data(tidings: &CommandLine<'_>, release: &Release) -> Facts
     let (first, second) = (restored(tidings, release), restored(tidings, release));
     found.extend(first.intersection(&second).cloned());
     found
+}
+
+/// Gives the agent `name` a certificate of the frozen authority that is valid today.
+pub(crate) fn renew_certificate(tidings: &CommandLine<'_>, release: &Release, name: &str) {
+    let renewal = format!("tidings ca issue agent/{name} --dir identities/ca --out identities/{name}");
+    assert_eq!(tidings.run(&renewal).code, Some(0), "{renewal} fails with the authority of {}", release.commit);
 }
 
 /// What the members know after a start from their data directories. They are killed afterwards.
@@ -104,7 +109,7 @@ fn saved_again(tidings: &CommandLine<'_>, release: &Release) -> Facts {
 /// The fields of a frozen file that are still in its copy. An agent drops from a file what it cannot read.
 fn kept_fields(file: &str, frozen: &Path, copy: &Path) -> Facts {
     let [before, after] = [frozen, copy].map(|dir| state_file_fields(&dir.join(file)));
-    let changing = [".clock.", ".kept_since_us"];
+    let changing = [".clock.", ".contact.", ".kept_since_us"];
     let lasting = before.intersection(&after).filter(|field| !changing.iter().any(|it| field.contains(it)));
     // The signature of the rules is a list of bytes, and each would be a fact. `signatures` checks it.
     let is_readable = |field: &&String| !field.contains(".attestation.");

@@ -37,10 +37,19 @@ include_releases! {
     embed_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/embed.rs",
     readme_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/readme.rs",
     tonic_d28bbb6 = "../../../tests/releases/d28bbb6/rust/programs/tonic.rs",
+    library_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/tidings.rs",
+    axum_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/axum.rs",
+    cache_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/cache.rs",
+    call_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/call.rs",
+    embed_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/embed.rs",
+    languages_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/languages-service.rs",
+    readme_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/readme.rs",
+    tonic_bd0cbe0 = "../../../tests/releases/bd0cbe0/rust/programs/tonic.rs",
     [only_compiled]
     "../../../tests/releases/f32790b/rust/programs/shop.rs",
     "../../../tests/releases/d5a7355/rust/programs/shop.rs",
     "../../../tests/releases/d28bbb6/rust/programs/shop.rs",
+    "../../../tests/releases/bd0cbe0/rust/programs/shop.rs",
 }
 
 // Variants of 0.1.0 that are constants today. The frozen checks match references, so they leave these out.

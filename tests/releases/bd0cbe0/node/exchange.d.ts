@@ -1,0 +1,5 @@
+import type { Data } from "./types.js";
+export interface CallOptions {
+    idempotent?: boolean;
+    key?: Data;
+}
