@@ -56,6 +56,9 @@ const FINAL_CHECK_PROBES_MIN: u32 = 74;
 const FINAL_CHECK_OPEN_FOR: Duration = Duration::from_secs(4);
 /// Minimum time that the final check stays open, in probe timeouts.
 const FINAL_CHECK_TIMEOUTS_MIN: u32 = 30;
+/// Longest time between two probes of the final check. With a single helper this member sends most of them itself, and
+/// one in each timeout would take half a minute on a slow link.
+const FINAL_CHECK_GAP_MAX: Duration = Duration::from_millis(150);
 
 /// At first, only the helper that reached the suspect last time is asked. If the suspicion is still open after this
 /// many probe timeouts, other helpers are asked as well.
@@ -454,13 +457,15 @@ impl Suspicions {
             self.ask_helper(now, id, other, roster, prober);
         }
         let suspicion = &self.open[&id];
-        if suspicion.helpers.len() == 1 && now >= suspicion.opened + timeout * KNOWN_HELPER_TIMEOUTS {
-            lost = lost.max(prober.settings.indirect_probes - 1);
+        // There may also have been no helper at first, and one is reachable by now.
+        if suspicion.helpers.len() <= 1 && now >= suspicion.opened + timeout * KNOWN_HELPER_TIMEOUTS {
+            lost = lost.max(prober.settings.indirect_probes - suspicion.helpers.len());
         }
+        let gap = if suspicion.is_final { timeout.min(prober.health.stretch(FINAL_CHECK_GAP_MAX)) } else { timeout };
         self.ask_further_helpers(now, id, lost, roster, rng, prober);
         let burst = &mut self.open.get_mut(&id).expect("just looked at").burst;
         burst.probes.push(prober.send_ping(now, burst.peer, ProbePurpose::Suspicion));
-        burst.next_at = now + timeout;
+        burst.next_at = now + gap;
     }
 
     /// How many helpers must confirm a suspicion. On the small side of a cut, only those on that side can.
@@ -563,9 +568,9 @@ impl Suspicions {
         }
     }
 
-    /// Asks the node to publish a finding about a member.
+    /// Asks the node to publish a finding about a member. The member stays among the suspects until the finding is
+    /// applied: the node may decline it, as it does while it joins, and only suspects are probed and cleared.
     pub(super) fn report(&mut self, peer: Peer, finding: Finding, witnesses: u8, prober: &mut Prober) {
-        self.suspects.remove(peer.id);
         self.reported.insert(peer.id);
         prober.act(DetectorAction::PublishFailure { peer, finding, witnesses });
     }
