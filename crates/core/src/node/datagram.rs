@@ -120,12 +120,24 @@ impl Node {
         if let Some(hash) = rules_hash {
             self.on_rules_hash(now, sender, hash, out);
         }
+        let has_other_members = theirs.is_some_and(|theirs| theirs != self.members_fingerprint());
+        if from != sender.addr && (has_other_members || !self.roster.is_reachable(sender.id)) {
+            self.check_address(now, from);
+        }
         // Do not answer status updates with status updates: while these keep changing, two members would send them back
         // and forth without end.
-        if !has_updates && theirs.is_some_and(|theirs| theirs != self.members_fingerprint()) {
+        if !has_updates && has_other_members {
             self.send_recent_updates(now, sender, out);
         }
         result
+    }
+
+    /// Asks the source of gossip which address its member advertises. The announcement of a new address may be lost,
+    /// and anti-entropy cannot repair that, because its requests and the answers to probes go to the old one.
+    fn check_address(&mut self, now: Time, source: SocketAddr) {
+        if !self.contacts.is_asking(source) && self.limits.take_address_check(now) {
+            self.contacts.ask_sender(source, now, &mut self.rng);
+        }
     }
 
     fn on_section(

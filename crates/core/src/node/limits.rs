@@ -23,6 +23,10 @@ pub const HELLOS_PER_SECOND: u32 = 2_000;
 /// Rate limit, per second, on refusals sent. Further refusals are counted and not sent.
 pub const REFUSALS_PER_SECOND: u32 = 20;
 
+/// Rate limit, per second, on the questions to members whose gossip comes from another address than they advertise.
+/// Behind a NAT, all gossip does.
+const ADDRESS_CHECKS_PER_SECOND: u32 = 2;
+
 /// The most records that a member of wire version 1 stores.
 const VERSION_1_RECORDS_MAX: usize = 500_000;
 
@@ -43,6 +47,7 @@ const CHANGE_LIMITS_BEFORE_CLEANUP: usize = 64;
 pub(super) struct InputLimits {
     hellos: TokenBucket,
     refusals: TokenBucket,
+    address_checks: TokenBucket,
     version_1_pages: TokenBucket,
     /// Which warnings the operator got, and when.
     warnings: WarningLimiter,
@@ -59,6 +64,7 @@ impl InputLimits {
         Self {
             hellos: TokenBucket::new(HELLOS_PER_SECOND, HELLOS_PER_SECOND, now),
             refusals: TokenBucket::new(REFUSALS_PER_SECOND, REFUSALS_PER_SECOND, now),
+            address_checks: TokenBucket::new(ADDRESS_CHECKS_PER_SECOND, ADDRESS_CHECKS_PER_SECOND, now),
             version_1_pages: TokenBucket::new(VERSION_1_PAGES_PER_SECOND, 1, now),
             warnings: WarningLimiter::default(),
             changes: BTreeMap::new(),
@@ -80,6 +86,11 @@ impl InputLimits {
     /// Whether another refusal may be sent.
     pub(super) fn take_refusal(&mut self, now: Time) -> bool {
         self.refusals.take(now)
+    }
+
+    /// Whether another member may be asked for its address.
+    pub(super) fn take_address_check(&mut self, now: Time) -> bool {
+        self.address_checks.take(now)
     }
 
     /// Whether a member of wire version 1 may get bulk, in a cluster with this many `records`.
