@@ -22,10 +22,8 @@ const TRIES: u8 = 4;
 /// Time until an address is asked for the second time. It doubles for each further time.
 const TRY_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
-/// How long to wait for the answer to the last question while no other member is known.
-const ANSWER_WITHIN: Duration = Duration::from_secs(3);
-
-/// If an address did not answer, a further report about it does not cause a new question for this long.
+/// If an address did not answer, a further report about it does not cause a new question for this long. A late
+/// answer still counts meanwhile.
 const SILENT_ADDRESS_PAUSE: Duration = Duration::from_secs(3);
 
 /// Time until the seeds are tried again while no other member is known. It doubles, up to [`SEEDS_AGAIN_AFTER_MAX`].
@@ -49,6 +47,14 @@ struct PendingHello {
     /// answer belongs.
     only_asked_at: Option<Time>,
     was_asked: bool,
+}
+
+/// A question that was not answered in time.
+#[derive(Debug)]
+struct UnansweredHello {
+    cookie: u64,
+    /// The address is not asked again before this time.
+    until: Time,
 }
 
 /// The answer of an address that this member has asked.
@@ -75,8 +81,7 @@ pub(crate) struct Contacts {
     /// The index of the seed that was retried last.
     retried_seed: usize,
     pending: BTreeMap<SocketAddr, PendingHello>,
-    /// Addresses that did not answer, each with the time until which it is not asked again.
-    silent: BTreeMap<SocketAddr, Time>,
+    silent: BTreeMap<SocketAddr, UnansweredHello>,
     seeds_at: Time,
     seeds_again_after: Duration,
     /// How often all seeds were tried since another member was last present.
@@ -201,7 +206,7 @@ impl Contacts {
         if self.own_addrs.contains(&addr) || self.pending.contains_key(&addr) {
             return;
         }
-        if self.silent.get(&addr).is_some_and(|until| *until > now) {
+        if self.silent.get(&addr).is_some_and(|hello| hello.until > now) {
             return;
         }
         self.begin_asking(addr, now, rng);
@@ -220,7 +225,6 @@ impl Contacts {
         if self.own_addrs.contains(&addr) {
             return;
         }
-        self.silent.remove(&addr);
         match self.pending.get_mut(&addr) {
             Some(asked) => (asked.tries, asked.next) = (0, now),
             None => self.begin_asking(addr, now, rng),
@@ -229,8 +233,9 @@ impl Contacts {
 
     /// Asks an address that has just sent a datagram: a process lives there, even if it did not answer before.
     pub(crate) fn ask_sender(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
-        self.silent.remove(&addr);
-        self.ask(addr, now, rng);
+        if !self.own_addrs.contains(&addr) && !self.is_asking(addr) {
+            self.begin_asking(addr, now, rng);
+        }
     }
 
     fn begin_asking(&mut self, addr: SocketAddr, now: Time, rng: &mut Xoshiro256PlusPlus) {
@@ -260,8 +265,12 @@ impl Contacts {
 
     /// Takes the answer of an address. Returns `None` if this member did not ask the question.
     pub(crate) fn take_answer(&mut self, from: SocketAddr, cookie: u64, now: Time) -> Option<HelloAnswer> {
-        let asked = self.pending.get(&from).filter(|asked| asked.cookie == cookie)?;
-        let rtt = asked.only_asked_at.map(|at| now.since(at));
+        let asked = self.pending.get(&from).filter(|asked| asked.cookie == cookie);
+        let is_late = self.silent.get(&from).is_some_and(|hello| hello.cookie == cookie && now < hello.until);
+        if asked.is_none() && !is_late {
+            return None;
+        }
+        let rtt = asked.and_then(|asked| asked.only_asked_at).map(|at| now.since(at));
         self.pending.remove(&from);
         self.silent.remove(&from);
         Some(HelloAnswer { rtt })
@@ -294,27 +303,24 @@ impl Contacts {
             self.retry_address(now, around, rng);
         }
         if !self.silent.is_empty() {
-            self.silent.retain(|_, until| *until > now);
+            self.silent.retain(|_, hello| hello.until > now);
         }
         let mut due = Vec::new();
         let mut given_up = Vec::new();
         for (&addr, asked) in self.pending.iter_mut().filter(|(_, asked)| asked.next <= now) {
             if asked.tries >= TRIES {
-                given_up.push(addr);
+                given_up.push((addr, asked.cookie));
                 continue;
             }
             asked.next = now + TRY_AGAIN_AFTER * 2u32.pow(u32::from(asked.tries));
             asked.tries += 1;
-            if asked.tries == TRIES && around.is_alone() {
-                asked.next = now + ANSWER_WITHIN;
-            }
             asked.only_asked_at = (!asked.was_asked).then_some(now);
             asked.was_asked = true;
             due.push((addr, asked.cookie));
         }
-        for addr in given_up {
+        for (addr, cookie) in given_up {
             self.pending.remove(&addr);
-            self.silent.insert(addr, now + SILENT_ADDRESS_PAUSE);
+            self.silent.insert(addr, UnansweredHello { cookie, until: now + SILENT_ADDRESS_PAUSE });
         }
         due
     }
