@@ -57,9 +57,7 @@ impl ReachCheck {
             return;
         }
         (self.next_at, self.has_passed_in_step) = (now + STEP_EVERY, false);
-        let wanted = if prober.connectivity.is_break_near(now) { PROBES_BEFORE_BREAK } else { PROBES_PER_STEP };
-        let count = if prober.is_failure_limit_reached(now) { wanted / FEWER_AT_LIMIT } else { wanted };
-        for peer in (0..count).filter_map(|_| random_member(roster, rng)) {
+        for peer in (0..probes_in_step(now, prober)).filter_map(|_| random_member(roster, rng)) {
             self.probes.push_back(prober.send_ping(now, peer, ProbePurpose::ReachCheck));
         }
         self.probes.drain(..self.probes.len().saturating_sub(PROBES_JUDGED));
@@ -77,6 +75,17 @@ impl ReachCheck {
                 self.probes.len() == PROBES_JUDGED && answered as f64 >= RECOVERED_SHARE * PROBES_JUDGED as f64;
             prober.act(DetectorAction::ReachedByOthers { is_loss_low });
         }
+    }
+}
+
+fn probes_in_step(now: Time, prober: &Prober) -> usize {
+    let wanted = if prober.connectivity.is_break_near(now) { PROBES_BEFORE_BREAK } else { PROBES_PER_STEP };
+    // With fewer probes, those from the time of the fault would count against this member four times as long.
+    let is_recovering = !prober.connectivity.is_in_break(now) && !prober.health.is_poor();
+    match prober.is_failure_limit_reached(now) {
+        false => wanted,
+        true if is_recovering => PROBES_PER_STEP,
+        true => wanted / FEWER_AT_LIMIT,
     }
 }
 
@@ -100,16 +109,26 @@ mod tests {
 
     #[test]
     fn each_step_probes_although_the_rate_limit_is_used_up() {
+        assert_probes_at_the_rate_limit(u8::MAX, 1);
+    }
+
+    #[test]
+    fn the_rate_limit_does_not_slow_down_a_healthy_member_that_is_answered() {
+        assert_probes_at_the_rate_limit(0, PROBES_PER_STEP);
+    }
+
+    fn assert_probes_at_the_rate_limit(health_score: u8, per_step: usize) {
         let (mut now, mut rng) = (Time::ZERO, Xoshiro256PlusPlus::seed_from_u64(1));
         let other =
             Peer { id: NodeId(2), addr: ([10, 0, 0, 2], 7900).into(), generation: Generation::first(1), nonce: 2 };
         let mut roster = Roster::new(NodeId(1));
         roster.insert(other, MemberState::Reachable, now);
         let (mut check, mut prober) = (ReachCheck::new(now), Prober::new(DetectorSettings::default(), now));
+        prober.health.worsen(health_score);
         for step in 1..=5 {
             (0..2 * FAILURE_DATAGRAMS_AT_ONCE).for_each(|_| prober.count_failure_datagram(now));
             check.step(now, &roster, &mut rng, &mut prober);
-            assert_eq!(prober.awaited_len(), step);
+            assert_eq!(prober.awaited_len(), step * per_step);
             prober.connectivity.note_answer(now);
             now = now + STEP_EVERY;
         }
