@@ -1,5 +1,7 @@
 //! What the failure detector asks the node to do.
 
+use std::net::SocketAddr;
+
 use crate::counters::Counters;
 use crate::membership::history::Observation;
 use crate::membership::status_update::Finding;
@@ -13,6 +15,8 @@ pub(crate) enum DetectorAction {
     SendProbe { to: Peer, probe: Probe },
     /// Connect to the TCP port of a member.
     ProbeHost(Peer),
+    /// The member at this address has not answered, but is not suspected, because this one is overloaded.
+    SuspicionWithheld(SocketAddr),
     /// This member no longer reaches the given one. Others may still reach it.
     Suspect(NodeId),
     /// This member reaches the given one again.
@@ -39,6 +43,7 @@ impl DetectorAction {
             Self::SendProbe { probe: Probe::Ping { .. }, .. } => &mut counters.probes_sent,
             Self::SendProbe { probe: Probe::Heartbeat { .. }, .. } => &mut counters.heartbeats_sent,
             Self::ProbeHost(_) => &mut counters.host_probes,
+            Self::SuspicionWithheld(_) => &mut counters.suspicions_withheld,
             Self::PublishFailure { .. } => &mut counters.suspicions_confirmed,
             Self::PublishRecovery { .. } => &mut counters.recoveries,
             Self::CutOff(true) => &mut counters.isolations,

@@ -127,7 +127,8 @@ impl Connectivity {
         }
     }
 
-    fn is_in_break(&self, now: Time) -> bool {
+    /// Whether the last answer is so long ago that this is a break.
+    pub(super) fn is_in_break(&self, now: Time) -> bool {
         now.since(self.last_answer_at) > self.break_after
     }
 }

@@ -582,7 +582,7 @@ impl Detector {
         }
         let was_heard = || entry.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_WHILE_POOR);
         if self.health().is_poor() && was_heard() {
-            self.counters.suspicions_withheld += 1;
+            self.prober.act(DetectorAction::SuspicionWithheld(entry.peer.addr));
             return;
         }
         self.heartbeats.add_missing_to_history(id, &mut self.prober);
@@ -655,6 +655,11 @@ impl Detector {
             self.attempts.remove(id);
             self.begin_suspicion(now, ProbeBurst::new(*entry.peer, now), true, roster, rng);
         }
+    }
+
+    /// Whether helpers reached a member when it was last suspected, and it has not answered this one since.
+    pub(crate) fn is_reached_by_others(&self, id: NodeId) -> bool {
+        self.suspicions.backoffs.is_reached_by_others(id)
     }
 
     /// Whether this member has an open suspicion of the given one.

@@ -1,6 +1,7 @@
 //! What is known of one member, and what the program was told about it.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use crate::membership::last_heard::{HeardBlock, HeardSlots};
@@ -19,6 +20,8 @@ pub(crate) struct RosterEntry {
     /// Where the time of the member's last message is. As a `LastHeard`, these two would take seven bytes more.
     heard_block: HeardBlock,
     heard_slot: u8,
+    /// Whether a message of the member has arrived. Until then, the slot has the time at which it was added.
+    was_heard: AtomicBool,
     /// The latest status update about the present generation.
     pub(crate) status: MemberStatus,
     /// What the program was last told about the member; `None` until the member's own record is known.
@@ -50,6 +53,7 @@ impl RosterEntry {
             since: now,
             heard_block,
             heard_slot,
+            was_heard: AtomicBool::new(false),
             reported: None,
             reported_state: state,
             is_report_outdated: false,
@@ -78,9 +82,27 @@ impl RosterEntry {
     /// Records that a message of the member arrived at `now`.
     pub(crate) fn note_heard(&self, now: Time) {
         self.heard_block.note(self.heard_slot, now);
+        self.was_heard.store(true, Ordering::Relaxed);
     }
 
-    /// When the member was last heard from directly; `None` if never.
+    /// Counts the silence of a new member from `now`.
+    pub(crate) fn begin_silence(&self, now: Time) {
+        if self.last_heard().is_none() {
+            self.heard_block.note(self.heard_slot, now);
+        }
+    }
+
+    /// When the last message of the member arrived. Unlike [`last_heard`](Self::last_heard), it is a sign of life.
+    pub(crate) fn last_message(&self) -> Option<Time> {
+        self.last_heard().filter(|_| self.was_heard.load(Ordering::Relaxed))
+    }
+
+    /// Since when the member has had its status without sending a message.
+    pub(crate) fn silent_since(&self) -> Time {
+        self.last_heard().map_or(self.status.since, |heard| heard.max(self.status.since))
+    }
+
+    /// When the member was last heard from directly, or else when it was added.
     pub(crate) fn last_heard(&self) -> Option<Time> {
         self.heard_block.last(self.heard_slot)
     }

@@ -14,15 +14,14 @@ use super::records::StoreResult;
 use super::responder::Responder;
 use crate::effect::{InputError, Outbox, StreamFailure, StreamReply, StreamRequest};
 use crate::identity::IdentityCheck;
-use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::anti_entropy::{
     AntiEntropyStep, DELTA_BYTES_MAX, GAP_MAX, PAGE_BYTES_MAX, ROUNDS_MAX, delta_bytes, is_bulk, plan_exchange,
 };
 use crate::time::Time;
 use crate::wire::{
-    Delta, DeltaRequest, FrameRequest, FrameResponse, ListedMember, ListedState, OwnerDigest, Record, RecordBody,
-    WIRE_OLDEST, content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
+    Delta, DeltaRequest, FrameRequest, FrameResponse, ListedMember, OwnerDigest, Record, RecordBody, WIRE_OLDEST,
+    content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
 };
 
 /// If anti-entropy brings at most this many records, they are also passed on as rumors. Otherwise the other members get
@@ -32,17 +31,30 @@ const SYNCED_RUMORS_MAX: usize = 64;
 /// Limit on the owners that are asked at once for missing or disputed records.
 const REPAIRS_MAX: usize = 16;
 
-/// Limit on the members that are probed at once because another member does not list them. Further ones follow after
-/// the next comparison.
-const UNLISTED_MAX: usize = 16;
+/// How often a random member is drawn again because it is a suspect.
+const SUSPECT_REDRAWS: usize = 8;
 
 impl Node {
+    /// A random member to ask. It is seldom a suspect, because a request to a silent member takes seconds.
     pub(super) fn any_member(&mut self) -> Option<Peer> {
-        let id = match self.roster.reachable_len() {
-            0 => self.roster.present().next()?.peer.id,
-            reachable => self.roster.nth_reachable(self.rng.random_range(0..reachable))?,
-        };
-        self.roster.get(id).map(|entry| *entry.peer)
+        let mut id = self.draw_member()?;
+        for _ in 0..SUSPECT_REDRAWS {
+            if self.is_suspect(id) {
+                id = self.draw_member()?;
+            }
+        }
+        self.present(id)
+    }
+
+    fn draw_member(&mut self) -> Option<NodeId> {
+        match self.roster.reachable_len() {
+            0 => self.roster.present().next().map(|entry| entry.peer.id),
+            reachable => self.roster.nth_reachable(self.rng.random_range(0..reachable)),
+        }
+    }
+
+    fn is_suspect(&self, id: NodeId) -> bool {
+        self.roster.get(id).is_some_and(|entry| entry.state == MemberState::Suspect)
     }
 
     pub(super) fn compare_with(&mut self, now: Time, with: Peer, salt: u64, out: &mut Outbox) {
@@ -54,7 +66,7 @@ impl Node {
         let ask = FrameRequest::Compare { asker: self.peer(), salt, sums, members: self.members_fingerprint() };
         if self.send_request(with, &ask, OpenRequest::Compare { with, salt }, out) {
             self.counters.anti_entropy_exchanges += 1;
-            self.sync.begin();
+            self.sync.begin(with.id);
         }
     }
 
@@ -97,6 +109,8 @@ impl Node {
         let mut gaps: Vec<_> = self.table.gaps(before).collect();
         let requested = self.requests.wanted_owners();
         gaps.retain(|id| !requested.contains(id) && !self.backlogs.covers(*id, &self.table));
+        // The last records of a dead owner may have reached no member. A comparison finds those that another one has.
+        gaps.retain(|id| self.roster.get(*id).is_none_or(|entry| entry.state != MemberState::Unreachable));
         if gaps.len() > REPAIRS_MAX {
             // Choose owners at random. Otherwise owners whose missing records cannot be found would keep the other
             // owners waiting.
@@ -111,7 +125,7 @@ impl Node {
             let digest = self.table.digest(id, 0).expect("it has a gap, so it is known");
             let (epoch, since) = (digest.owner.epoch, digest.watermark);
             // Ask the owner if possible, because it has all of its records. Any other member may miss the same ones.
-            if let Some(with) = self.present(id).or_else(|| self.any_member()) {
+            if let Some(with) = self.present(id).filter(|_| !self.is_suspect(id)).or_else(|| self.any_member()) {
                 let mut want = vec![DeltaRequest { id, epoch, since, whole: false }];
                 // The floor may come from a forged withdrawal. A request for what follows it tells the owner of it.
                 let floor = self.table.floor(id);
@@ -399,10 +413,11 @@ impl Node {
         members: Option<Vec<ListedMember>>,
         out: &mut Outbox,
     ) {
+        let members_before = self.members_fingerprint();
         let (listing, has_members) = match members {
             Some(theirs) => {
                 self.handle_member_list(now, &theirs, with, out);
-                self.probe_unlisted(now, &theirs, out);
+                self.examine_unlisted(now, &theirs, out);
                 (self.responder().members(), true)
             }
             None => (Vec::new(), false),
@@ -432,7 +447,7 @@ impl Node {
             self.end_anti_entropy(now, false);
             return;
         }
-        let brought = !found.give.is_empty();
+        let brought = self.members_fingerprint() != members_before;
         let want = found.want.clone();
         let ask = FrameRequest::Trade { asker: self.peer(), want: found.want, give: found.give, members: listing };
         if !self.send_request(with, &ask, OpenRequest::Exchange { with, want, rounds: 0, brought }, out) {
@@ -548,71 +563,6 @@ impl Node {
         for record in forged.take(REPAIRS_MAX).collect::<Vec<_>>() {
             self.send(owner, out, |datagram| datagram.rumors(0, [&record[..]]));
         }
-    }
-
-    /// Handles the list of members that another member sent. Members that this one does not know are added, but if the
-    /// list may be outdated, they must first answer a Hello. If this member knows that a listed member is gone, it
-    /// tells the sender.
-    fn handle_member_list(&mut self, now: Time, members: &[ListedMember], from: Peer, out: &mut Outbox) {
-        let mut buried = Vec::new();
-        let was_away = self.was_away(now, from.id);
-        let needs_leave_messages = self.enforces(IdentityCheck::MemberRecord);
-        if needs_leave_messages {
-            self.ask_for_leave_messages(members, from, out);
-        }
-        for listed in members {
-            let peer = listed.peer;
-            let ListedState::Known { incarnation: turn, finding, by, confirmations: witnesses } = listed.state else {
-                if !needs_leave_messages {
-                    self.handle_left_member(now, peer, out);
-                }
-                continue;
-            };
-            let generation = peer.generation;
-            let update = StatusUpdate { subject: peer.id, generation, turn, finding, by, witnesses };
-            if finding.ends_generation() {
-                // A listed member that is down need not be added if this member does not know it.
-                if self.roster.get(peer.id).is_some() && update.is_consistent() {
-                    self.handle_update(now, &update, None, UNPROVEN, out);
-                }
-                continue;
-            }
-            let is_gone = |entry: &crate::membership::roster::RosterEntry| {
-                entry.state == MemberState::Down && entry.peer.generation == generation
-            };
-            if self.roster.has_tombstone(peer.id, generation) || self.roster.get(peer.id).is_some_and(is_gone) {
-                let entry = self.roster.get(peer.id).filter(|entry| entry.peer.generation == generation);
-                let ended = entry.map(|entry| entry.status).filter(|standing| standing.finding.ends_generation());
-                let down = StatusUpdate { turn: 1, finding: Finding::Down, by: self.config.id, ..update };
-                buried.push(ended.map_or(down, |standing| standing.as_update(peer.id, generation)));
-            }
-            self.add_reported_by_other(now, peer, was_away || finding.is_failure(), out);
-            // A joining member believes a list unchecked, and its sender may have yet to refute a lie about itself.
-            let may_be_lie = finding.is_failure() && peer.id == from.id && self.is_strict() && !self.is_ready();
-            if turn > 0 && !may_be_lie && update.is_consistent() {
-                self.handle_update(now, &update, None, UNPROVEN, out);
-            }
-        }
-        self.send_updates(&from, 0, &buried, out);
-    }
-
-    /// Probes members that another member does not list, because they may be gone.
-    fn probe_unlisted(&mut self, now: Time, members: &[ListedMember], out: &mut Outbox) {
-        let listed: BTreeSet<_> = members.iter().map(|listed| listed.peer.id).collect();
-        let unlisted: Vec<_> =
-            self.roster.present().map(|entry| entry.peer.id).filter(|id| !listed.contains(id)).collect();
-        let after = self.config.tuning.detector.evict_after;
-        for id in unlisted.into_iter().take(UNLISTED_MAX) {
-            let entry = self.roster.get(id).expect("it is present");
-            if entry.state == MemberState::Unreachable && now.since(entry.since) >= after {
-                // This member has not reached the unlisted one for long, and the other member no longer lists it. So it
-                // died or left while this member was cut off.
-                self.mark_down(now, *entry.peer, out);
-                continue;
-            }
-            self.detector.probe_now(now, id, &self.roster);
-        }
-        self.run_detector_actions(now, out);
     }
 }
 

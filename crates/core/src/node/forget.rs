@@ -95,7 +95,7 @@ impl Node {
     /// The entry of a member that is present, or down without proof, and from which no message has arrived lately.
     fn silent_entry(&self, now: Time, id: NodeId) -> Result<&RosterEntry, ForgetRefusal> {
         let entry = self.roster.get(id).ok_or(ForgetRefusal::Unknown { id })?;
-        match entry.last_heard().map(|at| now.since(at)) {
+        match entry.last_message().map(|at| now.since(at)) {
             _ if !entry.state.is_present() && !entry.is_down_without_proof() => {
                 Err(ForgetRefusal::Gone { state: entry.state })
             }

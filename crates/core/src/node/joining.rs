@@ -21,6 +21,11 @@ use crate::wire::{Delta, DeltaRequest, FrameRequest};
 /// How long after a failed attempt to fetch all records the next one begins.
 const PULL_AGAIN_AFTER: Duration = Duration::from_millis(150);
 
+/// That time doubles after this many failures in a row. A busy seed refuses a few attempts in any large start.
+const FAILED_PULLS_PER_DOUBLING: u32 = 16;
+/// How often that time doubles at most.
+const PULL_DOUBLINGS_MAX: u32 = 3;
+
 /// How often a joining member fetches all records from members that are themselves joining, before it treats what it
 /// got as complete.
 const PULLS_FROM_JOINING_MAX: u32 = 4;
@@ -74,6 +79,8 @@ pub(super) struct Joining {
     progress: Option<PullProgress>,
     /// When the last page was requested.
     asked_at: Time,
+    /// How many requests for a page have failed in a row.
+    failed_pulls: u32,
     is_link_slow: bool,
     /// Where the pages begin that the last request has left out, because the link is slow.
     skipped_pages: Option<Option<NodeId>>,
@@ -104,6 +111,7 @@ impl Joining {
             pull_candidates: Vec::new(),
             progress: None,
             asked_at: now,
+            failed_pulls: 0,
             is_link_slow: false,
             skipped_pages: None,
             pulls_from_joining: 0,
@@ -151,6 +159,7 @@ impl Joining {
 
     /// Notes how long a page has taken. A member of 0.1.3 refuses a request whose answer it has not sent within 5 s.
     pub(super) fn note_page(&mut self, now: Time, result: &Result<Bytes, StreamFailure>) {
+        self.failed_pulls = if result.is_ok() { 0 } else { self.failed_pulls.saturating_add(1) };
         let may_be_large = match result {
             Ok(page) => page.len() > 2 * PAGE_BYTES_MAX,
             Err(failure) => *failure == StreamFailure::Refused,
@@ -184,23 +193,28 @@ impl Joining {
 }
 
 /// Tells the search for members which ones are present.
-pub(super) struct KnownMembers<'a>(pub(super) &'a Roster);
+pub(super) struct KnownMembers<'a> {
+    pub(super) roster: &'a Roster,
+    /// A member that is cut off suspects no further member, so it may hold a seed as reachable that has restarted.
+    pub(super) is_cut_off: bool,
+}
 
 impl PresentMembers for KnownMembers<'_> {
     fn is_alone(&self) -> bool {
-        self.0.present_len() == 0
+        self.roster.present_len() == 0
     }
 
     fn is_present_at(&self, addr: SocketAddr) -> bool {
-        self.0.is_present_at(addr)
+        self.roster.is_present_at(addr)
     }
 
     fn is_reached_at(&self, addr: SocketAddr) -> bool {
-        self.0.at(addr).any(|id| self.0.get(id).is_some_and(|entry| entry.state == MemberState::Reachable))
+        let is_reachable = |id| self.roster.get(id).is_some_and(|entry| entry.state == MemberState::Reachable);
+        !self.is_cut_off && self.roster.at(addr).any(is_reachable)
     }
 
     fn revision(&self) -> u64 {
-        self.0.revision()
+        self.roster.revision()
     }
 }
 
@@ -242,7 +256,8 @@ impl Node {
     /// Schedules the next attempt to fetch all records. The time is random, because members that were refused while
     /// many joined must not return all at once.
     pub(super) fn pull_later(&mut self, now: Time) {
-        self.joining.pull_at = now + PULL_AGAIN_AFTER.mul_f64(self.rng.random_range(0.5..1.5));
+        let doublings = PULL_DOUBLINGS_MAX.min(self.joining.failed_pulls / FAILED_PULLS_PER_DOUBLING);
+        self.joining.pull_at = now + (PULL_AGAIN_AFTER * (1 << doublings)).mul_f64(self.rng.random_range(0.5..1.5));
     }
 
     pub(super) fn on_pull_failure(&mut self, now: Time, with: Peer) {

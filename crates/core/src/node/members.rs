@@ -34,6 +34,7 @@ impl Node {
     ) {
         let was_alone = self.roster.present_len() == 0;
         let was_present = self.is_present(&peer);
+        let was_known = self.present(peer.id) == Some(peer);
         let is_proven = from == peer.addr;
         self.add_reported(now, peer, is_proven, out);
         if !is_proven {
@@ -55,6 +56,11 @@ impl Node {
             // for example after a partition.
             self.compare_with(now, peer, 0, out);
             self.contacts.note_found(from, now);
+        }
+        if !was_alone && (!was_known || self.is_cut_off()) {
+            // The other member may not know this one, and learns nothing from a Hello. A comparison may have to wait,
+            // and the probes of this member may all go to others.
+            self.request_fingerprints(&peer, out);
         }
     }
 
@@ -183,9 +189,8 @@ impl Node {
         self.table.set_counted(peer.id, true);
         self.report_member(now, peer.id, out);
         self.store_orphans(now, owner, out);
-        if self.roster.get(peer.id).is_some_and(|entry| entry.last_heard().is_none()) {
-            // No message from the member has arrived yet, but its silence must be counted from some time.
-            self.roster.get(peer.id).expect("just looked at").note_heard(now);
+        if let Some(entry) = self.roster.get(peer.id) {
+            entry.begin_silence(now);
         }
     }
 

@@ -15,7 +15,7 @@
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive; `backlog`: fetching many changes of one owner
 //! - `exchange`: anti-entropy over streams; `open_requests`: the requests to other members; `responder`: the answers to
-//!   theirs
+//!   theirs; `member_lists`: the lists of members in them
 //! - `reports`: what the program is told about members and instances; `imports`: and about those of sources
 //! - `pages`: what the ledger is told about statements
 //! - `survey`: how many members know the same as this one; `canary`: how long gossip takes
@@ -43,6 +43,7 @@ mod joining;
 mod limit_tests;
 mod limits;
 mod measurement;
+mod member_lists;
 mod members;
 mod messaging;
 mod open_requests;
@@ -422,7 +423,7 @@ impl Node {
         [
             (self.roster.present_len() > 0).then(|| self.detector.next_wake()),
             self.reports.next_states(),
-            self.contacts.next_wake(&KnownMembers(&self.roster)),
+            self.contacts.next_wake(&KnownMembers { roster: &self.roster, is_cut_off: self.is_cut_off() }),
             Some(self.sync.next_wake()),
             Some(self.clock.next_housekeeping()),
             self.gossip.next_flush(),
@@ -631,7 +632,8 @@ impl Node {
         } else {
             self.detector.postpone_round(now, &mut self.rng);
         }
-        for (addr, cookie) in self.contacts.due(now, &KnownMembers(&self.roster), &mut self.rng) {
+        let known = KnownMembers { roster: &self.roster, is_cut_off: self.is_cut_off() };
+        for (addr, cookie) in self.contacts.due(now, &known, &mut self.rng) {
             self.send_hello(addr, cookie, out);
         }
         self.become_ready(out);

@@ -41,8 +41,7 @@ impl OverdueMembers {
         let is_undisturbed = now.since(self.disturbed_at) >= self.overdue_at_age;
         let is_overdue = |entry: &&RosterEntry| {
             // A member from which messages arrive now and then is not declared down in any case.
-            let silent_since = entry.last_heard().map_or(entry.status.since, |heard| heard.max(entry.status.since));
-            now.since(silent_since) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
+            now.since(entry.silent_since()) >= self.overdue_at_age && (is_undisturbed || self.contains(entry))
         };
         self.members =
             roster.unreachable().filter(is_overdue).map(|entry| (entry.peer.id, entry.status.since)).collect();

@@ -130,6 +130,7 @@ impl Node {
         match act {
             DetectorAction::SendProbe { to, probe } => self.send_probe(&to, probe, out),
             DetectorAction::ProbeHost(peer) => self.hosts_to_probe.push(peer),
+            DetectorAction::SuspicionWithheld(addr) => self.contacts.ask_suspected_seed(addr, now, &mut self.rng),
             DetectorAction::Suspect(id) => {
                 if self.roster.set_suspect(id, true) {
                     self.reports.schedule_state(now, id, now);
@@ -212,7 +213,14 @@ impl Node {
         self.send_updates(to, 0, &[over.as_update(to.id, generation)], out);
     }
 
-    fn publish_failure(&mut self, now: Time, peer: &Peer, finding: Finding, witnesses: u8, out: &mut Outbox) {
+    pub(super) fn publish_failure(
+        &mut self,
+        now: Time,
+        peer: &Peer,
+        finding: Finding,
+        witnesses: u8,
+        out: &mut Outbox,
+    ) {
         let Some(entry) = self.roster.get(peer.id).filter(|entry| *entry.peer == *peer) else { return };
         let standing = entry.status;
         let is_forgotten = finding == Finding::Down && self.forgetting.is_requested(peer.id);
@@ -346,7 +354,7 @@ impl Node {
     /// ago. This member then probes the subject itself.
     fn apply_if_credible(&mut self, now: Time, update: &StatusUpdate, until: Option<u64>, out: &mut Outbox) -> bool {
         let Some(entry) = self.roster.get(update.subject) else { return false };
-        let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_heard());
+        let (peer, state, evidence) = (*entry.peer, entry.state, entry.last_message());
         let is_open = state.is_present() || (state == MemberState::Down && update.finding == Finding::Forgotten);
         if peer.generation != update.generation || !is_open || !entry.status.is_replaced_by(update) {
             return false;
@@ -429,7 +437,7 @@ impl Node {
         self.send(accused, out, |builder| builder.probe(&ping));
     }
 
-    fn apply_update(&mut self, now: Time, update: &StatusUpdate, out: &mut Outbox) {
+    pub(super) fn apply_update(&mut self, now: Time, update: &StatusUpdate, out: &mut Outbox) {
         let id = update.subject;
         let was_reachable = self.roster.is_reachable(id);
         let was_down_without_proof = self.roster.get(id).is_some_and(RosterEntry::is_down_without_proof);
@@ -487,7 +495,7 @@ impl Node {
             };
             let standing = entry.status;
             // If messages from a member arrive now and then, it is in trouble, but not gone.
-            let silent_since = entry.last_heard().map_or(standing.since, |heard| heard.max(standing.since));
+            let silent_since = entry.silent_since();
             let wait = if standing.has_ended { wait.mul_f64(ENDED_CHECKED_AT) } else { wait };
             standing.finding.is_failure() && now.since(silent_since) >= wait && self.may_declare_down(now, *id)
         };

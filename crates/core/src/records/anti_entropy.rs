@@ -30,6 +30,9 @@ const PAUSE_MIN: Duration = Duration::from_millis(200);
 /// The longest pause between two anti-entropy exchanges. It is reached when several in a row bring nothing new.
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
+/// After this long without a further exchange with a member, the pause begins again at [`PAUSE_MIN`].
+const PARTNER_BACKOFF_KEPT: Duration = Duration::from_secs(10);
+
 /// How long a version may be missing below later ones before it is requested.
 pub(crate) const GAP_MAX: Duration = Duration::from_secs(1);
 
@@ -80,7 +83,17 @@ pub(crate) struct AntiEntropy {
     not_before: Time,
     pause: Duration,
     backstop_at: Time,
-    is_running: bool,
+    /// The member with which an exchange is under way.
+    partner: Option<NodeId>,
+    /// The partners since the last exchange that brought something. Agreement with any member shortens `pause`, so
+    /// that pause alone would not slow down the neighbours of a member that keeps differing.
+    futile: BTreeMap<NodeId, PartnerBackoff>,
+}
+
+#[derive(Debug)]
+struct PartnerBackoff {
+    pause: Duration,
+    until: Time,
 }
 
 impl AntiEntropy {
@@ -93,7 +106,8 @@ impl AntiEntropy {
             not_before: now,
             pause: PAUSE_MIN,
             backstop_at,
-            is_running: false,
+            partner: None,
+            futile: BTreeMap::new(),
         }
     }
 
@@ -107,9 +121,15 @@ impl AntiEntropy {
         ours: (u64, u64),
     ) -> Option<AntiEntropyStep> {
         let (is_equal, latest) = (theirs == ours, [theirs, ours]);
+        self.futile.retain(|_, backoff| now.since(backoff.until) < PARTNER_BACKOFF_KEPT);
         if is_equal {
             (self.agreed, self.equal_at) = (now, Some(now));
-            self.pause = PAUSE_MIN;
+            self.futile.remove(&with);
+            // A member that still differs from many others must not try each of them at the full rate.
+            self.pause = self.pause.min(PAUSE_MIN * self.futile.len().max(1) as u32);
+        } else if self.futile.get(&with).is_some_and(|backoff| now < backoff.until) {
+            self.difference.take_if(|seen| seen.with == with);
+            return None;
         }
         if !is_equal && now.since(self.agreed) >= CHANGING_MAX && self.may_begin(now) {
             self.difference = None;
@@ -144,7 +164,7 @@ impl AntiEntropy {
             return self.may_begin(now).then(|| AntiEntropyStep::Backstop(rng.random_range(1..=u64::MAX)));
         }
         let not_before = self.not_before;
-        let is_running = self.is_running;
+        let is_running = self.partner.is_some();
         let seen = self.difference.as_mut()?;
         if now < seen.request_at || is_running {
             return None;
@@ -161,7 +181,7 @@ impl AntiEntropy {
     /// When [`due`](Self::due) must be called next.
     pub(crate) fn next_wake(&self) -> Time {
         match &self.difference {
-            Some(seen) if !self.is_running => seen.request_at.min(self.backstop_at),
+            Some(seen) if self.partner.is_none() => seen.request_at.min(self.backstop_at),
             _ => self.backstop_at,
         }
     }
@@ -173,18 +193,20 @@ impl AntiEntropy {
 
     /// Whether an exchange may begin now.
     pub(crate) fn may_begin(&self, now: Time) -> bool {
-        !self.is_running && now >= self.not_before
+        self.partner.is_none() && now >= self.not_before
     }
 
     /// Notes that an exchange began.
-    pub(crate) fn begin(&mut self) {
-        self.is_running = true;
+    pub(crate) fn begin(&mut self, with: NodeId) {
+        self.partner = Some(with);
     }
 
-    /// Notes that the exchange ended; `brought` says whether either side received something new. Returns how long to
-    /// pause before the next one.
+    /// Notes that the exchange ended; `brought` says whether it has changed what this member knows. What it gave does
+    /// not count, because the other member may have refused it. Returns how long to pause before the next one.
     pub(crate) fn end(&mut self, now: Time, brought: bool) -> Duration {
-        self.is_running = false;
+        if let Some(with) = self.partner.take() {
+            self.note_result(now, with, brought);
+        }
         if let Some(seen) = &mut self.difference {
             // The request has waited for the exchange. A time in the past would look like a stall of the process.
             seen.request_at = seen.request_at.max(now);
@@ -197,6 +219,15 @@ impl AntiEntropy {
     /// Prevents exchanges before this time.
     pub(crate) fn pause_until(&mut self, at: Time) {
         self.not_before = at;
+    }
+
+    fn note_result(&mut self, now: Time, with: NodeId, brought: bool) {
+        if brought {
+            self.futile.clear();
+        } else {
+            let pause = self.futile.get(&with).map_or(PAUSE_MIN, |before| PAUSE_MAX.min(before.pause * 2));
+            self.futile.insert(with, PartnerBackoff { pause, until: now + pause });
+        }
     }
 }
 
@@ -297,7 +328,7 @@ mod tests {
     #[test]
     fn a_long_exchange_leaves_no_timer_in_the_past() {
         let mut sync = AntiEntropy::new(Time::ZERO, &mut Xoshiro256PlusPlus::seed_from_u64(1));
-        sync.begin();
+        sync.begin(NodeId(1));
         sync.observe(Time::ZERO, NodeId(2), (1, 1), (2, 2));
         let end = Time::ZERO + Duration::from_secs(1);
         sync.end(end, false);
@@ -354,13 +385,30 @@ mod tests {
         while now < at(60_000) {
             now = now + Duration::from_millis(20);
             if sync.may_begin(now) {
-                sync.begin();
+                sync.begin(NodeId(1));
                 let pause = sync.end(now, false);
                 sync.pause_until(now + pause);
                 syncs += 1;
             }
         }
         assert!((10..25).contains(&syncs), "{syncs}");
+    }
+
+    #[test]
+    fn agreement_with_one_member_does_not_end_the_backoff_for_another() {
+        let mut sync = AntiEntropy::new(Time::ZERO, &mut rng());
+        let mut exchanges = 0;
+        for now in (0..60_000).step_by(100).map(at) {
+            sync.observe(now, NodeId(2), (1, 1), (1, 1));
+            sync.due(now, &mut rng());
+            if sync.observe(now, NodeId(1), (1, 2), (1, 1)).is_some() {
+                sync.begin(NodeId(1));
+                let pause = sync.end(now, false);
+                sync.pause_until(now + pause);
+                exchanges += 1;
+            }
+        }
+        assert!((10..25).contains(&exchanges), "{exchanges}");
     }
 
     fn table(records: &[(u64, u64)]) -> RecordTable {
