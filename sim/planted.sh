@@ -6,7 +6,8 @@
 #
 # Each bug takes a build and at most SEEDS random trials (default 200). It is noticed at the first seed that fails.
 # A patch named agents-* is tried with the command `agents`, one named rules-* with the experiment `rule-faults`, one
-# named messages-* with the experiment `messaging`, and the others with `fuzz`.
+# named messages-* with the experiment `messaging`, one named views-* with `fuzz --only overlapping`, and the others with
+# `fuzz`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -39,6 +40,8 @@ first_failure() {
         trial=(experiment rule-faults)
     elif [[ "$1" == messages* ]]; then
         trial=(experiment messaging)
+    elif [[ "$1" == views* ]]; then
+        trial+=(--only overlapping)
     fi
     for ((from = 1; from <= seeds; from += batch)); do
         last=$((from + batch - 1))

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::timeline::StepVariant;
 use crate::units::{Share, Span};
 use crate::world::{HostIndex, World, WorldCounters};
 
@@ -189,11 +190,11 @@ impl WorldFault {
             Self::Busy(share) => world.set_busy(share.0),
             _ => {}
         }
-        Ok(ActiveFault { fault: self.clone(), name: what, before })
+        Ok(ActiveFault { fault: self.clone(), variant: None, before })
     }
 
     /// The hosts that the fault affects one by one. `None` for faults of links, partitions and the shared machine.
-    fn hosts(&self) -> Option<&[HostIndex]> {
+    pub(crate) fn hosts(&self) -> Option<&[HostIndex]> {
         match self {
             Self::Crash(hosts)
             | Self::Kill(hosts)
@@ -267,39 +268,50 @@ impl WorldFault {
     }
 }
 
-/// Injects the fault `stop`. It ends like a freeze, and the same counter shows its effect.
-pub(crate) fn inject_stop(hosts: &[HostIndex], world: &mut World) -> Result<ActiveFault, FaultError> {
-    let what = "stop";
-    if hosts.is_empty() {
-        return Err(FaultError::NoHosts { what });
-    }
-    let runs = |host| host < world.host_count() && world.ground_truth().runs_normally(host);
-    if let Some(host) = hosts.iter().copied().find(|host| !runs(*host)) {
+/// Injects `variant` in place of `fault`, at the same hosts.
+pub(crate) fn inject_variant(
+    variant: StepVariant,
+    fault: &WorldFault,
+    world: &mut World,
+) -> Result<ActiveFault, FaultError> {
+    let what = variant.name();
+    let hosts = fault.hosts().filter(|hosts| !hosts.is_empty()).ok_or(FaultError::NoHosts { what })?;
+    if let Some(&host) = hosts.iter().find(|host| fault.check_host(**host, world).is_err()) {
         return Err(FaultError::NotRunning { what, host });
     }
-    let fault = WorldFault::Freeze(hosts.to_vec());
     let before = fault.effect_counter(&world.fates()).map_or(0, |(_, count)| count);
-    hosts.iter().for_each(|&host| world.pause_process(host));
-    Ok(ActiveFault { fault, name: what, before })
+    for &host in hosts {
+        match variant {
+            StepVariant::Stop => world.pause_process(host),
+            StepVariant::Readdress => world.readdress(host),
+            StepVariant::Misadvertise => world.set_misadvertising(host, true),
+        }
+    }
+    Ok(ActiveFault { fault: fault.clone(), variant: Some(variant), before })
 }
 
 /// A fault that was injected. Faults that last can be ended with [`end`](Self::end).
 #[derive(Clone, Debug)]
 pub struct ActiveFault {
     fault: WorldFault,
-    name: &'static str,
+    variant: Option<StepVariant>,
     before: u64,
 }
 
 impl ActiveFault {
     /// The name of the fault in scenarios and messages.
-    pub(crate) const fn name(&self) -> &'static str {
-        self.name
+    pub(crate) fn name(&self) -> &'static str {
+        self.variant.map_or(self.fault.name(), StepVariant::name)
     }
 
     /// Ends the fault. Its consequences stay: crashed hosts stay down.
     pub fn end(&self, world: &mut World) {
         match &self.fault {
+            WorldFault::Isolate(hosts) if self.variant == Some(StepVariant::Misadvertise) => {
+                for &host in hosts {
+                    world.set_misadvertising(host, false);
+                }
+            }
             WorldFault::Split(_) => world.end_partition(),
             WorldFault::Cut(from, to) => pairs(from, to).for_each(|(from, to)| world.end_cut(from, to)),
             WorldFault::Reroute(one, other, _) => reroute(world, one, other, Duration::ZERO),
@@ -327,7 +339,9 @@ impl ActiveFault {
     /// The error names the counter that would have shown an effect.
     pub fn had_effect(&self, world: &World) -> Result<(), FaultError> {
         match self.fault.effect_counter(&world.fates()) {
-            Some((shows, count)) if count <= self.before => Err(FaultError::NoEffect { what: self.name, shows }),
+            // A change of address takes effect at once.
+            _ if matches!(self.variant, Some(StepVariant::Readdress | StepVariant::Misadvertise)) => Ok(()),
+            Some((shows, count)) if count <= self.before => Err(FaultError::NoEffect { what: self.name(), shows }),
             _ => Ok(()),
         }
     }

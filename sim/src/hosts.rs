@@ -12,6 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::process::Process;
 use crate::scenario::settings::unquoted;
+use crate::timeline::StepVariant;
 use crate::units::Share;
 use crate::world::{HostIndex, World};
 
@@ -40,9 +41,8 @@ const TERM_WORDS_MAX: usize = 16;
 pub struct HostSelector {
     text: String,
     terms: Vec<HostTerm>,
-    /// Makes the step `freeze` a `stop`. It is kept here because [`Step`](crate::timeline::Step) is a closed type of a
-    /// release.
-    pub(crate) processes_only: bool,
+    /// Gives the step with these hosts another action.
+    pub(crate) variant: Option<StepVariant>,
 }
 
 #[derive(Clone, PartialEq, Debug)]
@@ -154,7 +154,7 @@ impl HostSelector {
     pub fn of(hosts: &[HostIndex]) -> Self {
         let text = hosts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let terms = hosts.iter().map(|&host| HostTerm::Range(host, host)).collect();
-        Self { text, terms, processes_only: false }
+        Self { text, terms, variant: None }
     }
 
     /// Chooses the hosts, and returns them in the order of their numbers. `planned` is the number of hosts that the
@@ -287,7 +287,7 @@ impl TryFrom<String> for HostSelector {
         if terms.is_empty() {
             return Err(HostSelectorError::Unreadable(text));
         }
-        Ok(Self { text, terms, processes_only: false })
+        Ok(Self { text, terms, variant: None })
     }
 }
 

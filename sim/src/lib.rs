@@ -36,6 +36,7 @@
 //! | [`report`] | the results of an experiment over many seeds |
 //! | [`compare`] | comparison with measurements of real processes |
 
+mod acquaintance;
 pub mod agents;
 pub mod compare;
 #[doc(hidden)]

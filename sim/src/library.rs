@@ -14,6 +14,7 @@ const SHORT_REGISTERED: usize = 100;
 
 /// Every scenario of the library: its name and its text.
 pub const LIBRARY: &[(&str, &str)] = &[
+    ("address-returns", include_str!("../scenarios/address-returns.toml")),
     ("address-reused", include_str!("../scenarios/address-reused.toml")),
     ("all-frozen", include_str!("../scenarios/all-frozen.toml")),
     ("all-restart", include_str!("../scenarios/all-restart.toml")),
@@ -28,6 +29,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("cold-start-2000", include_str!("../scenarios/cold-start-2000.toml")),
     ("cold-start-split", include_str!("../scenarios/cold-start-split.toml")),
     ("crashes", include_str!("../scenarios/crashes.toml")),
+    ("cut-while-joining", include_str!("../scenarios/cut-while-joining.toml")),
     ("day-long-partition", include_str!("../scenarios/day-long-partition.toml")),
     ("dead-deaf-lossy", include_str!("../scenarios/dead-deaf-lossy.toml")),
     ("deaf-pair", include_str!("../scenarios/deaf-pair.toml")),
@@ -49,6 +51,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("isolated-and-returned", include_str!("../scenarios/isolated-and-returned.toml")),
     ("isolated-and-returned-foca", include_str!("../scenarios/isolated-and-returned-foca.toml")),
     ("isolated-traffic", include_str!("../scenarios/isolated-traffic.toml")),
+    ("join-before-down", include_str!("../scenarios/join-before-down.toml")),
     ("killed-half", include_str!("../scenarios/killed-half.toml")),
     ("killed-processes", include_str!("../scenarios/killed-processes.toml")),
     ("killed-three-of-ten", include_str!("../scenarios/killed-three-of-ten.toml")),
@@ -62,6 +65,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("liar", include_str!("../scenarios/liar.toml")),
     ("liar-in-a-split", include_str!("../scenarios/liar-in-a-split.toml")),
     ("long-stalls", include_str!("../scenarios/long-stalls.toml")),
+    ("loss-at-many-signed", include_str!("../scenarios/loss-at-many-signed.toml")),
     ("loss-eases", include_str!("../scenarios/loss-eases.toml")),
     ("loss-eases-signed", include_str!("../scenarios/loss-eases-signed.toml")),
     ("loss-then-refusals", include_str!("../scenarios/loss-then-refusals.toml")),
@@ -105,6 +109,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("returns-when-all-is-forgotten", include_str!("../scenarios/returns-when-all-is-forgotten.toml")),
     ("rolling-restart", include_str!("../scenarios/rolling-restart.toml")),
     ("scale-to-zero", include_str!("../scenarios/scale-to-zero.toml")),
+    ("seed-restart-slow-members", include_str!("../scenarios/seed-restart-slow-members.toml")),
     ("seed-restarts", include_str!("../scenarios/seed-restarts.toml")),
     ("seeds-dead", include_str!("../scenarios/seeds-dead.toml")),
     ("seeds-restart", include_str!("../scenarios/seeds-restart.toml")),
@@ -210,9 +215,20 @@ const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
     ("small-side", "detect_last_max_ms"),
 ];
 
-/// Scenarios that show what one mechanism of the detector does. They say nothing about other settings than their own.
-const FOR_ONE_MECHANISM: &[&str] =
-    &["all-frozen", "frozen-a-little-longer", "isolated-traffic", "loss-eases-signed", "mute-member", "three-left"];
+/// Scenarios that show what one mechanism of the protocol does. They say nothing about other settings than their own.
+const FOR_ONE_MECHANISM: &[&str] = &[
+    "address-returns",
+    "all-frozen",
+    "cut-while-joining",
+    "frozen-a-little-longer",
+    "isolated-traffic",
+    "join-before-down",
+    "loss-at-many-signed",
+    "loss-eases-signed",
+    "mute-member",
+    "seed-restart-slow-members",
+    "three-left",
+];
 
 /// The short scenarios of the library. `tidings-sim tune` recommends only settings with which these scenarios pass. The
 /// limits on traffic are removed from the scenarios, because the user of `tune` sets the budget.

@@ -1,6 +1,7 @@
 //! The `tidings-sim` command: runs scenarios, sweeps, random scenarios and experiments, and reports whether all checks
 //! passed.
 
+mod fuzz_command;
 mod huge_pages;
 #[cfg(test)]
 mod reference;
@@ -19,7 +20,6 @@ use tidings_core::node::Tuning;
 use tidings_sim::compare::{self, MedianComparison};
 use tidings_sim::experiment::{self, Experiment, ExperimentOptions};
 use tidings_sim::foca_node::FocaSettings;
-use tidings_sim::fuzz::{self, FaultKind, FuzzTrial};
 use tidings_sim::html::{RunResult, page_of_files};
 use tidings_sim::link::Preset;
 use tidings_sim::oracle::Anomaly;
@@ -69,7 +69,7 @@ enum SimCommand {
     /// meets all wishes. 1: it does not; the output says which wish conflicts.
     Tune(Box<tune_command::TuneArgs>),
     /// Run random scenarios. For each one that fails, write a reduced scenario that reproduces the failure.
-    Fuzz(FuzzArgs),
+    Fuzz(fuzz_command::FuzzArgs),
     /// Run random histories of clients that write at any agent, and check each against a model.
     ///
     /// Agents stop, crash, pause and are cut off, clocks are wrong, and disks lose what was not synced. Exit code 0:
@@ -164,28 +164,6 @@ enum SweepFormat {
     Table,
     Csv,
     Json,
-}
-
-#[derive(Args)]
-struct FuzzArgs {
-    /// Number of seeds, each of which gives one scenario
-    #[arg(long, default_value_t = 200, value_parser = runs_from(1))]
-    seeds: u64,
-    /// The first seed
-    #[arg(long, default_value_t = 1)]
-    from: u64,
-    /// A kind of fault to leave out. May be given several times.
-    #[arg(long, value_name = "KIND")]
-    without: Vec<FaultKind>,
-    /// Give the members identities
-    #[arg(long)]
-    identities: bool,
-    /// Also print the hash of each run, to compare two builds
-    #[arg(long)]
-    hashes: bool,
-    /// Directory for the files of failing scenarios
-    #[arg(long, default_value = ".")]
-    dir: PathBuf,
 }
 
 #[derive(Args)]
@@ -323,7 +301,7 @@ fn main() -> ExitCode {
         SimCommand::List { name } => list_command(name.as_deref()),
         SimCommand::Sweep(args) => sweep_command(&args),
         SimCommand::Agents(args) => agents_command(&args),
-        SimCommand::Fuzz(args) => fuzz_command(&args),
+        SimCommand::Fuzz(args) => fuzz_command::run(&args),
         SimCommand::Oracle(args) => oracle_command(&args),
         SimCommand::Lifeguard(args) => lifeguard_command(&args),
         SimCommand::Report(args) => report_command(&args),
@@ -432,30 +410,6 @@ fn sweep_command(args: &SweepArgs) -> Result<bool, CommandFailure> {
         all_hold &= scenario_at(&args.scenario, &text, &row.point)?.known_to_fail.is_some();
     }
     Ok(all_hold)
-}
-
-fn fuzz_command(args: &FuzzArgs) -> Result<bool, CommandFailure> {
-    let last = args.from.wrapping_add(args.seeds - 1);
-    writeln!(io::stdout(), "seeds {} to {last}", args.from)?;
-    let draw = if args.identities { fuzz::draw_with_identities } else { fuzz::draw };
-    let trials = fuzz::run_drawn(args.from, args.seeds, |seed| draw(seed, &args.without), io::stderr().is_terminal());
-    for FuzzTrial { seed, hash, .. } in trials.iter().filter(|_| args.hashes) {
-        writeln!(io::stdout(), "seed {seed} hash {hash}")?;
-    }
-    let failed: Vec<u64> = trials.iter().filter(|trial| !trial.is_pass).map(|trial| trial.seed).collect();
-    fs::create_dir_all(&args.dir)?;
-    for &seed in &failed {
-        writeln!(io::stdout(), "{}", fuzz::write_shrunk(&draw(seed, &args.without), seed, &args.dir)?)?;
-    }
-    let hours = trials.iter().map(|trial| trial.simulated_s).sum::<f64>() / 3_600.0;
-    let long = trials.iter().filter(|trial| trial.is_long).count();
-    let held = args.seeds - failed.len() as u64;
-    writeln!(
-        io::stdout(),
-        "{held} of {} seeds held; {hours:.1} hours simulated, {long} runs were long enough to forget tombstones",
-        args.seeds
-    )?;
-    Ok(failed.is_empty())
 }
 
 fn agents_command(args: &AgentsArgs) -> Result<bool, CommandFailure> {

@@ -1,11 +1,13 @@
 //! Measures for how long healthy members are missing from the views of other healthy members.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tidings_core::membership::MemberState;
 use tidings_core::time::Time;
 
+use crate::acquaintance::AcquaintedGroups;
 use crate::world::{HostIndex, World};
 
 /// How long a healthy member may be missing from a view without interruption, whatever its past.
@@ -21,6 +23,8 @@ pub struct Outages {
     checked_at: Time,
     /// Since when the view of an observer lacks a host while both are healthy. The key is (observer, host).
     missing_since: BTreeMap<(HostIndex, HostIndex), Time>,
+    /// When the two hosts of such a pair last had no way to find each other. The limit counts from then.
+    unacquainted_at: BTreeMap<(HostIndex, HostIndex), Time>,
     longest: Duration,
 }
 
@@ -61,8 +65,12 @@ impl Outages {
         self.missing_since = still;
         let longest = self.missing_since.values().map(|since| now.since(*since)).max();
         self.longest = self.longest.max(longest.unwrap_or_default());
-        for ((observer, host), since) in &self.missing_since {
-            let out_for = now.since(*since);
+        let groups = LazyCell::new(|| AcquaintedGroups::of(world));
+        for (pair @ (observer, host), since) in &self.missing_since {
+            if !groups.are_together(*observer, *host) {
+                self.unacquainted_at.insert(*pair, now);
+            }
+            let out_for = now.since(*self.unacquainted_at.get(pair).map_or(since, |at| at.max(since)));
             if out_for > OUT_MAX {
                 return Err(format!(
                     "healthy host {host} is missing from the view of host {observer} for {out_for:?}, \

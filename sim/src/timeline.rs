@@ -7,7 +7,7 @@ use tidings_core::wire::WIRE_OLDEST;
 
 use crate::fault::{RestartWith, WorldFault};
 use crate::hosts::HostSelector;
-use crate::scenario::Scenario;
+use crate::scenario::{ModeName, Scenario};
 use crate::units::{Share, Size, Span};
 use crate::world::HostIndex;
 
@@ -19,7 +19,8 @@ macro_rules! steps {
     ($($(#[$doc:meta])+ $name:ident: $kind:ty,)+) => {
         /// One step of the timeline: exactly one action, with its time, duration and repetitions.
         ///
-        /// The action `stop` has no field of its own, see [`Step::stop`].
+        /// The action `stop` has no field of its own, see [`Step::stop`]. Nor have `readdress` and `misadvertise`,
+        /// whose hosts are kept in `isolate`.
         #[derive(Clone, Default, Debug, Serialize, Deserialize)]
         #[serde(try_from = "WrittenStep", into = "WrittenStep")]
         pub struct Step {
@@ -36,7 +37,7 @@ macro_rules! steps {
             $($(#[$doc])+ pub $name: Option<$kind>,)+
         }
 
-        /// A step as a file has it, where `stop` is a key like the other actions.
+        /// A step as a file has it, where each [`StepVariant`] is a key like the other actions.
         #[derive(Default, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields, rename = "Step", expecting = "a table")]
         struct WrittenStep {
@@ -52,27 +53,34 @@ macro_rules! steps {
             $(#[serde(skip_serializing_if = "Option::is_none")] $name: Option<$kind>,)+
             #[serde(skip_serializing_if = "Option::is_none")]
             stop: Option<HostSelector>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            readdress: Option<HostSelector>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            misadvertise: Option<HostSelector>,
         }
 
         impl From<Step> for WrittenStep {
             fn from(mut step: Step) -> Self {
-                let stop = step.freeze.take_if(|hosts| hosts.processes_only);
+                let [stop, readdress, misadvertise] = StepVariant::ALL.map(|variant| variant.take_from(&mut step));
                 let Step { at, lasts, every, times, with, $($name),+ } = step;
-                Self { at, lasts, every, times, with, $($name,)+ stop }
+                Self { at, lasts, every, times, with, $($name,)+ stop, readdress, misadvertise }
             }
         }
 
         impl TryFrom<WrittenStep> for Step {
-            type Error = &'static str;
+            type Error = String;
 
             fn try_from(written: WrittenStep) -> Result<Self, Self::Error> {
-                let WrittenStep { at, lasts, every, times, with, $($name,)+ stop } = written;
-                let step = Self { at, lasts, every, times, with, $($name),+ };
-                match stop {
-                    None => Ok(step),
-                    Some(_) if step.freeze.is_some() => Err("a step cannot have both freeze and stop: write two steps"),
-                    Some(hosts) => Ok(Self { freeze: Self::stop(hosts).freeze, ..step }),
+                let WrittenStep { at, lasts, every, times, with, $($name,)+ stop, readdress, misadvertise } = written;
+                let mut step = Self { at, lasts, every, times, with, $($name),+ };
+                for (variant, hosts) in StepVariant::ALL.into_iter().zip([stop, readdress, misadvertise]) {
+                    let Some(hosts) = hosts else { continue };
+                    if let Some(act) = step.acts().first() {
+                        return Err(format!("a step cannot have both {act} and {}: write two steps", variant.name()));
+                    }
+                    variant.put_into(&mut step, hosts);
                 }
+                Ok(step)
             }
         }
 
@@ -81,18 +89,21 @@ macro_rules! steps {
             pub(crate) fn acts(&self) -> Vec<&'static str> {
                 let mut acts = Vec::new();
                 $(if self.$name.is_some() { acts.push(stringify!($name)); })+
-                acts.into_iter().map(|act| if act == "freeze" && self.is_stop() { "stop" } else { act }).collect()
+                if let ([act], Some(variant)) = (&mut acts[..], self.variant()) {
+                    *act = variant.name();
+                }
+                acts
             }
 
             /// The names of all actions.
-            pub const ACTS: &'static [&'static str] = &[$(stringify!($name),)+ "stop"];
+            pub const ACTS: &'static [&'static str] = &[$(stringify!($name),)+ "stop", "readdress", "misadvertise"];
         }
     };
 }
 
 /// The faults that go on until they are ended.
-const GOING_ON: &str =
-    "split cut reroute loss loss_at freeze stop block isolate refuse slow clock_rate disk_full busy churn lie";
+const GOING_ON: &str = "split cut reroute loss loss_at freeze stop block isolate misadvertise refuse slow \
+                        clock_rate disk_full busy churn lie";
 
 /// The largest share of the processors that other programs may take.
 const BUSY_MAX: f64 = 0.99;
@@ -162,14 +173,17 @@ steps! {
 impl Step {
     /// The step `stop`: processes stand still, while their hosts answer host probes. The hosts are kept in
     /// [`freeze`](Self::freeze).
-    pub fn stop(mut hosts: HostSelector) -> Self {
-        hosts.processes_only = true;
-        Self { freeze: Some(hosts), ..Self::default() }
+    pub fn stop(hosts: HostSelector) -> Self {
+        StepVariant::Stop.step(hosts)
     }
 
     /// Whether the step pauses processes, and not their machines.
     pub fn is_stop(&self) -> bool {
-        self.freeze.as_ref().is_some_and(|hosts| hosts.processes_only)
+        self.variant() == Some(StepVariant::Stop)
+    }
+
+    pub(crate) fn variant(&self) -> Option<StepVariant> {
+        self.freeze.as_ref().or(self.isolate.as_ref())?.variant
     }
 
     /// Checks that the step is valid in this scenario.
@@ -207,6 +221,10 @@ impl Step {
             && !regions.layout().joins(take.host, take.of)
         {
             return Err(format!("take_address: hosts {} and {} must be in the same region", take.host, take.of));
+        }
+        let changes_address = matches!(self.variant(), Some(StepVariant::Readdress | StepVariant::Misadvertise));
+        if changes_address && scenario.mode == ModeName::Foca {
+            return Err(format!("plain foca cannot change its address: remove mode or {act}"));
         }
         if self.busy.is_some() && scenario.topology.network.machine().is_none() {
             return Err("busy needs network = \"loopback\", where all hosts share a machine".to_owned());
@@ -300,6 +318,52 @@ impl Step {
             return Ok(None);
         };
         Ok(Some(fault))
+    }
+}
+
+/// The actions that share a field of [`Step`] with another action, because that is a closed type of a release.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum StepVariant {
+    /// Processes stand still, while their hosts answer host probes.
+    Stop,
+    /// Hosts get new addresses.
+    Readdress,
+    /// Members advertise an address at which no other reaches them.
+    Misadvertise,
+}
+
+impl StepVariant {
+    const ALL: [Self; 3] = [Self::Stop, Self::Readdress, Self::Misadvertise];
+
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Self::Stop => "stop",
+            Self::Readdress => "readdress",
+            Self::Misadvertise => "misadvertise",
+        }
+    }
+
+    /// A step with this action at these hosts.
+    pub(crate) fn step(self, hosts: HostSelector) -> Step {
+        let mut step = Step::default();
+        self.put_into(&mut step, hosts);
+        step
+    }
+
+    fn put_into(self, step: &mut Step, mut hosts: HostSelector) {
+        hosts.variant = Some(self);
+        *self.field(step) = Some(hosts);
+    }
+
+    fn take_from(self, step: &mut Step) -> Option<HostSelector> {
+        self.field(step).take_if(|hosts| hosts.variant == Some(self))
+    }
+
+    const fn field(self, step: &mut Step) -> &mut Option<HostSelector> {
+        match self {
+            Self::Stop => &mut step.freeze,
+            Self::Readdress | Self::Misadvertise => &mut step.isolate,
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Random scenarios: generated from a seed, run, and reduced if they fail. They find failures that no written scenario
 //! covers.
 
+mod overlapping;
 mod recurring;
 
 use std::fs;
@@ -26,6 +27,8 @@ use crate::timeline::{Churn, ClockRate, ClockStep, CutDirection, LossAt, Registe
 use crate::units::{Rate, Share, Size, Span};
 use crate::world::IdentitiesConfig;
 
+pub use overlapping::draw_overlapping;
+
 #[doc(hidden)]
 pub use crate::compat::paths::fuzz::*;
 
@@ -47,7 +50,7 @@ const SHRINK_RUNS_MAX: usize = 60;
 const LONG_SHARE: f64 = 0.1;
 const FORGET_FASTER: u32 = 5;
 
-/// Time within which a cluster must converge after all faults have ended.
+/// Time within which a cluster must converge after all faults have ended. The manual promises it.
 const SETTLE_WITHIN: Span = Span::from_secs(60);
 
 /// Time within which a cluster must converge after forged gossip. This takes longer than after other faults: if only
@@ -203,7 +206,11 @@ pub fn write_shrunk(scenario: &Scenario, seed: u64, dir: &Path) -> io::Result<St
 
 /// Like [`draw`], and the members have identities.
 pub fn draw_with_identities(seed: u64, without: &[FaultKind]) -> Scenario {
-    let mut scenario = draw(seed, without);
+    with_identities(draw(seed, without))
+}
+
+/// Gives the members of a scenario identities.
+pub fn with_identities(mut scenario: Scenario) -> Scenario {
     scenario.tuning.identities = Some(IdentitiesConfig::default());
     scenario
 }
@@ -523,6 +530,13 @@ mod tests {
             assert!((0..200).any(|seed| restarts_all(&draw(seed, &[]), with)));
             assert!(!(0..200).any(|seed| restarts_all(&draw(seed, &[FaultKind::Crash]), with)));
         }
+    }
+
+    #[test]
+    fn the_trials_allow_the_time_that_the_manual_promises() {
+        let manual = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/failures.md"));
+        let promise = format!("converge within {} s", draw_overlapping(1, &[]).settle.within.0.as_secs());
+        assert!(manual.unwrap().contains(&promise), "the manual does not say {promise:?}");
     }
 
     #[test]

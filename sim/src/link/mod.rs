@@ -472,12 +472,18 @@ impl NetworkLinks {
     /// QUIC probe timeout: three round trips and the longest wait for an acknowledgement (RFC 9002 section 6.2.1).
     pub fn stream_delay(&self, from: usize, to: usize, size: usize, rng: &mut impl Rng) -> Duration {
         let profile = &self.profiles[self.class(from, to)];
-        let burst = profile.config.burst.as_ref().map_or(0.0, Burst::mean_loss);
-        let loss = probability_of_either(self.loss_between(profile.config.loss.0, from, to), burst);
+        let loss = self.mean_loss(from, to);
         let losses = (0..packets(size)).map(|_| losses(loss, rng)).max().unwrap_or(0);
         let transfer = profile.config.bandwidth.map_or(0.0, |bandwidth| size as f64 * 8.0 / bandwidth.0);
         let delay = profile.delay.draw(rng) + self.extra_delay(from, to);
         delay + Duration::from_secs_f64(transfer) + (profile.typical * 6 + RETRANSMIT_EXTRA) * losses
+    }
+
+    /// The share of the datagrams from one host to another that is lost, by all causes together.
+    pub(crate) fn mean_loss(&self, from: usize, to: usize) -> f64 {
+        let link = &self.profiles[self.class(from, to)].config;
+        let burst = link.burst.as_ref().map_or(0.0, Burst::mean_loss);
+        probability_of_either(self.loss_between(link.loss.0, from, to), burst)
     }
 
     fn class(&self, from: usize, to: usize) -> usize {

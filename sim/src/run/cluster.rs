@@ -11,7 +11,7 @@ use tidings_core::time::Time;
 
 use super::cuts::{OneWayCut, OneWayCuts};
 use super::programs::{ProgramAction, ScenarioPrograms};
-use crate::fault::{ActiveFault, RestartWith, WorldFault, inject_stop, pairs};
+use crate::fault::{ActiveFault, RestartWith, WorldFault, inject_variant, pairs};
 use crate::hosts::HostSelector;
 use crate::link::{Delay, LinkConfig};
 use crate::queue::Queue;
@@ -257,9 +257,9 @@ impl<'a> ScenarioCluster<'a> {
 
     /// Injects the fault of a step, and plans its end.
     pub(super) fn begin_fault(&mut self, fault: &WorldFault, step: &Step) -> Result<(), String> {
-        let injected = match fault {
-            WorldFault::Freeze(hosts) if step.is_stop() => inject_stop(hosts, &mut self.world),
-            _ => fault.inject(&mut self.world),
+        let injected = match step.variant() {
+            Some(variant) => inject_variant(variant, fault, &mut self.world),
+            None => fault.inject(&mut self.world),
         };
         let lasting = injected.map_err(|error| error.to_string())?;
         if let WorldFault::Restart(hosts, _) = fault {
@@ -419,10 +419,11 @@ impl<'a> ScenarioCluster<'a> {
         Ok(())
     }
 
-    /// A random host on which tidings runs and is neither frozen, blocked nor leaving.
+    /// A random host on which tidings runs and is neither frozen, blocked, draining nor leaving.
     fn random_node(&mut self) -> Option<HostIndex> {
         let truth = self.world.ground_truth();
         let free = truth.running().filter(|(host, node)| node.as_tidings().is_some() && truth.runs_normally(*host));
+        let free = free.filter(|(host, _)| !truth.is_draining(*host));
         let free: Vec<HostIndex> = free.map(|(host, _)| host).collect();
         free.choose(&mut self.rng).copied()
     }

@@ -6,8 +6,10 @@ mod cluster;
 mod cuts;
 mod frames;
 mod healing;
+mod idle;
 mod metrics;
 mod programs;
+mod retries;
 mod story;
 mod summary;
 mod timer;
@@ -25,7 +27,6 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
-use crate::fault::WorldFault;
 use crate::glossary;
 use crate::report::panic_message;
 use crate::scenario::{ModeName, Scenario};
@@ -35,6 +36,7 @@ use crate::world::World;
 use crate::world::check;
 use cluster::{PlannedAction, ScenarioCluster};
 use healing::HealingWatch;
+use idle::IdleWindow;
 use metrics::{RunMetrics, ms};
 use traffic::TrafficMeter;
 use views::ViewSampler;
@@ -305,9 +307,9 @@ impl<'a> Runner<'a> {
     fn run_step(&mut self, step: &Step, index: usize, time: u32) -> Result<(), String> {
         self.cluster.repeat(step, index, time);
         if let Some(fault) = self.cluster.fault_of(step)? {
-            self.mark(self.cluster.world.now(), || match &fault {
-                WorldFault::Freeze(hosts) if step.is_stop() => format!("Stop({hosts:?})"),
-                _ => format!("{fault:?}"),
+            self.mark(self.cluster.world.now(), || match step.variant().zip(fault.hosts()) {
+                Some((variant, hosts)) => format!("{variant:?}({hosts:?})"),
+                None => format!("{fault:?}"),
             });
             return self.cluster.begin_fault(&fault, step);
         }
@@ -338,6 +340,7 @@ impl<'a> Runner<'a> {
     fn check_outages(&mut self) -> Result<(), String> {
         self.views.look_for_unlisted(&self.cluster.world);
         self.views.check_dead(&self.cluster.world)?;
+        self.views.check_retries(&self.cluster.world)?;
         let checked = self.views.check_outages(&self.cluster.world);
         if self.scenario.drawn { checked } else { Ok(()) }
     }
@@ -423,17 +426,26 @@ impl<'a> Runner<'a> {
                 let why = if why.is_empty() { self.unsettled() } else { why };
                 return Err(format!("not settled for good within {within} after the timeline ended: {why}"));
             };
+            let window = IdleWindow::begin(&self.cluster.world);
             self.run_while_settled();
+            let traffic = if self.scenario.drawn { self.check_idle(&window) } else { Ok(()) };
             // Withdrawn records and records of dead members must not reappear, not even for a short time.
             check::nothing_else_is_listed(&self.cluster.world).map_err(|what| format!("records reappeared: {what}"))?;
             let broken = check::CONVERGENCE_CHECKS
                 .iter()
                 .find_map(|p| Some(format!("{}: {}", p.name, (p.check)(&self.cluster.world).err()?)));
-            match broken {
+            match broken.or(traffic.err()) {
                 None => return Ok(settled),
                 Some(what) => why = what,
             }
         }
+    }
+
+    /// Runs to the end of the window, in which the traffic must be that of an idle cluster.
+    fn check_idle(&mut self, window: &IdleWindow) -> Result<(), String> {
+        self.run_until(window.ends_at());
+        let checked = window.check(&self.cluster.world, &self.scenario.network().base);
+        checked.map_err(|what| format!("traffic is back at the idle rate: {what}"))
     }
 
     /// Runs for `settle.stays`, during which the views must not change, and adds frames to the film.

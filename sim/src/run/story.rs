@@ -56,6 +56,8 @@ fn action_at_hosts(act: &str, hosts: &str) -> String {
         "block" => format!("packets of processes {hosts} wait"),
         "split" => format!("a partition cuts off hosts {hosts}"),
         "isolate" => format!("hosts {hosts} are cut off from all others"),
+        "readdress" => format!("hosts {hosts} get new addresses"),
+        "misadvertise" => format!("members {hosts} advertise a wrong address"),
         "refuse" => format!("a firewall refuses packets to hosts {hosts}"),
         "clock_rate" => format!("the clocks of hosts {hosts} run at a wrong rate"),
         "clock_step" => format!("the clocks of hosts {hosts} are set"),

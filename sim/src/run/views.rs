@@ -5,6 +5,7 @@ use std::time::Duration;
 use tidings_core::time::Time;
 
 use super::metrics::RunMetrics;
+use super::retries::FutileExchanges;
 use super::unlisted::UnlistedMembers;
 use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
@@ -25,6 +26,7 @@ pub(super) struct ViewSampler {
     partition_node_s: f64,
     outages: Outages,
     dead: DeadMembers,
+    retries: FutileExchanges,
     unlisted: UnlistedMembers,
     /// Number of view changes when watermarks were last checked. They are checked again only after a further change.
     watermarks_checked_at: Option<u64>,
@@ -67,6 +69,14 @@ impl ViewSampler {
     /// The error names a dead member that stays in a view for too long.
     pub(super) fn check_dead(&mut self, world: &World) -> Result<(), String> {
         self.dead.check(world).map_err(|what| format!("at {:?}: {what}", world.now()))
+    }
+
+    /// Checks whether anti-entropy backs off while it changes nothing.
+    ///
+    /// # Errors
+    /// The error names a host that does not back off.
+    pub(super) fn check_retries(&mut self, world: &World) -> Result<(), String> {
+        self.retries.check(world).map_err(|what| format!("at {:?}: {what}", world.now()))
     }
 
     /// Checks the watermarks of all members, unless views hold forged statements.

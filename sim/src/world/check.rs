@@ -9,6 +9,7 @@ use std::fmt::Write;
 
 use tidings_core::detector::{AWAITED_MAX, INDIRECT_PROBES_MAX, SUSPICIONS_MAX};
 use tidings_core::membership::join::CONTACTS_MAX;
+use tidings_core::membership::status_update::Finding;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::exchange::CONVERSATIONS_MAX;
 use tidings_core::node::{ORPHANS_MAX, QueueLengths};
@@ -17,7 +18,7 @@ use tidings_core::records::{Key, Owner, Version};
 
 use crate::link::DATAGRAM_BYTES_MAX;
 use crate::process::Process;
-use crate::world::{ClusterHosts, HostIndex, World};
+use crate::world::{ClusterHosts, HostIndex, World, member_states};
 
 #[doc(hidden)]
 pub use crate::compat::paths::check::*;
@@ -286,6 +287,16 @@ pub const CONVERGENCE_CHECKS: &[ConvergenceCheck] = &[
         check: running_members_are_listed,
     },
     ConvergenceCheck {
+        name: "every running member is reachable at its address",
+        guaranteed_by: "a member probes its suspects, and asks a sender whose address contradicts its view",
+        check: member_states::running_members_are_reachable,
+    },
+    ConvergenceCheck {
+        name: "no member is still joining or cut off",
+        guaranteed_by: "a member retries its seeds for ever, and any datagram of a member ends an isolation",
+        check: member_states::own_states_are_right,
+    },
+    ConvergenceCheck {
         name: "no dead member is in any view",
         guaranteed_by: "SWIM's strong completeness: every crash is noticed by every live member",
         check: stopped_members_are_not_listed,
@@ -370,7 +381,7 @@ pub fn running_members_are_listed(world: &World) -> Result<(), String> {
 
 /// Convergence condition: no running node lists a member that does not run.
 ///
-/// A node that suspects a partition may keep stopped members as unreachable, because they could still run on the other
+/// A node that suspects a partition may keep silent members as unreachable, because they could still run on the other
 /// side of the partition. So may the last running node, because no other member can confirm that they are down.
 ///
 /// # Errors
@@ -379,10 +390,13 @@ pub fn stopped_members_are_not_listed(world: &World) -> Result<(), String> {
     compare_views(world, running_starts, |host, node, members| {
         let what = format!("host {host}: members in the view that do not run");
         fail_if_any(&what, listed_starts(node).difference(members).map(start_in_words))?;
-        if members.len() > 1 && node.as_tidings().is_some_and(|node| node.partition_since().is_none()) {
-            fail_if_any(&what, stopped_members_listed(node, members).iter().map(start_in_words))?;
-        }
-        Ok(())
+        let Some(tidings) = node.as_tidings().filter(|_| members.len() > 1) else { return Ok(()) };
+        let may_be_held = |id| {
+            let has_ended = tidings.reachability(id).is_some_and(|known| known.status.finding == Finding::Refused);
+            tidings.partition_since().is_some() && !has_ended
+        };
+        let stopped = stopped_members_listed(node, members);
+        fail_if_any(&what, stopped.iter().filter(|(id, _)| !may_be_held(*id)).map(start_in_words))
     })
 }
 

@@ -52,6 +52,10 @@ pub(super) enum WorldEvent {
         host: HostIndex,
         start: u32,
     },
+    /// The process notices which address it has to advertise.
+    AddressChanged {
+        host: HostIndex,
+    },
     Gateway {
         host: HostIndex,
         event: GatewayEvent,
@@ -73,6 +77,7 @@ impl WorldEvent {
             | Self::HostAnswer(_) => true,
             Self::StreamDeadline { .. }
             | Self::Exit { .. }
+            | Self::AddressChanged { .. }
             | Self::Gateway { .. }
             | Self::HostProbe(_)
             | Self::ProcessorReady(_) => false,
@@ -83,6 +88,7 @@ impl WorldEvent {
     pub(super) const fn is_timer(&self) -> bool {
         match self {
             Self::Gateway { event, .. } => !matches!(event, GatewayEvent::Arrival(_)),
+            Self::AddressChanged { .. } => true,
             _ => matches!(self, Self::Wake { .. } | Self::Exit { .. } | Self::StreamDeadline { .. }),
         }
     }

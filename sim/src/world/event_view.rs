@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use tidings_core::effect::{Event, GoneReason};
-use tidings_core::membership::{Epoch, NodeId, Peer};
+use tidings_core::membership::{Epoch, MemberState, NodeId, Peer};
 use tidings_core::records::{Instance, Key, Owner};
 
 use super::check::{fail_if_any, is_instance, is_sampled};
@@ -17,8 +17,7 @@ const SHADOWED_ALL_MAX: usize = 256;
 /// The view that a program gets if it applies all events of one node to an empty view.
 #[derive(Clone, Default, Debug)]
 pub struct EventView {
-    /// The epoch of each member, and whether the member is present.
-    members: BTreeMap<NodeId, (Epoch, bool)>,
+    members: BTreeMap<NodeId, (Peer, MemberState)>,
     /// Each instance, and whether its owner was present at the last event about it.
     instances: BTreeMap<(NodeId, Key), (Arc<Instance>, bool)>,
     /// Descriptions of events that contradict the view, such as a change of an unknown instance.
@@ -35,8 +34,7 @@ impl EventView {
     pub fn apply(&mut self, event: &Event) {
         match event {
             Event::MemberUp(member) | Event::MemberChanged(member) | Event::MemberDown(member) => {
-                let is_present = member.state.is_present();
-                self.members.insert(member.peer.id, (member.peer.epoch(), is_present));
+                self.members.insert(member.peer.id, (member.peer, member.state));
             }
             Event::MemberLeft(member) | Event::MemberForgotten(member) => {
                 self.members.remove(&member.peer.id);
@@ -76,7 +74,12 @@ impl EventView {
 
     /// The latest start of a member that the node has reported to its program.
     pub fn start_of(&self, id: NodeId) -> Option<Owner> {
-        self.members.get(&id).map(|(epoch, _)| Owner { id, epoch: *epoch })
+        self.members.get(&id).map(|(peer, _)| Owner { id, epoch: peer.epoch() })
+    }
+
+    /// A member as the node last reported it to its program.
+    pub(super) fn member(&self, id: NodeId) -> Option<(Peer, MemberState)> {
+        self.members.get(&id).copied()
     }
 
     /// The instances whose owner is present, each with its owner.
@@ -91,8 +94,8 @@ impl EventView {
     }
 
     fn present(&self) -> BTreeSet<(NodeId, Epoch)> {
-        let present = self.members.iter().filter(|(_, (_, is_present))| *is_present);
-        present.map(|(id, (epoch, _))| (*id, *epoch)).collect()
+        let present = self.members.values().filter(|(_, state)| state.is_present());
+        present.map(|(peer, _)| (peer.id, peer.epoch())).collect()
     }
 
     /// Checks that the node knows everything that it reported, and that it has reported everything that it knows.

@@ -86,17 +86,6 @@ impl World {
         host
     }
 
-    /// Gives a running host a new address and informs its node. Datagrams to the old address are lost.
-    ///
-    /// # Panics
-    /// If no process runs on `host`.
-    pub fn readdress(&mut self, host: HostIndex) {
-        self.trace.fault(self.net.now, &format!("readdress {host}"));
-        let addr = moved(self.hosts[host].addr);
-        self.hosts[host].addr = addr;
-        self.handle_network_input(host, Input::ChangeAddress(addr));
-    }
-
     /// Starts a stopped host without its data directory: a new member, with a new id, at the old address. Its epoch is
     /// still larger than the old one, because it comes from the wall clock.
     ///
@@ -154,6 +143,7 @@ impl World {
         let loses = self.net.link.is_isolated(host) || self.net.link.loss_at(host) > 0.0;
         let state = &mut self.hosts[host];
         let is_befallen = loses
+            || state.misadvertises
             || (state.refuses && state.node.is_some())
             || !matches!(state.hold, ProcessPause::Running)
             || !state.slowness.is_zero();
@@ -378,7 +368,7 @@ impl World {
     }
 
     /// Ends every lasting fault: partitions, cuts, longer routes, isolation, packet loss, freezes, blocks, slowness,
-    /// wrong clock rates, full disks, busy processors. Crashed hosts stay down.
+    /// wrong addresses and clock rates, full disks, busy processors. Crashed hosts stay down.
     pub fn end_faults(&mut self) {
         self.trace.fault(self.net.now, "all faults end");
         self.record_cut_end(0..self.hosts.len());
@@ -393,6 +383,9 @@ impl World {
                 self.set_clock_rate(host, 1.0);
             }
             self.resume(host);
+            if self.hosts[host].misadvertises {
+                self.set_misadvertising(host, false);
+            }
             if self.hosts[host].refuses && self.hosts[host].node.is_some() {
                 self.set_refusing(host, false);
             }

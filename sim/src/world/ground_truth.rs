@@ -48,9 +48,19 @@ impl<'a> GroundTruth<'a> {
         host.node.is_some() && !host.is_leaving && !host.refuses && matches!(host.hold, ProcessPause::Running)
     }
 
+    pub(crate) fn is_draining(self, host: HostIndex) -> bool {
+        self.hosts[host].drains_since.is_some()
+    }
+
     /// Whether `host` would answer a call from `caller` now, if no packet were lost by chance.
     pub(crate) fn answers(self, host: HostIndex, caller: HostIndex) -> bool {
-        self.runs_normally(host) && self.link.is_open_both_ways(caller, host)
+        self.runs_normally(host) && !self.hosts[host].misadvertises && self.link.is_open_both_ways(caller, host)
+    }
+
+    /// Whether datagrams pass between two hosts in both directions, without heavy loss.
+    pub(crate) fn is_link_sound(self, one: HostIndex, other: HostIndex) -> bool {
+        let loss = self.link.mean_loss(one, other).max(self.link.mean_loss(other, one));
+        self.link.is_open_both_ways(one, other) && loss < LOSSY_MIN
     }
 
     /// Whether any link is cut.
@@ -111,6 +121,7 @@ impl<'a> GroundTruth<'a> {
     pub fn is_healthy(self, host: HostIndex) -> bool {
         let is_answering = |index: HostIndex| {
             self.runs_normally(index)
+                && !self.hosts[index].misadvertises
                 && self.hosts[index].slowness < SLOW_MAX
                 && self.link.loss_at(index).max(self.link.loss()) < LOSSY_MIN
         };

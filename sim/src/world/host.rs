@@ -56,6 +56,8 @@ impl SocketBuffer {
 #[derive(Debug)]
 pub(super) struct SimulatedHost {
     pub(super) addr: SocketAddr,
+    /// Whether the member advertises another address than `addr`, at which no other reaches it.
+    pub(super) misadvertises: bool,
     pub(super) name: Arc<str>,
     pub(super) zone: Arc<str>,
     pub(super) seeds: Vec<SocketAddr>,
@@ -113,9 +115,13 @@ pub(super) struct SimulatedHost {
     pub(super) unchecked: usize,
     /// The node's fingerprints after its last input: records, members, reachable members.
     pub(super) fingerprints: (u64, u64, u64),
+    /// How often `fingerprints` has changed, over all processes.
+    pub(super) fingerprint_changes: u64,
     pub(super) ready_at: Option<Time>,
     pub(super) fatal: Option<Fatal>,
     pub(super) traffic: HostTraffic,
+    /// How many of the datagrams in `traffic` went to an address at which no process ran.
+    pub(super) datagrams_to_lost_addresses: u64,
 }
 
 impl SimulatedHost {
@@ -123,6 +129,7 @@ impl SimulatedHost {
     pub(super) fn new(index: HostIndex, zone: &str, seeds: Vec<SocketAddr>, id: NodeId) -> Self {
         Self {
             addr: address(index),
+            misadvertises: false,
             name: Arc::from(format!("n{index}")),
             zone: Arc::from(zone),
             seeds,
@@ -158,9 +165,11 @@ impl SimulatedHost {
             view: None,
             unchecked: 0,
             fingerprints: (0, 0, 0),
+            fingerprint_changes: 0,
             ready_at: None,
             fatal: None,
             traffic: HostTraffic::default(),
+            datagrams_to_lost_addresses: 0,
         }
     }
 

@@ -53,9 +53,11 @@ impl InvariantChecker {
         let Some(node) = &host.node else { return Ok(()) };
         let digest = node.digest();
         if (digest.records, digest.members, digest.reachable) == host.fingerprints {
+            self.view_changes += u64::from(events.iter().any(changes_a_state));
             return Ok(());
         }
         host.fingerprints = (digest.records, digest.members, digest.reachable);
+        host.fingerprint_changes += 1;
         self.view_changes += 1;
         check::queues_are_bounded(&node.queues())?;
         if self.forged_gossip_at.is_some() {
@@ -95,6 +97,11 @@ impl InvariantChecker {
         let own: Vec<Key> = node.own_records().into_iter().map(|(key, _)| key).collect();
         check::own_records_are_listed(host.registered.iter(), &own)
     }
+}
+
+/// Whether an event can change a view without a change of its fingerprints.
+const fn changes_a_state(event: &Event) -> bool {
+    matches!(event, Event::MemberChanged(_) | Event::Ready | Event::CutOff(_))
 }
 
 /// Whether a node reports a change of its own member. If so, the node has published a new record of its own.

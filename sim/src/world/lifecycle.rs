@@ -26,7 +26,7 @@ impl World {
         self.prepare(index);
         let host = &self.hosts[index];
         let now = host.clock.local(self.net.now);
-        let (id, addr, epoch, name) = (host.id, host.addr, host.epoch, host.name.clone());
+        let (id, addr, epoch, name) = (host.id, host.advertised(), host.epoch, host.name.clone());
         let process = match &self.config.mode {
             HostSoftware::Tidings(tuning) => {
                 let mut tuning = tuning.clone();
@@ -69,8 +69,8 @@ impl World {
         let host = &mut self.hosts[index];
         if let Some(node) = host.node.take() {
             if !host.is_disk_full {
-                host.remembered =
-                    node.present_members().iter().map(|peer| peer.addr).filter(|addr| *addr != host.addr).collect();
+                let addrs = node.present_members().into_iter().map(|peer| peer.addr);
+                host.remembered = addrs.filter(|addr| *addr != node.peer().addr).collect();
             }
             self.report_log.stopped(self.net.now, index, host.is_leaving);
         }

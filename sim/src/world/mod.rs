@@ -15,12 +15,14 @@
 //! | `host_probes` | the TCP connections that tell a paused process from a silent host |
 //! | `identities`, `authority` | the certificates of the members, and the members that lie |
 //! | `messaging` | the programs with values, messages and queries, and their model |
-//! | `faults` | faults of hosts and links |
+//! | `faults`, `addresses` | faults of hosts and links; new and wrong addresses |
 //! | `regions` | several clusters, and the gateways between them |
 //! | `ground_truth` | what is really the case: which hosts run, are healthy, and can reach each other |
 //! | `invariants` | the checks after each change of a node's view |
+//! | `member_states` | the checks of suspicions and addresses after all faults |
 //! | `counters` | traffic counters, and what became of each datagram |
 
+mod addresses;
 mod attached;
 pub(crate) mod authority;
 pub mod check;
@@ -37,6 +39,7 @@ mod host_table;
 mod identities;
 mod invariants;
 mod lifecycle;
+mod member_states;
 mod messaging;
 mod preload;
 pub mod reachability_log;
@@ -430,9 +433,19 @@ impl World {
         self.invariants.view_changes()
     }
 
+    /// How often the fingerprints of the view on `host` have changed so far. Each start changes them.
+    pub(crate) fn fingerprint_changes(&self, host: HostIndex) -> u64 {
+        self.hosts[host].fingerprint_changes
+    }
+
     /// What `host` has sent so far, over all its processes.
     pub fn traffic_of(&self, host: HostIndex) -> HostTraffic {
         self.hosts[host].traffic
+    }
+
+    /// How many datagrams `host` has sent to addresses at which no process ran.
+    pub(crate) fn datagrams_to_lost_addresses(&self, host: HostIndex) -> u64 {
+        self.hosts[host].datagrams_to_lost_addresses
     }
 
     /// What all hosts have sent so far.
@@ -482,6 +495,7 @@ impl World {
             WorldEvent::Datagram { to, from, nonce, bytes } => return self.receive(to, from, nonce, &bytes),
             WorldEvent::Exit { host, start } if self.hosts[host].start == start => return self.exit_if_left(host),
             WorldEvent::Exit { .. } => None,
+            WorldEvent::AddressChanged { host } => self.hosts[host].address_input().map(|input| (host, input)),
             WorldEvent::PortClosed { to, addr } => {
                 self.hosts[to].node.is_some().then_some((to, Input::PortClosed(addr)))
             }

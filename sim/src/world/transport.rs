@@ -131,9 +131,10 @@ impl Transport {
     /// for one that the kernel handles, and for [`WorldEvent::ProcessorReady`].
     pub(super) fn host_of(&self, event: &WorldEvent) -> Option<HostIndex> {
         match event {
-            WorldEvent::Wake { host, .. } | WorldEvent::Exit { host, .. } | WorldEvent::Gateway { host, .. } => {
-                Some(*host)
-            }
+            WorldEvent::Wake { host, .. }
+            | WorldEvent::Exit { host, .. }
+            | WorldEvent::AddressChanged { host }
+            | WorldEvent::Gateway { host, .. } => Some(*host),
             WorldEvent::Datagram { to, .. }
             | WorldEvent::PortClosed { to, .. }
             | WorldEvent::Disconnected { to, .. } => Some(*to),
@@ -153,7 +154,9 @@ impl Transport {
     /// Sends a datagram, or keeps it while the network of the process is blocked.
     pub(super) fn send(&mut self, from: HostIndex, datagram: Datagram, hosts: &mut HostTable) {
         let is_marked = self.is_marked(&datagram.bytes);
+        let is_lost = hosts.at(datagram.to).is_none_or(|to| hosts[to].node.is_none());
         let host = &mut hosts[from];
+        host.datagrams_to_lost_addresses += u64::from(is_lost);
         host.traffic.datagrams += 1;
         host.traffic.datagram_bytes += datagram.bytes.len() as u64;
         host.traffic.marked_datagrams += u64::from(is_marked);

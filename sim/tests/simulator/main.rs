@@ -8,6 +8,7 @@ mod library;
 mod measured;
 mod playground;
 mod readme;
+mod regressions;
 mod releases;
 mod report;
 mod scenario_commands;
