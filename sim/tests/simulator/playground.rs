@@ -102,7 +102,8 @@ fn a_longer_timeout_ends_the_ejections_of_paused_members_and_detects_later() {
     let before = try_out(&mut playground, ["450ms", "80ms", "700ms", "30s"]);
     assert!(before[0]["ejections"].as_u64() > Some(0), "{before}");
     let sooner_ms = median_detection_ms(&mut playground);
-    let trials = try_out(&mut playground, ["450ms", "600ms", "700ms", "30s"]);
+    // With a timeout below the pause, a quick check can still eject a member in its first pause.
+    let trials = try_out(&mut playground, ["450ms", "900ms", "700ms", "30s"]);
     let figure = |trial: usize, name: &str| trials[trial][name].as_u64().expect(name);
     assert!((24..=36).contains(&figure(0, "pauses")), "twelve members pause 2.5 times each: {trials}");
     assert!(figure(0, "ejections") == 0 && figure(1, "ejections") > 0, "{trials}");
