@@ -210,6 +210,7 @@ const FOR_DEFAULT_SETTINGS: &[(&str, &str)] = &[
     ("half-split", "renewals"),
     ("isolated-and-returned", "partition_node_s"),
     ("liar", "wrong_view_node_s"),
+    ("one-way-cut-again", "false_downs"),
     ("slow-nodes", "avoided_pairs"),
     ("small-side", "avoided_all_ms"),
     ("small-side", "detect_last_max_ms"),
