@@ -74,10 +74,9 @@ pub(super) async fn start(builder: Builder) -> Registry {
     soon(builder.start()).await.unwrap()
 }
 
-/// The error of a start that waits long enough to examine its seeds twice, after 2 s and after 6 s. On busy cores, the
-/// refusal of a handshake can come after the first time.
+/// The error of a start that waits long enough to examine its seeds.
 pub(super) async fn start_error(builder: Builder) -> String {
-    builder.join_policy(JoinPolicy::Require(Duration::from_secs(9))).start().await.unwrap_err().to_string()
+    builder.join_policy(JoinPolicy::Require(Duration::from_secs(4))).start().await.unwrap_err().to_string()
 }
 
 pub(super) fn instance(service: &str) -> Instance {
