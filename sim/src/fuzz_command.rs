@@ -13,7 +13,7 @@ use crate::{CommandFailure, runs_from};
 
 #[derive(Args)]
 pub(crate) struct FuzzArgs {
-    /// Number of seeds, each of which gives one scenario of each family
+    /// Number of seeds. A seed gives one scenario of each family
     #[arg(long, default_value_t = 200, value_parser = runs_from(1))]
     seeds: u64,
     /// The first seed

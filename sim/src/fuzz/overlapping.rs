@@ -256,7 +256,7 @@ impl RandomTimeline {
         Share(f64::from(self.rng.random_range(range)) / 100.0)
     }
 
-    /// A time in the range, of which each doubling is equally likely.
+    /// A random time in the range, on a logarithmic scale: 1 to 2 s is as likely as 2 to 4 s.
     fn any_magnitude(&mut self, range: Range<Duration>) -> Duration {
         let doublings = ((range.end.as_nanos() - 1) / range.start.as_nanos()).ilog2();
         let low = range.start * (1 << self.rng.random_range(0..=doublings));
