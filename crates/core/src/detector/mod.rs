@@ -776,7 +776,16 @@ impl Detector {
             // The cut may be over. Rounds would probe only a few of the others at a time.
             if self.suspicions.leave_small_side() {
                 self.rounds.probe_all_suspects(now);
+            } else if self.prober.settings.uses(DetectorMechanism::RoundsForLost) {
+                self.probe_next_suspects(now, roster);
             }
+        }
+    }
+
+    /// Probes a few more suspects, because one has answered. This goes on only for as long as they answer.
+    fn probe_next_suspects(&mut self, now: Time, roster: &Roster) {
+        for id in self.suspicions.suspects.next_few() {
+            self.begin_attempt(now, id, roster);
         }
     }
 
