@@ -689,8 +689,8 @@ impl EffectRunner {
         self.node.rtts().collect_tree()
     }
 
-    pub(super) fn has_outbound_connection(&self) -> bool {
-        self.streams.has_outbound_connection()
+    pub(super) fn has_responding_peer(&self) -> bool {
+        self.streams.has_responding_peer()
     }
 
     pub(super) fn stats(&self) -> Stats {

@@ -520,7 +520,7 @@ impl Driver {
             let _ = self.effects.handle_input(Input::Wake);
         }
         // Handshakes that fail bring bytes too, but no records.
-        if self.effects.node().is_ready() || !self.effects.has_outbound_connection() {
+        if self.effects.node().is_ready() || !self.effects.has_responding_peer() {
             return;
         }
         let (received, stored) = (self.socket.stats().quic_received.bytes, self.effects.node().record_bytes());

@@ -183,9 +183,9 @@ impl Streams {
         self.outbound.refusal_of(canonical(peer))
     }
 
-    /// Whether this member has an open connection on which it can request records.
-    pub(crate) fn has_outbound_connection(&self) -> bool {
-        self.outbound.has_connection()
+    /// Whether this member has an open connection on which a response has begun to arrive.
+    pub(crate) fn has_responding_peer(&self) -> bool {
+        self.outbound.has_responding_peer()
     }
 
     /// Returns the counters and the number of open connections.

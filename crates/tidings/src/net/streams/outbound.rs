@@ -91,9 +91,13 @@ impl OutboundConnections {
         answer
     }
 
-    /// Whether any connection has finished its handshake.
-    pub(super) fn has_connection(&self) -> bool {
-        self.table().connections.values().any(|open| matches!(*open.handshake.borrow(), Some(Ok(_))))
+    /// Whether a part of a response has arrived on any connection. A finished handshake proves less: in TLS 1.3, the
+    /// client finishes before the server has checked its certificate.
+    pub(super) fn has_responding_peer(&self) -> bool {
+        self.table().connections.values().any(|open| match &*open.handshake.borrow() {
+            Some(Ok(connection)) => connection.quic.stats().frame_rx.stream > 0,
+            _ => false,
+        })
     }
 
     fn moved_bytes(&self, to: SocketAddr) -> u64 {

@@ -1,7 +1,9 @@
 //! Which members work together, and what the others are told.
 
+use std::time::Duration;
+
 use tidings::identity::IdentityMode::{Refuse, Report, Sign};
-use tidings::registry::{RecordPlan, StartError};
+use tidings::registry::{JoinPolicy, RecordPlan, StartError};
 use tidings::{Builder, Registry};
 use tidings_test_support::PATIENCE;
 use tidings_test_support::members::builder;
@@ -99,6 +101,21 @@ async fn a_refused_member_says_why() {
         says(other.builder("service/trusting", &[&strict]), "does not trust the authority of this member"),
     );
     assert_eq!((strict.members().len(), with_key.members().len()), (1, 1));
+}
+
+/// Over several seconds, refused handshakes bring as many bytes as a slow transfer of records does.
+#[tokio::test]
+async fn a_refused_start_ends_at_its_timeout() {
+    let ca = TestAuthority::new();
+    let strict = ca.member("agent/a", &[]).await;
+    let other = TestAuthority::new();
+    let both = [&ca, &other].map(|one| std::fs::read(one.path("ca/ca.crt")).unwrap()).concat();
+    std::fs::write(other.issue("service/trusting").join("ca.crt"), both).unwrap();
+    let wait = Duration::from_secs(9);
+    let start = other.builder("service/trusting", &[&strict]).join_policy(JoinPolicy::Require(wait)).start();
+    let error = tokio::time::timeout(wait * 3, start).await.expect("the start ends").unwrap_err().to_string();
+    assert!(!error.contains("of records had arrived"), "{error}");
+    assert_says(error, "does not trust the authority of this member");
 }
 
 #[test]
