@@ -1,16 +1,14 @@
 // Builds the native module with cargo, and puts it into dist/. CARGO_PROFILE=dev builds it without optimisation.
-// Arguments are passed to cargo.
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, rmSync } from "node:fs";
 
 const profile = process.env.CARGO_PROFILE ?? "release";
 const command = ["build", "--locked", "--profile", profile, "--message-format", "json-render-diagnostics"];
+// The workspace optimises the core for its simulations, which takes minutes.
+command.push("--config", "profile.dev.package.tidings-core.opt-level=0");
 const stdio = ["ignore", "pipe", "inherit"];
 const options = { cwd: import.meta.dirname, encoding: "utf8", maxBuffer: 1 << 28, stdio };
-const reports = execFileSync("cargo", [...command, ...process.argv.slice(2)], options)
-  .trim()
-  .split("\n")
-  .map((line) => JSON.parse(line));
+const reports = execFileSync("cargo", command, options).trim().split("\n").map((line) => JSON.parse(line));
 const built = reports.find((report) => report.target?.name === "tidings_node").filenames[0];
 
 const dist = new URL("dist/", import.meta.url);
