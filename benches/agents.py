@@ -2,7 +2,6 @@
 unless their output is measured."""
 
 import contextlib
-import http.client
 import json
 import os
 import re
@@ -11,11 +10,13 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from harness import agents as harness
+from harness.agents import Process, node_command
 from harness.waiting import until
 from readers import processor_s
 
@@ -49,26 +50,19 @@ def instance_host(number: int) -> str:
 
 
 def ask(agent: int, path: str, body: object = None) -> Any:
-    with contextlib.closing(http.client.HTTPConnection(host(agent), HTTP_PORT, timeout=REQUEST_WAIT_S)) as connection:
-        connection.request("GET" if body is None else "PUT", path, None if body is None else json.dumps(body))
-        response = connection.getresponse()
-        if response.status != 200:
-            raise OSError(f"{path}: status {response.status}")
-        return json.loads(response.read() or "null")
+    answer = harness.ask(HTTP_PORT, path, "GET" if body is None else "PUT", body, None, REQUEST_WAIT_S, host(agent))
+    if answer.status != 200:
+        raise OSError(f"{path}: status {answer.status}")
+    return json.loads(answer.text or "null")
 
 
 def wait_until(what: str, is_so: Callable[[], object], every_s: float = 0.1) -> None:
     until(what, is_so, PATIENCE_S, every_s, despite=(OSError,))
 
 
-@contextlib.contextmanager
-def running(command: list[str], **options: Any) -> Iterator[subprocess.Popen[bytes]]:
-    process = subprocess.Popen(command, **{"stdout": subprocess.DEVNULL, "stderr": subprocess.DEVNULL, **options})
-    try:
-        yield process
-    finally:
-        process.kill()
-        process.wait()
+def running(command: list[str], stdout: Path | None = None, takes_input: bool = False) -> Process:
+    """Starts a program whose log is dropped."""
+    return Process(command, Path(os.devnull), os.environ, stdout=stdout, takes_input=takes_input)
 
 
 def data_dir(agent: int) -> Path:
@@ -83,8 +77,8 @@ def tidings(program: str, agent: int, *more: str) -> list[str]:
 
 def without_data_dir(program: str, agent: int) -> list[str]:
     at = host(agent)
-    options = f"--name n{agent} --cluster catalogue --bind {at}:7900 --http {at}:{HTTP_PORT} --dns {at}:{DNS_PORT}"
-    return [program, "node", *options.split()]
+    options = f"--cluster catalogue --bind {at}:7900 --http {at}:{HTTP_PORT} --dns {at}:{DNS_PORT}"
+    return node_command(program, f"n{agent}", *options.split())
 
 
 def consul(program: str, folder: str) -> list[str]:
@@ -107,8 +101,7 @@ class Agent:
         self.output = Path(stack.enter_context(tempfile.TemporaryDirectory())) / "output"
         join = ["--join", f"{host(0)}:7900"] if joins else []
         command = tidings(program, number, "--output", "jsonl", "--control", "stdin", *join)
-        with self.output.open("wb") as output:
-            self.process = stack.enter_context(running(command, stdin=subprocess.PIPE, stdout=output))
+        self.process = stack.enter_context(running(command, self.output, takes_input=True))
 
     def tell(self, commands: str) -> None:
         assert self.process.stdin is not None
@@ -163,9 +156,8 @@ def memory_bytes(pid: int, kind: str) -> int:
 
 def known_instances(agent: int) -> int:
     """Decodes no service."""
-    with contextlib.closing(http.client.HTTPConnection(host(agent), HTTP_PORT, timeout=REQUEST_WAIT_S)) as connection:
-        connection.request("GET", "/metrics")
-        return int(found(r"\ntidings_view_instances\S* (\d+)", connection.getresponse().read().decode()))
+    metrics = harness.ask(HTTP_PORT, "/metrics", seconds=REQUEST_WAIT_S, host=host(agent))
+    return int(found(r"\ntidings_view_instances\S* (\d+)", metrics.text))
 
 
 def sent_bytes() -> int:

@@ -74,7 +74,7 @@ def burst(kind: str, program: str, clients: str, count: int) -> Figures:
     health = "/readyz" if kind == "tidings" else "/health"
     with (
         tempfile.TemporaryDirectory() as folder,
-        Process(command(kind, program, folder), Path(folder, f"{kind}.log"), logs_stdout=False) as server,
+        Process(command(kind, program, folder), Path(folder, f"{kind}.log"), stdout=Path("/dev/null")) as server,
     ):
         server.wait_until(f"{kind} is ready", lambda: ask(HTTP_PORT, health).status == 200, PATIENCE_S)
         used, written = processor_s(server.pid), written_mb(server.pid)

@@ -17,7 +17,6 @@ import itertools
 import json
 import re
 import signal
-import subprocess
 import sys
 import tempfile
 import time
@@ -44,6 +43,7 @@ from agents import (
     tidings,
     wait_until,
 )
+from harness.agents import Process
 from harness.hosts import only_loopback
 
 OTHERS = 5
@@ -67,7 +67,7 @@ Setup = Callable[[contextlib.ExitStack, str, list[str]], Job]
 def idle(stack: contextlib.ExitStack, program: str, tool: list[str]) -> Job:
     def start(number: int, *before: str) -> int:
         command = [*before, program, str(number), f"{host(number)}:7900", f"{host(0)}:7900"]
-        return stack.enter_context(running(command, stdin=subprocess.PIPE)).pid
+        return stack.enter_context(running(command, takes_input=True)).pid
 
     def work() -> int:
         time.sleep(IDLE_S)
@@ -131,9 +131,8 @@ def wake_ups(job: Job) -> Figures:
 
 def system_calls(job: Job, report: Path) -> Figures:
     command = f"strace --follow-forks --summary-only --summary-columns calls,name --output {report} --attach {job.pid}"
-    with running(command.split(), stderr=subprocess.PIPE) as strace:
-        assert strace.stderr is not None
-        strace.stderr.readline()
+    with tempfile.NamedTemporaryFile() as log, Process(command.split(), Path(log.name)) as strace:
+        strace.wait_for_line("attached")
         operations = job.work()
         strace.send_signal(signal.SIGINT)
         strace.wait(REQUEST_WAIT_S)

@@ -41,7 +41,9 @@ from typing import Literal
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
+from harness.agents import Agent
 from harness.hosts import only_loopback, shell
+from harness.waiting import until
 
 FACTOR_MAX = 1.5
 # Ejections are near zero if no more than this share of the pauses causes one.
@@ -144,19 +146,16 @@ class Cluster:
 
     def __init__(self, program: Path, tuning: list[str], folder: Path) -> None:
         self.program, self.tuning, self.folder = program, tuning, folder
-        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.processes: dict[int, Agent] = {}
 
     def start(self, member: int) -> None:
-        command = [str(self.program), "node", "--name", str(member), "--cluster", "pauses", "--output", "jsonl"]
-        command += ["--bind", f"127.0.0.1:{FIRST_PORT + member}", "--data-dir", str(self.folder / str(member))]
-        command += ["--join", f"127.0.0.1:{FIRST_PORT}"] if member else []
-        command += [f"--tuning={setting}" for setting in self.tuning]
-        with (self.folder / f"{member}.jsonl").open("a") as events, (self.folder / f"{member}.log").open("a") as log:
-            # Without the variables and the configuration file of the user.
-            environment = {"XDG_CONFIG_HOME": str(self.folder)}
-            self.processes[member] = subprocess.Popen(
-                command, env=environment, stdin=subprocess.DEVNULL, stdout=events, stderr=log
-            )
+        options = ["--cluster", "pauses", "--bind", f"127.0.0.1:{FIRST_PORT + member}", "--data-dir", str(member)]
+        options += ["--join", f"127.0.0.1:{FIRST_PORT}"] if member else []
+        options += [f"--tuning={setting}" for setting in self.tuning]
+        log = self.folder / f"{member}.log"
+        self.processes[member] = Agent(
+            self.program, str(member), *options, log=log, cwd=self.folder, port=None, is_observed=True
+        )
 
     def send(self, member: int, sent: signal.Signals) -> None:
         self.check_all_run()
@@ -181,12 +180,11 @@ class Cluster:
                 raise NotMeasured(f"member {member} has ended:\n{(self.folder / f'{member}.log').read_text()}")
 
     def wait_until_joined(self) -> None:
-        end = time.monotonic() + JOIN_WITHIN_S
-        while len({(report.observer, report.subject) for report in self.reports(0)}) < len(self.processes) ** 2:
+        def have_joined() -> bool:
             self.check_all_run()
-            if time.monotonic() > end:
-                raise NotMeasured(f"the members did not find each other within {JOIN_WITHIN_S} s")
-            time.sleep(0.5)
+            return len({(report.observer, report.subject) for report in self.reports(0)}) >= len(self.processes) ** 2
+
+        until("the members find each other", have_joined, JOIN_WITHIN_S, 0.5)
 
     def reports(self, began: float) -> list[Report]:
         """What the members have reported so far, by time from the Unix time `began`."""

@@ -200,7 +200,7 @@ def trust(process: str, machine: str) -> Rows:
 
 
 def measured(output: str) -> Rows:
-    figures = matches(r"^ok +(.*): (.*) in the scenario, (.*) in truth$", output)
+    figures = matches(r"^figure (.*): (.*) in the scenario, (.*) in truth$", output)
     return [["figure", "in the scenario", "by `ping`, or as set"], *figures]
 
 
@@ -233,16 +233,16 @@ TABLES = [
     Table("kills", kills, [f"{BENCH} survive -- --kills 10"]),
     Table("pauses", pauses, [f"{BENCH} survive -- --pauses 10"]),
     Table("soak", soak, ["benches/soak.py $TIDINGS"]),
-    Table("watchers", watchers, [f"benches/{name}_watchers/run.sh $TIDINGS" for name in ("etcd", "zookeeper")]),
+    Table("watchers", watchers, [f"benches/watchers.py {name} $TIDINGS" for name in ("etcd", "zookeeper")]),
     Table("proxies", printed, ["tests/system/servers/deployment.py $TIDINGS"]),
-    Table("prometheus", prometheus, ["tests/system/servers/prometheus.sh"]),
-    Table("page", printed, ["benches/page/run.sh $TIDINGS"]),
+    Table("prometheus", prometheus, [".ci/full prometheus -k follows -rP"]),
+    Table("page", printed, ["benches/page/run.py $TIDINGS"]),
     Table("trust", trust, [
         f"benches/pauses.py measure $TIDINGS target/{name}.json --seed 2 --lasts 300 --crashes 24 --pauses-of {name}"
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
         for name in ("process", "machine")
     ]),
-    Table("measured", measured, ["tests/system/network/measure.sh $TIDINGS $TIDINGS_SIM"]),
+    Table("measured", measured, [".ci/full measure -rP"]),
     Table("sizes", sizes, ["contrib/release.sh", "tar -tvf dist/*.tar.xz"]),
 ]
 

@@ -11,7 +11,6 @@ minutes. docs/reference/performance.md has the results.
 import argparse
 import contextlib
 import functools
-import http.client
 import json
 import multiprocessing
 import re
@@ -29,7 +28,10 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "tests/system"))
 
+from harness import agents as harness
+from harness.agents import NO_ANSWER, Process, node_command
 from harness.hosts import only_loopback
+from harness.waiting import until
 
 AGENTS = 16
 CONSUL_SERVERS = 3
@@ -53,8 +55,8 @@ def host(agent: int) -> str:
 
 def tidings(program: str, agent: int, folder: str) -> list[str]:
     at = host(agent)
-    options = f"--name n{agent} --cluster waiting --bind {at}:7900 --http {at}:8500 --join {host(0)}:7900"
-    return [program, "node", *options.split(), "--data-dir", f"{folder}/{agent}"]
+    options = f"--cluster waiting --bind {at}:7900 --http {at}:8500 --join {host(0)}:7900"
+    return node_command(program, f"n{agent}", *options.split(), "--data-dir", f"{folder}/{agent}")
 
 
 def consul(program: str, agent: int, folder: str) -> list[str]:
@@ -64,14 +66,12 @@ def consul(program: str, agent: int, folder: str) -> list[str]:
     return [program, "agent", *options.split(), f"-data-dir={folder}/{agent}", "-hcl=disable_update_check=true", *role]
 
 
-def ask(agent: int, method: str, path: str, body: object = None) -> tuple[int, bytes]:
+def ask(agent: int, method: str, path: str, body: object = None) -> tuple[int, str]:
     """Returns the index of the answer, and its body."""
-    with contextlib.closing(http.client.HTTPConnection(host(agent), 8500, timeout=PATIENCE_S)) as connection:
-        connection.request(method, path, None if body is None else json.dumps(body))
-        response = connection.getresponse()
-        if response.status != 200:
-            raise OSError(f"{path}: status {response.status}")
-        return int(response.headers.get("X-Consul-Index", 0)), response.read()
+    answer = harness.ask(8500, path, method, body, seconds=PATIENCE_S, host=host(agent))
+    if answer.status != 200:
+        raise OSError(f"{path}: status {answer.status}")
+    return int(answer.headers.get("x-consul-index", 0)), answer.text
 
 
 def register(agent: int, service: str, number: int = 0, port: int = 80) -> None:
@@ -80,29 +80,25 @@ def register(agent: int, service: str, number: int = 0, port: int = 80) -> None:
 
 
 @contextlib.contextmanager
-def cluster(command: Command, size: int) -> Iterator[list[subprocess.Popen[bytes]]]:
+def cluster(command: Command, size: int) -> Iterator[list[Process]]:
     """Runs agents that each have an instance of `web`. Their data is in memory, so that none waits for a disk."""
-    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder:
-        quiet = subprocess.DEVNULL
-        agents = [subprocess.Popen(command(agent, folder), stdout=quiet, stderr=quiet) for agent in range(size)]
-        try:
-            for agent in range(size):
-                retry(functools.partial(register, agent, "web", agent))
-            retry(lambda: wait_for_passing(min(READER, size - 1), "web", size))
-            yield agents
-        finally:
-            for process in agents:
-                process.kill()
-                process.wait()
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as folder, contextlib.ExitStack() as stack:
+        agents = [
+            stack.enter_context(Process(command(agent, folder), Path(folder, f"{agent}.log"), stdout=Path("/dev/null")))
+            for agent in range(size)
+        ]
+        for agent in range(size):
+            retry(functools.partial(register, agent, "web", agent))
+        retry(lambda: wait_for_passing(min(READER, size - 1), "web", size))
+        yield agents
 
 
 def retry(action: Callable[[], object]) -> None:
-    for _ in range(PATIENCE_S * 5):
-        with contextlib.suppress(OSError):
-            action()
-            return
-        time.sleep(0.2)
-    sys.exit("an agent does not answer")
+    def succeeds() -> bool:
+        action()
+        return True
+
+    until("an agent answers", succeeds, PATIENCE_S, 0.2, despite=NO_ANSWER)
 
 
 def wait_for_passing(agent: int, service: str, count: int) -> float:

@@ -10,7 +10,8 @@ from time import monotonic
 
 sys.path.append(str(Path(__file__).parents[2] / "tests/system"))
 
-from languages.cluster import LANGUAGES, running
+from harness.machine import Machine
+from languages.cluster import LANGUAGES, Cluster
 
 KILLS = 15
 # A new member has its connections to its neighbours by then.
@@ -18,7 +19,8 @@ SETTLED_AFTER_S = 3
 
 
 def main() -> None:
-    with running(sys.argv[1]) as cluster:
+    with Machine(sys.argv[1]) as machine:
+        cluster = Cluster(machine, sys.argv[1])
         callers = [cluster.start(language) for language in LANGUAGES]
         times: dict[str, list[float]] = {caller: [] for caller in callers}
         for _ in range(KILLS):

@@ -2,13 +2,12 @@
 
 import os
 import signal
-import subprocess
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
 from pathlib import Path
 
-from harness.agents import HTTP_PORT
+from harness.agents import HTTP_PORT, Process
 from harness.hosts import Host, Network, inside
 from harness.waiting import until
 from settings import SERVER_PORT
@@ -30,16 +29,14 @@ class Machine(Host):
         self.logs = logs
         self.data_dir = network.dir / name
         self.pid_file = network.dir / f"{name}.pid"
-        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.processes: dict[str, Process] = {}
         network.callback(self.kill_all)
 
     def spawn(self, role: str, command: list[str], env: Mapping[str, str] | None = None) -> None:
-        """Starts a process. It gets no variable of the benchmark's own environment, so no proxy and no settings."""
+        """Starts a process. Of the benchmark's own variables it gets only PATH, so no proxy and no settings."""
         output = self.logs / f"{self.name}.{role}.out"
-        with inside(self.namespace), output.open("a") as stdout, output.with_suffix(".log").open("a") as stderr:
-            self.processes[role] = subprocess.Popen(
-                command, env=env or {}, cwd=self.network.dir, stdin=subprocess.DEVNULL, stdout=stdout, stderr=stderr
-            )
+        with inside(self.namespace):
+            self.processes[role] = Process(command, output.with_suffix(".log"), env, self.network.dir, output)
 
     def end(self, role: str, how: signal.Signals) -> None:
         self.processes[role].send_signal(how)
@@ -65,7 +62,7 @@ class Machine(Host):
         self.spawn("server", [*wrapper, *script("server.py"), str(self.pid_file)], env)
         until(f"the server of {self.name} answers", lambda: self.request("GET", "/", SERVER_PORT) is not None)
 
-    def member(self) -> subprocess.Popen[bytes]:
+    def member(self) -> Process:
         """The process that is a member of the cluster: the agent, or else the wrapper of the server."""
         return self.processes.get("agent") or self.processes["server"]
 

@@ -3,7 +3,7 @@
 //!
 //! The agent runs in its own process, and the clients are plain sockets in the process of the benchmark. Each process
 //! must be allowed 21,000 open files. Run it with `cargo bench -p tidings-benches --bench http`.
-//! `benches/speed.sh` measures with wrk instead, and compares with etcd.
+//! `benches/speed.py` measures with wrk instead, and compares with etcd.
 
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};

@@ -1,4 +1,4 @@
-// Measures the web page in a browser. run.sh runs a copy of this file beside those of tests/system/servers/page.
+// Measures the web page in a browser. run.py runs a copy of this file beside those of tests/system/servers/page.
 
 import { chromium } from 'playwright-core';
 import { FIRST, agent, json, kill, live, open, running, until } from './harness.mjs';

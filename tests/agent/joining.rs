@@ -1,4 +1,4 @@
-//! Joining works, or says why not. `tests/system/network/joining.py` has the cases that need a network of their own.
+//! Joining works, or says why not. `.ci/full joining` has the cases that need a network of their own.
 #![cfg(target_os = "linux")]
 
 use std::collections::BTreeSet;

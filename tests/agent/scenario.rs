@@ -1,4 +1,4 @@
-//! `tidings scenario` with real members on loopback. `tests/system/network/measure.sh` checks its figures on a network
+//! `tidings scenario` with real members on loopback. `.ci/full measure` checks its figures on a network
 //! with delay and loss.
 
 use std::process::Stdio;

@@ -12,7 +12,11 @@ import time
 from collections import Counter
 from pathlib import Path
 
-from members import FIRST_RELEASE, HERE, TODAY, Member, isolate, program_of, run, until
+sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
+
+from harness.builds import FIRST_RELEASE, program_of
+from harness.waiting import until
+from members import HERE, TODAY, Member, isolate, run
 
 KILLS = 100
 FROZEN = HERE / FIRST_RELEASE

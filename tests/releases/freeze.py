@@ -19,19 +19,10 @@ from urllib.parse import urlencode
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
 from handover import store_handover
-from members import (
-    ENVIRONMENT,
-    HERE,
-    RELEASES_TARGET,
-    ROOT,
-    Member,
-    isolate,
-    programs_of,
-    releases,
-    run,
-    sources_of,
-    until,
-)
+from harness.builds import RELEASES_TARGET, programs_of, releases, sources_of
+from harness.packages import ROOT
+from harness.waiting import until
+from members import ENVIRONMENT, HERE, Member, isolate, run
 from node_api import freeze_declarations
 from signed_data import store_signed_data
 

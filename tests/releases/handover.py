@@ -6,7 +6,8 @@ from pathlib import Path
 
 from harness import etcd
 from harness.endpoint import Endpoint
-from members import Member, run, until
+from harness.waiting import until
+from members import Member, run
 from signed_data import IDENTITIES, text_of
 
 # Zeta holds the entries, and has no data directory. Eta takes them on. Theta is killed before that.

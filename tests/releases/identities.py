@@ -14,8 +14,10 @@ from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
+from harness.builds import program_of
 from harness.calls import Caller, healthy_ports, serve
-from members import PATIENCE_S, TODAY, Member, isolate, program_of, run, until
+from harness.waiting import until
+from members import PATIENCE_S, TODAY, Member, isolate, run
 
 RELEASE = "d5a7355"
 MEMBERS = 4

@@ -8,7 +8,8 @@ from concurrent.futures import ThreadPoolExecutor
 from http.client import HTTPConnection, HTTPResponse
 from typing import Any
 
-from members import PATIENCE_S, TODAY, Member, until
+from harness.waiting import until
+from members import PATIENCE_S, TODAY, Member
 
 BEFORE_MESSAGES = ["f32790b", "d5a7355", "d28bbb6"]
 MESSAGES_FROM_RELEASE = 500

@@ -19,7 +19,9 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "system"))
 
-from members import FIRST_RELEASE, TODAY, Member, isolate, program_of, releases, run, until
+from harness.builds import FIRST_RELEASE, program_of, releases
+from harness.waiting import until
+from members import TODAY, Member, isolate, run
 from messages import exchange_messages
 from moves import move_clients
 

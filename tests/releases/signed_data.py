@@ -7,7 +7,8 @@ from pathlib import Path
 from harness import etcd
 from harness.endpoint import Endpoint
 from harness.grpc import encode
-from members import Member, run, until
+from harness.waiting import until
+from members import Member, run
 
 # The folder of each identity in `identities`.
 IDENTITIES = {"gamma": "agent/gamma", "delta": "agent/delta", "ann": "operator/ann", "stolen": "service/stolen"}

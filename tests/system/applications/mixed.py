@@ -8,7 +8,7 @@ import os
 import re
 import shutil
 
-from harness.agents import HTTP_PORT, Process
+from harness.agents import HTTP_PORT, Process, node_command
 from harness.hosts import ISOLATED, Host, isolate
 from java.programs import LINE_5, Program
 from registries import is_agent_ready
@@ -32,7 +32,7 @@ def build_all() -> None:
 
 
 def start_agent(stage: Stage, host: Host, name: str, *options: str) -> None:
-    words = [stage.binary, "node", "--name", name, "--cluster", "shop", "--bind", f"{host.ip}:7900"]
+    words = node_command(stage.binary, name, "--cluster", "shop", "--bind", f"{host.ip}:7900")
     words += ["--http", f"127.0.0.1:{HTTP_PORT}", *options]
     stage.start(host, f"agent-{name}", words, is_agent_ready, {"TIDINGS_KEY": stage.key})
 

@@ -3,7 +3,7 @@
 import signal
 import subprocess
 
-from harness.agents import HTTP_PORT, Process, ask
+from harness.agents import HTTP_PORT, Process, ask, node_command
 from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint
 from harness.hosts import Host, inside
 from stage import Stage
@@ -75,7 +75,7 @@ class Tidings(Registry):
 
     def _start(self, host: Host, has_data: bool) -> None:
         name, other = ("a", self.stage.b) if host is self.stage.a else ("b", self.stage.a)
-        words = [self.stage.binary, "node", "--name", name, "--cluster", "shop", "--bind", f"{host.ip}:7900"]
+        words = node_command(self.stage.binary, name, "--cluster", "shop", "--bind", f"{host.ip}:7900")
         words += ["--http", f"127.0.0.1:{HTTP_PORT}", "--etcd", "--eureka"]
         words += ["--zookeeper", f"127.0.0.1:{ZOOKEEPER_PORT}", "--nacos", f"127.0.0.1:{NACOS_PORT}"]
         words += ["--data-dir", "data"] if has_data else []

@@ -16,15 +16,14 @@ import time
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
-sys.path.append(str(Path(__file__).resolve().parents[2] / "releases"))
 
 from harness import etcd
 from harness.agents import HTTP_PORT, Process
+from harness.builds import program_of, releases
 from harness.hosts import ISOLATED, shell
 from harness.machine import Machine, agent_at
 from harness.packages import INSTALL_S, INSTALLED, from_debian
 from harness.waiting import until
-from members import program_of, releases
 
 APPLICATION = INSTALLED / "go-etcd"
 SOURCES = Path(__file__).resolve().parents[1] / "applications/go/etcd"

@@ -1,6 +1,6 @@
 """Starts tidings and its originals in a network namespace of their own, and compares their answers.
 
-A table is a file NAME_table.py beside this one, which run.sh finds by its name:
+A table is a file NAME_table.py beside this one, which test_tables.py finds by its name:
 
     def cases(servers: Servers, table: Table) -> None:
         servers.consul(1)
@@ -21,7 +21,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 
 from harness import waiting
-from harness.agents import Answer, Process, ask
+from harness.agents import Answer, Process, ask, node_command
 from harness.hosts import only_loopback
 
 ROOT = Path(__file__).resolve().parents[3]
@@ -82,7 +82,7 @@ class Servers(contextlib.ExitStack):
 
     def tidings(self, n: int, *more: str) -> Process:
         """Starts the agent nN, which joins n1. Its HTTP port also serves etcd and Eureka."""
-        words = [str(self.program), "node", "--name", f"n{n}", "--cluster", "demo", "--bind", f"127.0.0.{n}:7900"]
+        words = node_command(self.program, f"n{n}", "--cluster", "demo", "--bind", f"127.0.0.{n}:7900")
         words += ["--http", f"127.0.0.1:{TIDINGS + n}", "--dns", f"127.0.0.1:{TIDINGS + DNS_OFFSET + n}"]
         words += ["--etcd", "--eureka", *more]
         if n != 1:

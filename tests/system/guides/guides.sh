@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the commands of README.md, docs/guides/ and docs/interfaces/consul.md as they are written there. Four
 # machines boot systemd, each with its own network and a copy of this system's files that is dropped at the end. Podman
-# runs the containers. tests/system/kubernetes/kubernetes.sh tests what the guide for Kubernetes uses.
+# runs the containers. .ci/full manifests tests what the guide for Kubernetes uses.
 #
 # Usage: tests/system/guides/guides.sh; TIDINGS is the command under test, by default target/debug/tidings. Takes a minute. Needs root.
 # Missing programs are installed with apt. If that fails the test is skipped, or fails with TIDINGS_REQUIRE_PEERS=1.
@@ -11,7 +11,7 @@ root=$(cd "$here/../../.." && pwd)
 
 # Commands that do not run here, as GUIDE: HEADING and the number of the code block below it, and the reason.
 not_run=(
-    "consul: Consul API 1 = tests/system/conformance/run.sh tests these routes"
+    "consul: Consul API 1 = .ci/full conformance tests these routes"
     "README: Run and test 1 = .ci/run runs all tests, and the demo is one of them"
     "README: Run and test 3 = tests/system/install/install_from_source.sh runs it"
     "README: As a node 1 = tests/repository/docs/mod.rs runs it"
@@ -20,10 +20,10 @@ not_run=(
     "install: Installing tidings 1 = tests/system/install/install.sh runs contrib/release.sh"
     "install: From source 1 = tests/system/install/install_from_source.sh runs it"
     "install: From source 2 = tests/system/install/install_from_source.sh runs it"
-    "embedding: On your laptop 1 = tests/system/guides/embedding.py runs it"
-    "embedding: Make a key 1 = tests/system/guides/embedding.py runs it"
-    "embedding: Start on each machine 1 = tests/system/guides/embedding.py runs it"
-    "embedding: Look at the cluster 1 = tests/system/guides/embedding.py runs it"
+    "embedding: On your laptop 1 = .ci/full embedding runs it"
+    "embedding: Make a key 1 = .ci/full embedding runs it"
+    "embedding: Start on each machine 1 = .ci/full embedding runs it"
+    "embedding: Look at the cluster 1 = .ci/full embedding runs it"
     "python: Install 1 = an optimised build takes minutes; .ci/bindings builds a wheel without that, and installs it"
     "python: Serve and call 3 = bindings/python/tests/test_processes.py lets these examples call each other"
     "node: Install 1 = an optimised build takes minutes; .ci/bindings builds the package without that"

@@ -3,7 +3,7 @@
 
     tests/system/guides/other_registries.py BINARY
 
-A client then uses the address that the guide names. tests/system/conformance/run.sh tests faults during a move from
+A client then uses the address that the guide names. .ci/full conformance tests faults during a move from
 etcd or Consul. Needs Linux, unshare, ip (iproute2) and etcd, which root installs with apt. Takes a few seconds.
 """
 
@@ -26,11 +26,11 @@ from harness.agents import Agent, Answer, Process, ask
 from harness.endpoint import NACOS_PORT, ZOOKEEPER_PORT, Endpoint
 from harness.hosts import only_loopback, shell
 from harness.nacos import NacosConnection
+from harness.packages import need
 from harness.waiting import until
 from harness.zookeeper import Session
 
 GUIDES = Path(__file__).resolve().parents[3] / "docs/interfaces"
-NEED = Path(__file__).resolve().parents[1] / "harness/need.sh"
 SERVER = "127.0.0.1:8080"
 ETCD_PORT = 2379
 
@@ -122,16 +122,10 @@ def from_zookeeper(guide: Guide) -> None:
         session.close()
 
 
-def install_etcd() -> None:
-    with tempfile.TemporaryDirectory() as work:
-        script = 'work="$1" TIDINGS_REQUIRE_PEERS=1; . "$0"; need etcd etcd-server'
-        subprocess.run(["bash", "-c", script, NEED, work], check=True)
-
-
 def main() -> None:
     if len(sys.argv) != 2:
         sys.exit(__doc__)
-    install_etcd()
+    need("etcd")
     only_loopback()
     program = str(Path(sys.argv[1]).resolve())
     with tempfile.TemporaryDirectory() as work:

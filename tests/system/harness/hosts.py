@@ -17,7 +17,8 @@ import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from harness.agents import DNS_PORT, GOSSIP_PORT, HTTP_PORT, NO_ANSWER, Agent, ask
+from harness.agents import DNS_PORT, GOSSIP_PORT, HTTP_PORT, NO_ANSWER, Agent, Process, Variables, ask
+from harness.waiting import until
 
 CLONE_NEWNET = 0x40000000
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -43,6 +44,29 @@ def only_loopback() -> None:
 
 def shell(commands: str) -> None:
     subprocess.run(["sh", "-ec", commands], check=True)
+
+
+@contextlib.contextmanager
+def firewall(*rules: str) -> Iterator[None]:
+    """Applies these rules of nft to the packets that arrive in this thread's network namespace."""
+    chain = "\n".join(["type filter hook input priority 0", *rules])
+    shell(f"nft 'table inet test {{ chain input {{\n{chain}\n}}\n}}'")
+    yield
+    shell("nft delete table inet test")
+
+
+def udp_counter(name: str) -> int:
+    """A counter of this network namespace, such as InDatagrams."""
+    lines = Path("/proc/net/snmp").read_text().splitlines()
+    names, values = (line.split() for line in lines if line.startswith("Udp:"))
+    return int(values[names.index(name)])
+
+
+def use_name_server(ip: str, folder: Path) -> None:
+    """Replaces /etc/resolv.conf for the processes that `isolate` has put into one mount namespace."""
+    assert ISOLATED in os.environ, "call isolate() first"
+    (folder / "resolv.conf").write_text(f"nameserver {ip}\n")
+    shell(f"mount --bind {folder}/resolv.conf /etc/resolv.conf")
 
 
 def with_port(ip: str, port: int = GOSSIP_PORT) -> str:
@@ -138,13 +162,36 @@ class Host:
         self.network.at_router(f"ip addr replace {ROUTER_V6}/64 {link} nodad; ip route replace {ip} {link}")
         self.shell(f"ip addr add {ip} dev eth0 {flag}; ip route replace default via {gateway} dev eth0 onlink")
 
-    def start(self, name: str, *options: str, env: Mapping[str, str] | None = None) -> "Host":
+    def delay(self, milliseconds: int) -> None:
+        """Delays IPv4 on the link in each direction. Needs vde_switch and wirefilter, as some kernels lack netem."""
+        network = self.network
+        bridge, near, far, hub = (f"{self.link}{part}" for part in ("bridge", "near", "far", "hub"))
+        network.at_router(f"""
+            ip link add name {bridge} up arp off type bridge; ip link set {self.link} master {bridge}
+            ip tuntap add {near} mode tap; ip link set {near} master {bridge} up
+            ip tuntap add {far} mode tap; ip link set {far} up; ip route replace {self.ip} dev {far}""")
+        sockets = network.dir / hub
+        switch = f"vde_switch --hub --tap {near} --sock {sockets}"
+        wire = f"wirefilter -v {sockets}:tap://{far} -d {milliseconds}"
+        with inside(network.router):
+            network.enter_context(Process(switch.split(), network.dir / f"{hub}.log", takes_input=True))
+            until("the hub has started", (sockets / "ctl").exists)
+            network.enter_context(Process(wire.split(), network.dir / f"{far}.log", takes_input=True))
+
+    def launch(self, name: str, *command: str | Path, env: Variables | None = None, cwd: Path | None = None) -> Process:
+        """Starts another program than the agent."""
+        log = self.network.dir / f"{name}-at-{self.ip}.log"
+        with inside(self.namespace):
+            return self.network.enter_context(Process(command, log, env, cwd or self.network.dir))
+
+    def start(self, name: str, *options: str, env: Variables | None = None, is_observed: bool = False) -> "Host":
         """Starts an agent that listens at all addresses. It does not wait for it."""
         network = self.network
         defaults = {"TIDINGS_KEY": network.key, "TIDINGS_CLUSTER": "shop", "TIDINGS_BIND": with_port("0.0.0.0")}
         log = network.dir / f"{name}-at-{self.ip}.log"
+        env = defaults | dict(env or {})
         with inside(self.namespace):
-            agent = Agent(network.binary, name, *options, log=log, env=defaults | dict(env or {}), cwd=network.dir)
+            agent = Agent(network.binary, name, *options, log=log, env=env, cwd=network.dir, is_observed=is_observed)
         self.process = network.enter_context(agent)
         return self
 

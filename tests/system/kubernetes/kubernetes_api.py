@@ -2,7 +2,7 @@
 
 kubernetes_api.py COMMAND
 
-tests/system/kubernetes/kubernetes_api.sh installs what this needs. Each program has a network namespace of its own.
+.ci/full kubernetes-api installs what this needs. Each program has a network namespace of its own.
 """
 
 import contextlib

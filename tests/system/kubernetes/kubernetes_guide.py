@@ -3,7 +3,7 @@
 kubernetes_guide.py COMMAND
 
 kubectl, the API server, its controllers and CoreDNS are real, and kubernetes_nodes.py runs the pods.
-tests/system/kubernetes/kubernetes_api.sh installs what this needs.
+.ci/full kubernetes-api installs what this needs.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Runs the same service in Rust, Python and Node.js, in a network namespace of this process, with a key and no agent.
+"""Runs the same service in Rust, Python and Node.js, with a key and no agent.
 
 Each registers an HTTP server under the name of its language, and is a copy of a cache. It reads these commands:
 
@@ -14,33 +14,34 @@ It also reports `got ID` for each call that it serves, and `sees SERVICE COUNT` 
 """
 
 import base64
-import contextlib
-import ctypes
 import hashlib
 import os
 import selectors
-import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from pathlib import Path
 
+from harness.agents import Process
+from harness.machine import Machine
+from harness.waiting import until
+
 LANGUAGES = ["rust", "python", "node"]
-CLONE_NEWNET = 0x40000000
 TIMEOUT_S = 60
 
 
 class Cluster:
-    def __init__(self, rust_service: str) -> None:
+    def __init__(self, machine: Machine, rust_service: str, python: str = sys.executable) -> None:
+        self.machine = machine
         here = Path(__file__).parent
         self.commands = {
             "rust": [rust_service],
-            "python": [sys.executable, str(here / "service.py")],
+            "python": [python, str(here / "service.py")],
             "node": ["node", str(here / "service.mjs")],
         }
         key = os.urandom(32)
         self.key = "tdk1_" + base64.urlsafe_b64encode(key + hashlib.sha256(key).digest()[:4]).decode()
-        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.processes: dict[str, Process] = {}
         self.addresses: dict[str, str] = {}
         self.selector = selectors.DefaultSelector()
         self.unread: dict[str, bytes] = {}
@@ -53,20 +54,22 @@ class Cluster:
         number = len(self.processes) + 1
         name, address = f"{language}-{number}", f"127.0.1.{number}"
         settings = {"NAME": name, "BIND": f"{address}:7900", "JOIN": "127.0.1.1:7900", "KEY": self.key}
-        environment = os.environ | {f"TIDINGS_{key}": value for key, value in settings.items()}
-        pipe = subprocess.PIPE
-        process = subprocess.Popen(self.commands[language], env=environment, bufsize=0, stdin=pipe, stdout=pipe)
-        assert process.stdout
-        self.processes[name], self.addresses[name], self.unread[name] = process, address, b""
-        self.selector.register(process.stdout, selectors.EVENT_READ, name)
+        environment = {f"TIDINGS_{key}": value for key, value in settings.items()}
+        # A pipe tells when each report came.
+        reports = self.machine.folder / f"{name}.reports"
+        os.mkfifo(reports)
+        self.selector.register(os.open(reports, os.O_RDONLY | os.O_NONBLOCK), selectors.EVENT_READ, name)
+        log = self.machine.folder / f"{name}.log"
+        process = Process(self.commands[language], log, environment, stdout=reports, takes_input=True)
+        self.processes[name] = self.machine.enter_context(process)
+        self.addresses[name] = address
+        self.unread[name] = b""
         self.until(f"{name} runs", lambda: (name, language) in self.sees or process.poll() is not None)
         assert process.poll() is None, f"{name} has ended"
         return name
 
     def tell(self, name: str, command: str) -> None:
-        stdin = self.processes[name].stdin
-        assert stdin
-        stdin.write(f"{command}\n".encode())
+        self.processes[name].tell(command)
 
     def ask(self, name: str, command: str, word: str) -> list[str]:
         """Gives a command, and returns the rest of the report that begins with `word`."""
@@ -83,10 +86,11 @@ class Cluster:
         self.until(f"{service} has {count}", lambda: all(self.sees.get((one, service)) == count for one in observers))
 
     def until(self, what: str, is_so: Callable[[], object]) -> None:
-        end = time.monotonic() + TIMEOUT_S
-        while not is_so():
-            assert time.monotonic() < end, f"waited in vain until {what}"
+        def holds_after_reading() -> object:
             self.read(0.05)
+            return is_so()
+
+        until(what, holds_after_reading, TIMEOUT_S, every=0)
 
     def read(self, seconds: float) -> None:
         end = time.monotonic() + seconds
@@ -99,17 +103,3 @@ class Cluster:
                     self.reports.append((time.monotonic(), key.data, words))
                     if words[0] == "sees":
                         self.sees[key.data, words[1]] = int(words[2])
-
-
-@contextlib.contextmanager
-def running(rust_service: str) -> Iterator[Cluster]:
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET):
-        raise PermissionError("cannot create a network namespace: run this as root")
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    cluster = Cluster(rust_service)
-    try:
-        yield cluster
-    finally:
-        for process in cluster.processes.values():
-            process.kill()
-            process.wait()

@@ -1,4 +1,4 @@
-// Drives the simulator's playground and report in Chromium. playground.sh starts this script.
+// Drives the simulator's playground and report in Chromium. test_pages.py starts this script.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import http from 'node:http';

@@ -1,4 +1,4 @@
-//! The import from Kubernetes. Each test plays the API server itself; `tests/system/kubernetes/kubernetes_api.sh` runs
+//! The import from Kubernetes. Each test plays the API server itself; `.ci/full kubernetes-api` runs
 //! a real one.
 
 use std::collections::BTreeMap;

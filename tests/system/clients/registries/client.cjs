@@ -1,4 +1,4 @@
-// Calls a service through xds:/// and prints which backends answer. drive.py describes the arguments.
+// Calls a service through xds:/// and prints which backends answer. test_registries.py describes the arguments.
 const grpc = require("@grpc/grpc-js");
 require("@grpc/grpc-js-xds").register();
 

@@ -1,4 +1,4 @@
-"""Uses the Python clients of etcd, Eureka and xDS. The first argument names the client; drive.py describes the others."""
+"""Uses the Python clients of etcd, Eureka and xDS. The first argument names the client; test_registries.py describes the others."""
 
 import asyncio
 import signal

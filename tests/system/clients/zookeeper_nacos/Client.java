@@ -1,4 +1,4 @@
-// Uses Curator's service discovery, its cache and its recipes. drive.py describes the arguments.
+// Uses Curator's service discovery, its cache and its recipes. test_clients.py describes the arguments.
 import static java.util.concurrent.TimeUnit.SECONDS;
 
 import java.util.LinkedHashMap;

@@ -1,4 +1,4 @@
-// Uses the clients for Node. The first argument names the client; drive.py describes the others.
+// Uses the clients for Node. The first argument names the client; test_clients.py describes the others.
 const readline = require('node:readline');
 
 const [name, mode, agent, token, given] = process.argv.slice(2);

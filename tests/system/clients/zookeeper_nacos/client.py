@@ -1,4 +1,4 @@
-"""Uses the clients for Python. The first argument names the client; drive.py describes the others."""
+"""Uses the clients for Python. The first argument names the client; test_clients.py describes the others."""
 
 import asyncio
 import os
@@ -116,7 +116,7 @@ async def nacos_configuration(nacos, configs):
 
 
 def nacos_http():
-    sys.path.insert(0, os.environ["KEPT"] + "/nacos1")
+    sys.path.insert(0, os.environ["NACOS_1"])
     from nacos import NacosClient
     from nacos.exception import NacosRequestException
 

@@ -1,4 +1,4 @@
-"""Runs two regions with two gateways each, breaks parts of them, and checks where calls go. See ../regions.sh."""
+"""Runs two regions with two gateways each, breaks parts of them, and checks where calls go."""
 
 import json
 import os
@@ -8,6 +8,7 @@ import time
 from collections import Counter
 from pathlib import Path
 
+from harness.agents import Process
 from harness.hosts import Host, Network, inside, isolate, shell
 from harness.waiting import until
 
@@ -63,11 +64,10 @@ class Region:
         for gateway in self.gateways:
             self.start_gateway(gateway)
 
-    def run(self, host: Host, log: str, command: list[str], env: dict[str, str]) -> subprocess.Popen:
-        with inside(host.namespace), open(self.network.dir / log, "a") as out:
-            process = subprocess.Popen(command, stdout=out, stderr=subprocess.DEVNULL, env=env)
-        self.network.callback(process.kill)
-        return process
+    def run(self, host: Host, log: str, command: list[str], env: dict[str, str]) -> Process:
+        output = self.network.dir / log
+        with inside(host.namespace):
+            return self.network.enter_context(Process(command, Path(f"{output}.log"), env, stdout=output))
 
     def start_server(self) -> None:
         self.program = self.run(self.server, f"{self.name}.served", [*PROGRAMS, "server"], {})

@@ -1,5 +1,5 @@
 // Uses etcd's own client. It makes the same calls as etcd's endpoints manager and gRPC resolver, which the version in
-// Debian lacks. drive.py describes the arguments.
+// Debian lacks. test_registries.py describes the arguments.
 package main
 
 import (

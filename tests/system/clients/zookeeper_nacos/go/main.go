@@ -1,4 +1,4 @@
-// Uses go-zookeeper. ../drive.py describes the arguments.
+// Uses go-zookeeper. ../test_clients.py describes the arguments.
 package main
 
 import (

@@ -1,4 +1,5 @@
-//! Uses the crate `etcd-client`, with keys and values as go-zero writes them. drive.py describes the arguments.
+//! Uses the crate `etcd-client`, with keys and values as go-zero writes them.
+//! test_registries.py describes the arguments.
 
 use std::time::Duration;
 

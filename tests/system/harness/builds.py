@@ -1,0 +1,84 @@
+"""Builds the programs under test, those of earlier releases, and the tests' own programs."""
+
+import os
+import shutil
+import subprocess
+import tempfile
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+from harness.packages import INSTALLED, ROOT, TARGET
+
+FIRST_RELEASE = "948440e"
+# The target directory that all releases share.
+RELEASES_TARGET = TARGET / "releases/target"
+BUILD_S = 3600
+
+
+def cargo_build(*options: str | Path, cwd: Path = ROOT) -> None:
+    subprocess.run(["cargo", "build", *options], cwd=cwd, check=True, timeout=BUILD_S)
+
+
+def program(profile: str, package: str, name: str) -> str:
+    cargo_build("--locked", "--profile", profile, "--package", package, "--bin", name)
+    return str(TARGET / ("debug" if profile == "dev" else profile) / name)
+
+
+def agent(profile: str) -> str:
+    """The program that TIDINGS names, or else a build with this profile."""
+    return os.environ.get("TIDINGS") or program(profile, "tidings-agent", "tidings")
+
+
+def example(name: str, *options: str) -> str:
+    cargo_build("--locked", "--example", name, *options)
+    return str(TARGET / "debug/examples" / name)
+
+
+def rust_client(crate: Path, name: str) -> Path:
+    """Builds a crate that is not part of the workspace."""
+    cargo_build("--target-dir", INSTALLED / "rust", cwd=crate)
+    return INSTALLED / "rust/debug" / name
+
+
+def go_client(sources: Path, name: str) -> Path:
+    """Builds a program with Debian's libraries for Go."""
+    env = os.environ | {"GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "CGO_ENABLED": "0"}
+    subprocess.run(["go", "build", "-o", INSTALLED / name], cwd=sources, env=env, check=True, timeout=BUILD_S)
+    return INSTALLED / name
+
+
+def releases() -> list[str]:
+    """The commits of all releases, the oldest first."""
+    return [line.split()[0] for line in (ROOT / "tests/releases/checksums.txt").read_text().splitlines()]
+
+
+@contextmanager
+def sources_of(commit: str) -> Iterator[Path]:
+    """A temporary folder with the files of a commit."""
+    with tempfile.TemporaryDirectory() as folder:
+        archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True)
+        # -m gives the files the present time, so that cargo does not take another release for this one.
+        subprocess.run(["tar", "-xm"], cwd=folder, input=archive.stdout, check=True)
+        yield Path(folder)
+
+
+def programs_of(commit: str, *names: str) -> list[Path]:
+    """Builds programs of a release from the history, once. They are all in one folder."""
+    programs = [TARGET / "releases" / commit / name for name in names]
+    if missing := [program for program in programs if not program.exists()]:
+        with sources_of(commit) as sources:
+            build = ["--locked", "--target-dir", str(RELEASES_TARGET)]
+            for program in missing:
+                # The simulator is not a default member of the workspace.
+                package = ["--package", program.name] if program.name == "tidings-sim" else []
+                cargo_build(*build, *package, f"--bin={program.name}", cwd=sources)
+        for program in missing:
+            program.parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(RELEASES_TARGET / "debug" / program.name, program)
+    return programs
+
+
+def program_of(commit: str) -> Path:
+    """The `tidings` of a release."""
+    return programs_of(commit, "tidings")[0]

@@ -1,0 +1,38 @@
+"""A plugin of pytest that chooses tests by their steps, and orders them."""
+
+import pytest
+from runner.steps import KINDS, STEPS, Step
+
+
+def step_of(item: pytest.Item) -> Step:
+    marker = item.get_closest_marker("step")
+    if not marker or marker.args[0] not in STEPS:
+        raise pytest.UsageError(f"{item.nodeid} needs the marker `step`, with a name from runner/steps.py")
+    return STEPS[marker.args[0]]._replace(**marker.kwargs)
+
+
+def chosen_steps(config: pytest.Config) -> set[str]:
+    chosen = set()
+    for name in config.getoption("step") or KINDS:
+        if name not in KINDS and name not in STEPS:
+            raise pytest.UsageError(f"there is no step '{name}'; .ci/full --list names all steps")
+        chosen.update([step.name for step in KINDS[name]] if name in KINDS else [name])
+    return chosen
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addoption("--step", action="append", metavar="NAME", help="run only this step, or this kind of steps")
+
+
+def pytest_configure(config: pytest.Config) -> None:
+    # Reports a wrong name once, before the workers start.
+    chosen_steps(config)
+
+
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
+    chosen = chosen_steps(config)
+    config.hook.pytest_deselected(items=[item for item in items if step_of(item).name not in chosen])
+    items[:] = [item for item in items if step_of(item).name in chosen]
+    # A test that runs alone keeps its worker waiting for all others, so those tests come last.
+    names = list(STEPS)
+    items.sort(key=lambda item: (step_of(item).runs_alone, names.index(step_of(item).name)))

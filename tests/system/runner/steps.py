@@ -1,0 +1,113 @@
+"""The steps of `.ci/full`. Each test names its step with the marker `step`."""
+
+from typing import NamedTuple
+
+
+class Step(NamedTuple):
+    name: str
+    purpose: str
+    # The timeout of each test, without its installations and builds.
+    minutes: float = 5
+    # The programs of Debian that the tests need; harness/packages.py has their packages.
+    needs: str = ""
+    # Whether each test uses all cores, or needs them idle.
+    runs_alone: bool = False
+
+
+BEHAVIOUR = [
+    Step("renewal", "certificates of a minute, and a new authority", 20),
+    Step("firewalls", "firewalls and forged packets", 12),
+    Step("languages", "services in Rust, Python and Node.js call each other through faults", 10),
+    Step("partition", "a partial partition, and pauses"),
+    Step("joining", "joining works, or says why not"),
+    Step("hosts", "SRV records, port mapping, small MTU, IPv6", needs="dnsmasq"),
+    Step("real-networks", "bridges, balancers, NAT and slow links"),
+    Step("regions", "two regions under calls", 10, "openssl curl"),
+    Step("embedding", "the README's program, from a laptop to production", needs="curl"),
+    Step("identities-guide", "the guide for identities", needs="openssl"),
+    Step("moving-guides", "the guides for other registries", needs="etcd"),
+    Step("manifests", "the manifests for Kubernetes, and their pods", needs="dig curl"),
+    Step("kills", "a killed agent loses no acknowledged change", 15),
+    Step("history-cases", "short sequences undo no acknowledged write", 10, "cc"),
+    Step("histories", "random histories agree with a model", 10, "cc"),
+    Step("rolling", "watchers miss nothing in planned restarts", 10, "cc"),
+    Step("measure", "tidings scenario measures delay, loss and pauses", needs="ping vde_switch wirefilter"),
+    Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
+    Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),
+    Step("playground", "the simulator's playground and report in Chromium", needs="npm chromium", runs_alone=True),
+    Step("revocation", "a revoked identity leaves 50 views", 10, runs_alone=True),
+    Step("storm", "300 members start on one machine", runs_alone=True),
+]
+
+COMPATIBILITY = [
+    Step("consul-clients", "Consul's clients, Ansible and Patroni", needs="npm"),
+    Step("consul-events", "consul event and consul watch"),
+    Step("registries", "clients of etcd, Eureka and xDS", needs="go npm dig openssl"),
+    Step("etcd3", "etcd's client for Node.js"),
+    Step("etcdctl", "etcdctl, with revisions from jq", needs="etcdctl jq"),
+    Step("eureka-js", "Eureka's client for Node.js"),
+    Step("zookeeper-nacos", "clients of ZooKeeper, Nacos and Dubbo", 20, "go javac npm"),
+    Step("conformance", "the same answers as Consul, etcd and Eureka", 20, "dig openssl javac mvn"),
+    Step("contract", "requests made from the OpenAPI document", 30),
+    Step(
+        "dns", "resolvers and proxies that ask the DNS server", 5, "dig kdig unbound dnsmasq named haproxy caddy nginx"
+    ),
+    Step("many-instances", "proxies keep 60 instances from DNS", needs="haproxy caddy nginx"),
+    Step("nomad", "Nomad runs, deploys and stops a job", 10),
+    Step("vault", "Vault registers as sealed and as active", 10),
+    Step("traefik", "Traefik routes by Consul's catalog"),
+    Step("envoy", "Envoy passes responses of a minute"),
+    Step("prometheus", "Prometheus, the alerts and the dashboard", 10, "prometheus promtool unbound openssl"),
+    Step("template", "proxies with files from tidings template", 3, "haproxy caddy nginx dnsmasq dig"),
+    Step("deployment", "a rolling deployment loses no request behind proxies", 15, "haproxy caddy nginx"),
+    Step("stopping", "tidings run stops real servers without a lost call", 15),
+    Step("kubernetes-api", "imports from a real API server", 15, "openssl dig", runs_alone=True),
+    Step("applications", "applications for Java and Go", 240, runs_alone=True),
+    Step("mixed-releases", "members of each release in one cluster with today's", 30, runs_alone=True),
+    Step("identities-upgrade", "a cluster of 0.1.2 turns identities on"),
+    Step("rules-upgrade", "a cluster of 0.1.3 has identities"),
+    Step("first-release", "the first release beside today's agent", 15),
+    Step("resolver-upgrade", "Go's resolver in an upgrade", 15, "go"),
+    Step("released-programs", "programs written for each release compile", 60, runs_alone=True),
+    Step("features", "each Cargo feature compiles alone", 15, runs_alone=True),
+    Step("fuzz-targets", "the fuzz targets compile", 30, runs_alone=True),
+    Step("install-from-source", "the README's install command", 120, runs_alone=True),
+    Step("install", "the static program, the package and the image", 120, runs_alone=True),
+]
+
+SIMULATION = [
+    Step("convergence", "all views converge in 10,000 trials with overlapping faults", 30),
+    Step("identities-fuzz", "500 random trials with identities", 90),
+    Step("determinism", "equal seeds give equal runs in both profiles", 15),
+    Step("largest-scenarios", "the scenarios that .ci/run leaves out", 60),
+    Step("simulated-pauses", "200 members tell pauses from silent hosts", 60),
+    Step("hostile", "liars with a certificate do no harm in 200 seeds", 60),
+    Step("rule-faults", "the rules reach all members in 1,000 seeds", 60),
+    Step("messaging", "a model checks messages in 2,000 seeds; 1,000 members are asked", 60),
+    Step("agents", "10,000 random histories of clients at simulated agents", 120),
+    Step("planted", "random trials find bugs that are planted in the core", 180),
+    Step("tune-holds", "the advice of tune holds for random questions", 90),
+    Step("layers", "what each layer of failure detection finds", 60),
+]
+
+BENCHMARK = [
+    Step("tune", "the README's question to tune, within a minute"),
+    Step("dns-speed", "DNS queries a second, beside unbound", needs="dig dnsperf unbound"),
+    Step("silent-host", "open requests to a silent host end soon", 60),
+    Step("shards", "keys in 50 random partitions", 60),
+    Step("lost-calls", "faults lose no safe call", 60),
+    Step("day", "a day of production, beside Consul", 60),
+    Step("pauses", "real and simulated members agree on pauses", 60),
+]
+
+KINDS = {
+    "behaviour": BEHAVIOUR,
+    "compatibility": COMPATIBILITY,
+    "simulation": [step._replace(runs_alone=True) for step in SIMULATION],
+    "benchmark": [step._replace(runs_alone=True) for step in BENCHMARK],
+}
+STEPS = {step.name: step for steps in KINDS.values() for step in steps}
+
+if __name__ == "__main__":
+    for kind, steps in KINDS.items():
+        print(kind, *(f"  {step.name:20} {step.purpose}" for step in steps), sep="\n")

@@ -1,0 +1,26 @@
+"""Tests the agent's web page, and the simulator's playground and report, in a headless Chromium."""
+
+from pathlib import Path
+
+import pytest
+from harness.browser import Browser
+
+HERE = Path(__file__).parent
+
+
+@pytest.fixture(scope="module")
+def browser():
+    return Browser()
+
+
+@pytest.mark.step("page")
+def test_the_page_of_the_agent(browser, machine):
+    browser.drive(machine, HERE / "page/drive.mjs")
+
+
+@pytest.mark.step("playground")
+def test_the_playground_and_the_report(browser, simulator, machine):
+    machine.run(simulator, "run", "single-crash", "--result", "default.json")
+    machine.run(simulator, "run", "single-crash", "--set", "probe_interval=1s", "--result", "slow.json")
+    machine.run(simulator, "report", "default.json", "slow.json", "-o", "report.html")
+    browser.drive(machine, HERE / "playground.mjs", SIM=simulator, PORT="24000", REPORT=machine.folder / "report.html")

@@ -1,0 +1,79 @@
+"""The simulations that take too long for `.ci/run`."""
+
+import os
+import re
+import subprocess
+
+import pytest
+from harness import builds
+from harness.agents import KEPT_LOGS
+from harness.commands import run
+
+step = pytest.mark.step
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        pytest.param("run sim/tests/pauses/processes.toml --seeds 8", marks=step("simulated-pauses")),
+        pytest.param("run sim/tests/pauses/machines.toml --seeds 8", marks=step("simulated-pauses")),
+        pytest.param("experiment hostile --seeds 200", marks=step("hostile")),
+        pytest.param("experiment rule-faults --seeds 1000", marks=step("rule-faults")),
+        pytest.param("experiment messaging --seeds 2000", marks=step("messaging")),
+        pytest.param("experiment large-query --nodes 1000 --seeds 2", marks=step("messaging")),
+        pytest.param("agents --seeds 10000", marks=step("agents")),
+    ],
+)
+def test_all_seeds_hold(line, simulator):
+    run(simulator, *line.split())
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        pytest.param("--only overlapping --seeds 10000", marks=step("convergence")),
+        pytest.param("--identities --seeds 500", marks=step("identities-fuzz")),
+    ],
+)
+def test_random_trials_hold(options, simulator):
+    run(simulator, "fuzz", *options.split(), "--dir", os.environ[KEPT_LOGS])
+
+
+@step("largest-scenarios")
+def test_the_largest_scenarios_hold(simulator):
+    run(".ci/scenarios", simulator, "--largest")
+
+
+@step("planted")
+def test_planted_bugs_are_found():
+    run("sim/planted.sh")
+
+
+@pytest.fixture(scope="module")
+def debug_simulator():
+    return builds.program("dev", "tidings-sim", "tidings-sim")
+
+
+@step("determinism")
+def test_equal_seeds_give_equal_runs_in_both_profiles(simulator, debug_simulator):
+    # Together, these seeds have every kind of fault. A test of the simulator checks that.
+    words = ["fuzz", "--seeds", "24", "--hashes"]
+    debug = subprocess.check_output([debug_simulator, *words], text=True)
+    assert len(re.findall(r" hash [0-9a-f]{16}\n", debug)) == 24
+    assert subprocess.check_output([simulator, *words], text=True) == debug
+
+
+@pytest.mark.parametrize(
+    "example", [pytest.param("tune_holds", marks=step("tune-holds")), pytest.param("layers", marks=step("layers"))]
+)
+def test_an_experiment_holds(example):
+    run(
+        "cargo",
+        "run",
+        "--release",
+        "--locked",
+        "--package=tidings-benches",
+        "--features=simulator",
+        "--example",
+        example,
+    )
