@@ -108,7 +108,7 @@ pub fn line(now: &str, change: &ClusterChange) -> String {
         }
         ClusterChange::MassDropOver { service } => ("mass_drop_over", service.to_string()),
         ClusterChange::Isolated(true) => {
-            ("isolated", "no member answers this one; it reports none as failed".to_owned())
+            ("isolated", "no member answers this one: it is cut off, or all others are gone".to_owned())
         }
         ClusterChange::Isolated(false) => ("rejoined", "members answer again".to_owned()),
         ClusterChange::ServiceUp(listed) => ("service_up", instance_text(listed)),

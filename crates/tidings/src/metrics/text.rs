@@ -2,7 +2,7 @@
 //!
 //! The crate `prometheus-client` is not used: it writes only OpenMetrics, while `promtool` and many scrapers read
 //! 0.0.4. It would also have to hold the counters, while in this project each module holds its own, and this one only
-//! displays them. `tests/system/servers/prometheus.sh` checks the output with `promtool`, the reference parser of
+//! displays them. `tests/system/servers/test_prometheus.py` checks the output with `promtool`, the reference parser of
 //! OpenMetrics and Prometheus itself.
 
 use std::fmt::{self, Write as _};

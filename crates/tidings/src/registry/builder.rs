@@ -316,7 +316,7 @@ impl Builder {
                     return Err(DiagnosedStartError::new(error, found.as_deref()));
                 }
                 tracing::warn!(target: NODE_LOG, ?join,
-                    "no join target has answered within {wait:?}; starting alone, and still trying to join");
+                    "not joined within {wait:?}; starting alone, and still trying to join");
                 registry.driver().send(DriverCommand::StartAlone).map_err(StartError::Stopped)?;
                 tokio::select! {
                     ready = registry.ready() => ready.map_err(StartError::Stopped)?,

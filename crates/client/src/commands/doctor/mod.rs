@@ -182,7 +182,7 @@ pub(super) async fn run_checks(api: &AgentClient) -> Result<DoctorReport, CliFai
         report.say(Grade::Wrong, "alive", found, next);
     }
     match api.send_checked(Method::GET, "/readyz", None, Duration::ZERO).await {
-        Ok(_) => report.ok("ready", "the member has joined, and takes work"),
+        Ok(_) => report.ok("ready", "the member has started, and takes work"),
         Err(failure) => report.say(
             Grade::Wrong,
             "ready",

@@ -256,7 +256,7 @@ fn log(event: &Event) {
         }
         Event::PartitionOver => tracing::info!(target: NODE_LOG, "the suspected partition is over"),
         Event::CutOff(true) => {
-            tracing::warn!(target: NODE_LOG, "no member answers: this member is cut off and suspects no other");
+            tracing::warn!(target: NODE_LOG, "no member answers: this member is cut off, or all others are gone");
         }
         Event::CutOff(false) => tracing::info!(target: NODE_LOG, "members answer again"),
         Event::MassDrop { service, lost, healthy } => {
