@@ -6,7 +6,6 @@ Each cluster has one thread, and the thread has its own network namespace, which
 """
 
 import contextlib
-import ctypes
 import json
 import os
 import random
@@ -24,35 +23,24 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 
+from processes import GROUP_BASE, MEMBERS, PORT, SEED, ProcessGroup, enter_new_network, holds_within, start_member
+
 BUILDS = sys.argv[4:]
 SYSTEMS = BUILDS or ["tidings", "serf", "memberlist", "chitchat", "foca", "etcd", "ZooKeeper"]
 WORK = Path(sys.argv[1])
 TRIALS = int(sys.argv[2]) if len(sys.argv) > 2 else 10
 ALL_PHASES = ["idle", "lookup", "change", "kill", "silence", "leave", "freezes", "loss10", "loss30"]
 PHASES = sys.argv[3].split(",") if len(sys.argv) > 3 else ALL_PHASES
-MEMBERS = 16
 TIMEOUT_S = 40  # Longer than the 30 s after which serf, memberlist and foca repair a view.
 WARM_S = 15 if BUILDS else 60  # chitchat detects crashes slowly until it has seen enough heartbeats.
 CRASH_PERIOD_S = 5 if BUILDS else 13  # Lets the fast systems replace members at about the pace of the slow ones.
 FRESH_S = 5
 WINDOW_S = 10
-PORT = 7946
-SEED = f"127.0.1.1:{PORT}"
-GROUP_BASE = 60000  # Each member has its own group id, by which nftables finds its outgoing connections.
-CLONE_NEWNET = 0x40000000
 SERVERS = {
     "etcd": f"etcd --listen-client-urls http://{SEED} --advertise-client-urls http://{SEED}",
     "ZooKeeper": "java -Dzookeeper.admin.enableServer=false -cp /usr/share/java/zookeeper.jar "
     f"org.apache.zookeeper.server.ZooKeeperServerMain {PORT} zookeeper 2000",
 }
-# Packets are dropped on arrival, because a drop on the way out gives the sender an error. 7373 is serf's local RPC.
-RULES = """table ip peers {
-    chain out { type filter hook output priority 0; }
-    chain faults { }
-    chain in {
-        type filter hook input priority 0; tcp dport 7373 accept; tcp sport 7373 accept; counter jump faults;
-    }
-}"""
 
 turn = threading.Lock()  # Only one system at a time does work that is measured in milliseconds.
 barrier = threading.Barrier(len(SYSTEMS), timeout=4 * TIMEOUT_S * (TRIALS + 1))
@@ -65,8 +53,8 @@ class Cluster:
     def __init__(self, system, samples):
         self.system = system
         self.directory = Path(tempfile.mkdtemp(dir=WORK))
-        self.output = open(self.directory / "members.log", "ab")
-        self.log = open(self.output.name)
+        self.output = self.directory / "reports"
+        self.log = self.output.open("w+")
         self.unread = ""
         self.processes = []
         self.server = None
@@ -78,28 +66,20 @@ class Cluster:
 
     def close(self):
         for process in reversed(self.processes):
-            stop(process)
-        self.output.close()
+            process.kill()
         self.log.close()
         shutil.rmtree(self.directory)
-
-    def spawn(self, command, **options):
-        self.processes.append(subprocess.Popen(command, cwd=self.directory, process_group=0, **options))
-        return self.processes[-1]
 
     def add(self):
         name = str(len(self.started) + 1)
         self.started[name] = time.time()
         program = Path(self.system) if BUILDS else Path("target/release", self.system.lower())
-        self.members[name] = self.spawn(
-            [program.resolve(), name, f"127.0.1.{name}:{PORT}", SEED],
-            stdin=subprocess.PIPE, stdout=self.output, bufsize=0, group=GROUP_BASE + int(name),
-            env={"PATH": os.environ["PATH"], "MEMBERS": str(MEMBERS)},
-        )
+        self.members[name] = start_member(program, name, self.output)
+        self.processes.append(self.members[name])
         return name
 
     def tell(self, name, command):
-        self.members[name].stdin.write(f"{command}\n".encode())
+        self.members[name].tell(command)
 
     def others(self, name):
         return [other for other in self.members if other != name]
@@ -126,7 +106,7 @@ class Cluster:
         """Waits until every member sees every other. The gaps that remain are recorded."""
         wait(lambda: not self.missing(), TIMEOUT_S)
         self.samples["gaps"].append(len(self.missing()))
-        ended = [name for name, process in self.members.items() if process.poll() is not None]
+        ended = {name: process.log() for name, process in self.members.items() if process.has_ended()}
         assert not ended, f"{self.system}: members {ended} ended by themselves"
 
     def timed(self, row, action, pairs, pattern):
@@ -166,12 +146,10 @@ def status(task: Path, field: str) -> int:
 
 
 def start(cluster, warm_s=WARM_S):
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET):
-        raise PermissionError("cannot create a network namespace: run this as root")
-    run("ip", "link", "set", "lo", "up", "mtu", "1500")
-    run("nft", RULES)
+    enter_new_network()
     if command := SERVERS.get(cluster.system):
-        cluster.server = cluster.spawn(command.split(), stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        cluster.server = ProcessGroup(command.split(), cluster.directory / "server.log")
+        cluster.processes.append(cluster.server)
         assert wait(is_listening, TIMEOUT_S), f"no server after: {command}"
         pause(5)
     for _ in range(MEMBERS):
@@ -217,7 +195,7 @@ def replace(cluster, row, end, period_s):
         began, name = time.time(), cluster.pick(0)
         pairs = {(other, name) for other in cluster.others(name) if began - cluster.started[other] > WARM_S}
         cluster.timed(row, lambda: end(name), pairs - cluster.missing(), "-")
-        stop(cluster.members.pop(name))
+        cluster.members.pop(name).kill()
         new = str(len(cluster.started) + 1)
         pairs = [pair for other in cluster.members for pair in [(other, new), (new, other)]]
         cluster.timed("join", cluster.add, pairs, r"\d+")
@@ -294,12 +272,6 @@ def measure(system):
     return samples
 
 
-def stop(process):
-    if process.returncode is None:
-        os.killpg(process.pid, signal.SIGKILL)
-        process.wait()
-
-
 def pause(seconds):
     """Sleeps. Ends the thread if the run has failed or was interrupted."""
     if aborted.wait(max(0, seconds)):
@@ -307,13 +279,7 @@ def pause(seconds):
 
 
 def wait(condition, seconds):
-    """Polls slowly, to leave the processor to the members. They take the times themselves."""
-    deadline = time.time() + seconds
-    while time.time() < deadline:
-        pause(0.1)
-        if condition():
-            return True
-    return False
+    return holds_within(lambda: pause(0) or condition(), seconds)
 
 
 def is_listening():

@@ -7,11 +7,8 @@ A member reads the commands `set VALUE`, `publish NAME`, `query NAME`, `load PER
 """
 
 import contextlib
-import ctypes
-import os
 import random
 import re
-import signal
 import statistics
 import subprocess
 import sys
@@ -21,7 +18,8 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-MEMBERS = 16
+from processes import GROUP_BASE, MEMBERS, ProcessGroup, enter_new_network, holds_within, start_member
+
 NAMES = [str(number) for number in range(1, MEMBERS + 1)]
 PROGRAMS = {"tidings": "tidings-messaging", "serf": "serf-messaging", "chitchat": "chitchat"}
 TRIALS = 15
@@ -33,15 +31,6 @@ MESSAGES_IN_FAULT = 200
 LOAD_S = 300
 LOAD_PER_SECOND = 200
 KILLS = 5
-CLONE_NEWNET = 0x40000000
-# Packets are dropped on arrival. 7373 is serf's local RPC.
-RULES = """table ip peers {
-    chain faults { }
-    chain in { type filter hook input priority 0; tcp dport 7373 accept; tcp sport 7373 accept; jump faults; }
-    chain out { type filter hook output priority 0; }
-}"""
-# A connection from loopback has no fixed source address, so nftables knows its member by the group id.
-GROUP_BASE = 60000
 LEFT, RIGHT = "127.0.1.1-127.0.1.8", "127.0.1.9-127.0.1.16"
 PARTITION = [
     f"out meta skgid {GROUP_BASE + 1}-{GROUP_BASE + 8} meta mark set 1",
@@ -56,16 +45,14 @@ class Cluster:
     """The members of one system, and what each has reported last."""
 
     def __init__(self, log: Path) -> None:
-        self.log = log.open()
+        self.log = log.open("w+")
         self.unread = ""
-        self.members: dict[str, subprocess.Popen[bytes]] = {}
+        self.members: dict[str, ProcessGroup] = {}
         self.reports: dict[tuple[str, str], tuple[str, float]] = {}
         self.drops = 0
 
     def tell(self, name: str, command: str) -> None:
-        stdin = self.members[name].stdin
-        assert stdin
-        stdin.write(f"{command}\n".encode())
+        self.members[name].tell(command)
 
     def read(self) -> None:
         *lines, self.unread = (self.unread + self.log.read()).split("\n")
@@ -82,7 +69,7 @@ class Cluster:
         time.sleep(random.uniform(0.2, 1.2))
         began = time.time()
         action()
-        if not wait(lambda: not self.missing(pairs, value), TIMEOUT_S):
+        if not holds_within(lambda: not self.missing(pairs, value), TIMEOUT_S):
             return float("inf")
         return (max(self.reports[pair][1] for pair in pairs) - began) * 1e3
 
@@ -94,29 +81,15 @@ class Cluster:
 @contextlib.contextmanager
 def cluster_of(program: Path) -> Iterator[Cluster]:
     """Starts the members in a network namespace of this thread."""
-    if ctypes.CDLL(None).unshare(CLONE_NEWNET):
-        raise PermissionError("cannot create a network namespace: run this as root")
-    run("ip", "link", "set", "lo", "up", "mtu", "1500")
-    run("nft", RULES)
-    with tempfile.TemporaryDirectory() as directory, Path(directory, "log").open("ab") as log:
-        cluster = Cluster(Path(log.name))
-        try:
-            for name in NAMES:
-                arguments = [str(program), name, f"127.0.1.{name}:7946", "127.0.1.1:7946"]
-                cluster.members[name] = subprocess.Popen(
-                    arguments,
-                    stdin=subprocess.PIPE,
-                    stdout=log,
-                    bufsize=0,
-                    process_group=0,
-                    group=GROUP_BASE + int(name),
-                )
-                time.sleep(0.5)
-            time.sleep(10)
-            yield cluster
-        finally:
-            for member in cluster.members.values():
-                stop(member)
+    enter_new_network()
+    with tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as running:
+        reports = Path(directory, "reports")
+        cluster = Cluster(reports)
+        for name in NAMES:
+            cluster.members[name] = running.enter_context(start_member(program, name, reports))
+            time.sleep(0.5)
+        time.sleep(10)
+        yield cluster
 
 
 def trial(cluster: Cluster, row: str, number: int) -> float:
@@ -138,7 +111,7 @@ def lost_in(cluster: Cluster, fault: str, rules: list[str]) -> str:
     run("nft", "flush chain peers faults")
     ended = time.time()
     pairs = [(name, f"{fault}{number}") for name in NAMES for number in range(MESSAGES_IN_FAULT)]
-    wait(lambda: not cluster.missing(pairs, "1"), REPAIR_S)
+    holds_within(lambda: not cluster.missing(pairs, "1"), REPAIR_S)
     last = max(cluster.reports[pair][1] for pair in pairs if pair in cluster.reports) - ended
     return f"{cluster.missing(pairs, '1')} of {len(pairs)} deliveries lost; the last came {last:.1f} s after its end"
 
@@ -182,22 +155,7 @@ def load(program: Path) -> None:
 def time_kill(cluster: Cluster, name: str) -> float:
     time.sleep(3)
     victim = cluster.members.pop(name)
-    return cluster.timed(lambda: stop(victim), [(other, name) for other in cluster.members], "-")
-
-
-def stop(member: "subprocess.Popen[bytes]") -> None:
-    os.killpg(member.pid, signal.SIGKILL)
-    member.wait()
-
-
-def wait(condition: Callable[[], bool], seconds: float) -> bool:
-    """Polls slowly, to leave the processor to the members. They take the times themselves."""
-    deadline = time.time() + seconds
-    while time.time() < deadline:
-        time.sleep(0.1)
-        if condition():
-            return True
-    return False
+    return cluster.timed(victim.kill, [(other, name) for other in cluster.members], "-")
 
 
 def run(*command: str) -> None:

@@ -46,13 +46,14 @@ class Process(subprocess.Popen[bytes]):
         cwd: Path | None = None,
         stdout: Path | None = None,
         takes_input: bool = False,
+        **of_popen: Any,
     ) -> None:
         self.log_file = log
         variables = {"PATH": os.environ["PATH"]}
         variables |= {name: value for name, value in (env or {}).items() if value is not None}
         stdin = subprocess.PIPE if takes_input else subprocess.DEVNULL
         with log.open("a") as errors, (stdout or log).open("a") as out:
-            super().__init__(command, env=variables, cwd=cwd, stdin=stdin, stdout=out, stderr=errors)
+            super().__init__(command, env=variables, cwd=cwd, stdin=stdin, stdout=out, stderr=errors, **of_popen)
         keep_for_pytest(log)
         keep_for_pytest(stdout or log)
 

@@ -78,10 +78,16 @@ def checked(result: int) -> None:
         raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
 
 
+def leave_network() -> None:
+    """Moves this thread into a new network namespace, which has no link."""
+    if LIBC.unshare(CLONE_NEWNET) != 0:
+        raise OSError(ctypes.get_errno(), "cannot make a network namespace: run this as root")
+
+
 def new_namespace() -> int:
     """Makes a network namespace, and returns its descriptor. The thread stays in its present one."""
     with inside(None):
-        checked(LIBC.unshare(CLONE_NEWNET))
+        leave_network()
         return os.open("/proc/thread-self/ns/net", os.O_RDONLY)
 
 
