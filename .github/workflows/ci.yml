@@ -26,11 +26,10 @@ jobs:
           # The history has the sources of the releases.
           fetch-depth: 0
           persist-credentials: false
-      - name: Install Rust, and the oldest Rust that Cargo.toml promises
+      - name: Install Rust
         run: |
           rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
-          rustup toolchain install "$(sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml)" --profile minimal
-      # .ci/run installs cargo-deny with it.
+      # .ci/run installs cargo-deny and the oldest Rust with it.
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run
 
