@@ -33,8 +33,8 @@ build() {
 consul="${DAY_CONSUL:-$(command -v consul || true)}"
 if [ -z "$consul" ]; then
     consul="$target/day/conda/bin/consul"
-    [ -x "$consul" ] || micromamba create --quiet --yes --prefix "$target/day/conda" --channel conda-forge \
-        consul >&2 || lack "cannot install Consul with micromamba: set DAY_CONSUL"
+    [ -x "$consul" ] || micromamba create --quiet --yes --prefix "$target/day/conda" --override-channels \
+        --channel conda-forge consul >&2 || lack "cannot install Consul with micromamba: set DAY_CONSUL"
 fi
 
 PYTHONPATH="$(realpath "$here/../../tests/system")"

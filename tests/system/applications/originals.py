@@ -9,12 +9,11 @@ from urllib.parse import quote
 from harness.agents import HTTP_PORT, Process, ask
 from harness.endpoint import ZOOKEEPER_PORT, Endpoint
 from harness.hosts import Host
+from harness.packages import conda_programs
 from registries import NoEquivalent, Registry
 from stage import Stage
-from tools import BUILT, build, build_go, need, turn
+from tools import BUILT, build_go, need
 
-# The folder and the versions are those of conformance/run.sh.
-CONDA = BUILT.parent / "conformance"
 ZOOKEEPER_JAR = Path("/usr/share/java/zookeeper.jar")
 
 
@@ -100,7 +99,7 @@ class Consul(Registry):
 
     @classmethod
     def install(cls) -> None:
-        install_from_conda()
+        consul()
 
     def address(self, host: Host) -> str:
         return f"127.0.0.1:{HTTP_PORT}"
@@ -119,7 +118,7 @@ class Consul(Registry):
                 agent.call("PUT", f"/v1/agent/service/maintenance/{quote(name)}?enable={str(is_on).lower()}")
 
     def _start(self, host: Host) -> None:
-        words: list[str | Path] = [CONDA / "bin/consul", "agent", "-bind", host.ip, "-data-dir", "data"]
+        words: list[str | Path] = [consul(), "agent", "-bind", host.ip, "-data-dir", "data"]
         words += ["-hcl", "disable_update_check = true", "-hcl", "performance { raft_multiplier = 1 }"]
         words += ["-server", "-bootstrap"] if host is self.stage.c else ["-retry-join", self.stage.c.ip]
         self.agents[host] = self.stage.start(host, self.names[host], words, has_consul_leader)
@@ -129,8 +128,5 @@ def has_consul_leader() -> bool:
     return ask(HTTP_PORT, "/v1/catalog/nodes").status == 200
 
 
-def install_from_conda() -> None:
-    with turn("conda"):
-        if not (CONDA / "bin/consul").exists():
-            options = ["--quiet", "--yes", "--channel", "conda-forge"]
-            build("micromamba", "create", *options, "--prefix", CONDA, "consul=1.7.3", "etcd=3.4.16")
+def consul() -> Path:
+    return conda_programs("consul=1.7.3", "etcd=3.4.16") / "consul"

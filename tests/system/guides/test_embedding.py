@@ -1,8 +1,8 @@
 """Takes the README's program from a laptop to production, as docs/guides/embedding.md does.
 
-The program is built unchanged in a new crate, which depends on this repository's last commit by a git URL. It runs twice
-beside `tidings dev` without variables, then on three machines with a key, which are network namespaces. Last, a machine
-changes its address, and `tidings run` joins an agent that is set up as in docs/guides/three-machines.md.
+The program is built unchanged in a new crate, which depends on a commit of this repository by a git URL. It runs
+twice beside `tidings dev` without variables, then on three machines with a key, which are network namespaces. Last, a
+machine changes its address, and `tidings run` joins an agent that is set up as in docs/guides/three-machines.md.
 """
 
 import json
@@ -32,7 +32,9 @@ def block(page, heading, language):
 
 @pytest.fixture(scope="module", autouse=True)
 def shop():
-    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=ROOT, text=True).strip()
+    # Each other commit needs another build, so this is the last one that changed the crates.
+    last_change = ["git", "rev-list", "--max-count=1", "HEAD", "--", "crates", "*Cargo.toml"]
+    commit = subprocess.check_output(last_change, cwd=ROOT, text=True).strip()
     source = f'git = "{ROOT.as_uri()}", rev = "{commit}"'
     dependencies = re.sub(r'path = "[^"]*"', source, block("README.md", "In your program", "toml"))
     manifest = f'[workspace]\n\n[package]\nname = "shop"\nedition = "2024"\n\n{dependencies}'

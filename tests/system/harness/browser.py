@@ -10,6 +10,8 @@ from harness.machine import Machine
 from harness.packages import ROOT, TARGET, need, node_modules
 
 SCREENSHOTS = TARGET / "system/screenshots"
+# Shorter than the timeouts of the tests, so that the logs are kept.
+DRIVE_S = 570
 
 
 class Browser:
@@ -29,7 +31,7 @@ class Browser:
         variables |= {"TIDINGS": machine.tidings, "PAGE": ROOT / "src/api/ui", "WORK": folder}
         variables |= {"SHOTS": os.environ.get("SHOTS", SCREENSHOTS), "CHROMIUM": str(shutil.which("chromium"))}
         try:
-            run("node", driver.name, cwd=folder, **variables)
+            run("timeout", str(DRIVE_S), "node", driver.name, cwd=folder, **variables)
         finally:
             for log in folder.glob("*.log"):
                 keep_for_pytest(log)

@@ -14,6 +14,13 @@ FIRST_RELEASE = "948440e"
 # The target directory that all releases share.
 RELEASES_TARGET = TARGET / "releases/target"
 BUILD_S = 3600
+# Optimising would be most of the build of a release, and only its simulator needs that.
+UNOPTIMISED = [
+    "--config=profile.dev.debug=false",
+    "--config=profile.dev.opt-level=0",
+    '--config=profile.dev.package."*".opt-level=0',
+    "--config=profile.dev.package.tidings-core.opt-level=0",
+]
 
 
 def cargo_build(*options: str | Path, cwd: Path = ROOT) -> None:
@@ -71,8 +78,8 @@ def programs_of(commit: str, *names: str) -> list[Path]:
             build = ["--locked", "--target-dir", str(RELEASES_TARGET)]
             for program in missing:
                 # The simulator is not a default member of the workspace.
-                package = ["--package", program.name] if program.name == "tidings-sim" else []
-                cargo_build(*build, *package, f"--bin={program.name}", cwd=sources)
+                options = ["--package", program.name] if program.name == "tidings-sim" else UNOPTIMISED
+                cargo_build(*build, *options, f"--bin={program.name}", cwd=sources)
         for program in missing:
             program.parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(RELEASES_TARGET / "debug" / program.name, program)

@@ -84,7 +84,7 @@ def new_connections(old, seconds=60):
     return connections()
 
 
-def test_blocked_reset_and_forgotten_connections_cause_no_report(machine):
+def test_one_cluster_lives_through_firewalls_and_forged_packets(machine):
     attacker = Attacker()
     with firewall("meta l4proto tcp drop"):
         members = start_members(machine)
@@ -102,13 +102,11 @@ def test_blocked_reset_and_forgotten_connections_cause_no_report(machine):
         new_connections(known, seconds=300)
     assert count_events(members, "member_unreachable") == 0, "a firewall forgets all connections"
 
+    forge_a_thousand_errors_a_second(members, attacker)
+    reject_datagrams_for_a_second(members)
 
-def test_a_thousand_forged_errors_a_second_cause_no_report(machine):
-    attacker = Attacker()
-    members = start_members(machine)
-    new_connections(set())
-    # The gossip of the joins must not count.
-    time.sleep(10)
+
+def forge_a_thousand_errors_a_second(members, attacker):
     begin = time.monotonic()
     before = udp_counter("OutDatagrams")
     for count, sender in zip(range(20_000), itertools.cycle(set(PORTS) - {VICTIM})):
@@ -123,9 +121,7 @@ def test_a_thousand_forged_errors_a_second_cause_no_report(machine):
     assert 5 < rate < 23
 
 
-def test_a_member_returns_as_soon_as_its_datagrams_are_not_rejected(machine):
-    members = start_members(machine)
-    new_connections(set())
+def reject_datagrams_for_a_second(members):
     for _ in range(3):
         time.sleep(6)
         for member in members:

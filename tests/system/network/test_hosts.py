@@ -132,9 +132,9 @@ def test_another_cluster_name_or_key_is_refused_with_a_reason(network):
     no_key = start(hosts[4], "e", f"{JOIN} --insecure", TIDINGS_KEY=None)
     a.wait_for_line("other cluster", PATIENCE_S)
     a.wait_for_line("cluster key", PATIENCE_S)
-    other_name.wait_for_line("cluster", PATIENCE_S)
+    other_name.wait_for_line("belongs to another cluster", PATIENCE_S)
     other_key.wait_for_line("cluster key", PATIENCE_S)
-    no_key.wait_for_line("cluster key|insecure", PATIENCE_S)
+    no_key.wait_for_line("do not share the cluster key", PATIENCE_S)
     wait_for_cluster(a, b)
     for stranger in (other_name, other_key, no_key):
         wait_for_cluster(stranger)

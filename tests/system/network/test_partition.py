@@ -30,8 +30,14 @@ def start_members(machine):
     return members
 
 
-def test_two_zones_that_lose_each_other_report_no_member(machine):
-    members = start_members(machine).values()
+def test_a_partial_partition_and_then_pauses(machine):
+    members = start_members(machine)
+    two_zones_lose_each_other(members.values())
+    time.sleep(5)
+    paused_members_return(members)
+
+
+def two_zones_lose_each_other(members):
     with firewall(*(f"ip saddr 127.0.{one}.0/24 ip daddr 127.0.{3 - one}.0/24 counter drop" for one in (1, 2))):
         time.sleep(APART_S)
         assert len(re.findall("packets [1-9]", output_of("nft list ruleset"))) == 2
@@ -39,8 +45,7 @@ def test_two_zones_that_lose_each_other_report_no_member(machine):
     assert count_events(members, "member_unreachable") == 0
 
 
-def test_a_paused_member_returns_to_all_views(machine):
-    members = start_members(machine)
+def paused_members_return(members):
     # After a relapse, a member that no service depends on returns when it has answered steadily.
     for name, back_within_s in [(ONLY_INSTANCE, 2), (ONLY_INSTANCE, 2), ("b3", 2), ("b3", 5)]:
         for member in members.values():

@@ -11,8 +11,9 @@ from pathlib import Path
 
 import pytest
 from harness import builds, packages
-from harness.hosts import CLONE_NEWNET, ISOLATED, LIBC, Network, checked
+from harness.hosts import ISOLATED, Network, leave_network
 from harness.machine import Machine
+from runner.isolation import start_timeout
 from runner.selection import step_of
 
 NEEDED = pytest.StashKey[list[str]]()
@@ -50,9 +51,10 @@ def release(request: pytest.FixtureRequest) -> Path:
 
 
 @pytest.fixture
-def isolated() -> None:
-    """A network namespace without any link."""
-    checked(LIBC.unshare(CLONE_NEWNET))
+def isolated(request: pytest.FixtureRequest) -> None:
+    """A network namespace without any link. The fixtures after it run the product, so they get a timeout too."""
+    start_timeout(request.node)
+    leave_network()
     os.environ[ISOLATED] = "1"
 
 

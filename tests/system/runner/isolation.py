@@ -60,7 +60,11 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_call(item: pytest.Item) -> None:
-    """Starts the timeout. It ends the process, because an exception would wait for the test's threads."""
+    start_timeout(item)
+
+
+def start_timeout(item: pytest.Item) -> None:
+    """The timeout ends the process, because an exception would wait for the test's threads."""
     stacks = os.open(Path(os.environ[KEPT_LOGS], TIMEOUT_LOG), os.O_WRONLY | os.O_CREAT)
     faulthandler.dump_traceback_later(step_of(item).minutes * 60, exit=True, file=stacks)
 
@@ -122,10 +126,10 @@ def reports_of_abort(item: pytest.Item, logs: Path) -> list[pytest.TestReport]:
 def keep_logs(item: pytest.Item, reports: list[pytest.TestReport], logs: Path) -> None:
     """Saves the logs of a test that has failed, and adds the ends of the newest ones to its report."""
     kept = FAILURE_LOGS / step_of(item).name / re.sub(r"[^\w.-]+", "-", item.name).strip("-")
-    shutil.rmtree(kept, ignore_errors=True)
     failure = next((report for report in reports if report.failed), None)
     if not failure:
         return
+    shutil.rmtree(kept, ignore_errors=True)
     shutil.copytree(logs, kept)
     written = [log for log in kept.glob("*.log") if log.stat().st_size and log.name != TIMEOUT_LOG]
     for log in sorted(written, key=os.path.getmtime)[-LOGS_SHOWN_MAX:]:

@@ -31,8 +31,14 @@ def pytest_configure(config: pytest.Config) -> None:
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     chosen = chosen_steps(config)
-    config.hook.pytest_deselected(items=[item for item in items if step_of(item).name not in chosen])
-    items[:] = [item for item in items if step_of(item).name in chosen]
-    # A test that runs alone keeps its worker waiting for all others, so those tests come last.
-    names = list(STEPS)
-    items.sort(key=lambda item: (step_of(item).runs_alone, names.index(step_of(item).name)))
+    # By itself, pytest runs everything if no failure is among the chosen tests.
+    failed = config.cache.get("cache/lastfailed", {}) if config.getoption("lf") else None
+    kept = {item for item in items if step_of(item).name in chosen and (failed is None or item.nodeid in failed)}
+    config.hook.pytest_deselected(items=[item for item in items if item not in kept])
+    items[:] = sorted((item for item in items if item in kept), key=position)
+
+
+def position(item: pytest.Item) -> tuple[bool, bool, int]:
+    """A test that runs alone keeps its worker waiting for all others. An installation replaces the built programs."""
+    step = step_of(item)
+    return step.runs_alone, step.name.startswith("install"), list(STEPS).index(step.name)

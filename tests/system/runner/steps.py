@@ -6,7 +6,7 @@ from typing import NamedTuple
 class Step(NamedTuple):
     name: str
     purpose: str
-    # The timeout of each test, without its installations and builds.
+    # The timeout of each test, without what its fixtures install and build.
     minutes: float = 5
     # The programs of Debian that the tests need; harness/packages.py has their packages.
     needs: str = ""
@@ -34,18 +34,18 @@ BEHAVIOUR = [
     Step("measure", "tidings scenario measures delay, loss and pauses", needs="ping vde_switch wirefilter"),
     Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
     Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),
-    Step("playground", "the simulator's playground and report in Chromium", needs="npm chromium", runs_alone=True),
+    Step("playground", "the simulator's playground and report in Chromium", 10, "npm chromium", runs_alone=True),
     Step("revocation", "a revoked identity leaves 50 views", 10, runs_alone=True),
     Step("storm", "300 members start on one machine", runs_alone=True),
 ]
 
 COMPATIBILITY = [
     Step("consul-clients", "Consul's clients, Ansible and Patroni", needs="npm"),
-    Step("consul-events", "consul event and consul watch"),
+    Step("consul-events", "consul event and consul watch", 20),
     Step("registries", "clients of etcd, Eureka and xDS", needs="go npm dig openssl"),
-    Step("etcd3", "etcd's client for Node.js"),
+    Step("etcd3", "etcd's client for Node.js", 20),
     Step("etcdctl", "etcdctl, with revisions from jq", needs="etcdctl jq"),
-    Step("eureka-js", "Eureka's client for Node.js"),
+    Step("eureka-js", "Eureka's client for Node.js", 20),
     Step("zookeeper-nacos", "clients of ZooKeeper, Nacos and Dubbo", 20, "go javac npm"),
     Step("conformance", "the same answers as Consul, etcd and Eureka", 20, "dig openssl javac mvn"),
     Step("contract", "requests made from the OpenAPI document", 30),
@@ -53,10 +53,10 @@ COMPATIBILITY = [
         "dns", "resolvers and proxies that ask the DNS server", 5, "dig kdig unbound dnsmasq named haproxy caddy nginx"
     ),
     Step("many-instances", "proxies keep 60 instances from DNS", needs="haproxy caddy nginx"),
-    Step("nomad", "Nomad runs, deploys and stops a job", 10),
-    Step("vault", "Vault registers as sealed and as active", 10),
-    Step("traefik", "Traefik routes by Consul's catalog"),
-    Step("envoy", "Envoy passes responses of a minute"),
+    Step("nomad", "Nomad runs, deploys and stops a job", 20),
+    Step("vault", "Vault registers as sealed and as active", 20),
+    Step("traefik", "Traefik routes by Consul's catalog", 20),
+    Step("envoy", "Envoy passes responses of a minute", 20),
     Step("prometheus", "Prometheus, the alerts and the dashboard", 10, "prometheus promtool unbound openssl"),
     Step("template", "proxies with files from tidings template", 3, "haproxy caddy nginx dnsmasq dig"),
     Step("deployment", "a rolling deployment loses no request behind proxies", 15, "haproxy caddy nginx"),

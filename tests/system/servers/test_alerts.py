@@ -39,7 +39,7 @@ def test_promtool_accepts_the_rules_and_their_tests():
 
 
 def test_each_alert_has_a_test_that_makes_it_fire():
-    calls = re.findall(r"cluster\.fires\(.*", Path(__file__).read_text())
+    calls = re.findall(r"\n +cluster\.fires\(.*", Path(__file__).read_text())
     fired = set(re.findall(r'"([A-Z]\w+)"', "".join(calls)))
     assert set(re.findall(r"- alert: (\w+)", RULES)) - WITHOUT_CAUSE == fired
 
@@ -273,10 +273,11 @@ def test_many_dns_connections(cluster: Cluster) -> None:
         cluster.fires("TidingsLimitHit")
 
 
-# Beside other tests, the agent does not take 450 changes a second.
+# On a slow machine, 450 changes a second need an optimised agent and both cores.
 @pytest.mark.step("prometheus", runs_alone=True)
-def test_steady_changes(cluster: Cluster) -> None:
+def test_steady_changes(optimised_tidings: str, cluster: Cluster) -> None:
     """Above 500 changes a second, a member sends batches, and these need few rumors."""
+    cluster.machine.tidings = optimised_tidings
     cluster.agent(1)
     cluster.grow(2)
     assert cluster.is_quiet("TidingsQueueFills")
@@ -286,6 +287,7 @@ def test_steady_changes(cluster: Cluster) -> None:
         for number in range(2000):
             cluster.register(1, {"Name": f"web-{number % 100}", "ID": os.urandom(8).hex(), "Port": 80})
             time.sleep(max(0, began + number / 450 - time.monotonic()))
+        print(f"{2000 / (time.monotonic() - began):.0f} changes a second")
 
     cluster.fires("TidingsQueueFills", labels='queue="rumors"', meanwhile=change)
 

@@ -14,7 +14,7 @@ const call = () =>
 (async () => {
   for (let round = 0; round < 6000; round++) {
     try {
-      console.log("sees", await call(), await call(), await call(), await call());
+      console.log("sees", ...new Set([await call(), await call(), await call(), await call()]));
     } catch (error) {
       console.log(error.message);
       await new Promise((resolve) => setTimeout(resolve, 50));

@@ -66,7 +66,7 @@ def xds():
     for _ in range(6000):
         try:
             answers = [call.with_call(b"", timeout=5)[1] for _ in range(4)]
-            print("sees", *(dict(answer.initial_metadata())["backend"] for answer in answers))
+            print("sees", *{dict(answer.initial_metadata())["backend"] for answer in answers})
         except grpc.RpcError as error:
             print(error.details())
             time.sleep(0.05)

@@ -1,8 +1,8 @@
 """Runs agents and unmodified clients of ZooKeeper, Nacos and Dubbo, and disturbs them.
 
 Every client takes the arguments MODE AGENT TOKEN [PORT]. `register` keeps an instance of `web` registered. After the
-line `change` it moves to the port plus 10, and after `end` it ends cleanly. `watch` prints "sees" and the addresses that
-it would call. `refused` prints "refused" or "WINNER" for each recipe that needs consensus.
+line `change` it moves to the port plus 10, and after `end` it ends cleanly. `watch` prints "sees" and the addresses
+that it would call. `refused` prints "refused" or "WINNER" for each recipe that needs consensus.
 """
 
 import itertools
