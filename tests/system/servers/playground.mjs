@@ -57,8 +57,8 @@ async function otherSettings(page) {
   await enter('Length of a pause', '700ms');
   await cell(1, 3).filter({ hasText: /^[1-9]/ }).waitFor();
   await measure();
-  await enter('Timeout', '600ms');
-  await cell(1, 1).filter({ hasText: '450ms, 600ms' }).waitFor();
+  await enter('Timeout', '900ms');
+  await cell(1, 1).filter({ hasText: '450ms, 900ms' }).waitFor();
   await cell(1, 2).filter({ hasText: /^[1-9]\d+700ms/ }).waitFor();
   await measure();
   check(await cell(1, 3).textContent() === '0', 'with a longer timeout, pauses eject no member');
