@@ -10,9 +10,12 @@ from harness.commands import dig, run, script
 from harness.machine import Machine
 from harness.packages import TARGET
 from harness.waiting import until
+from network.storm import Storm
 
 step = pytest.mark.step
 
+# From the last start until every member lists every other.
+STORM_COMPLETE_S_MAX = 15
 DNS_QUERIES_PER_S_MIN = 50_000
 UNBOUND_PORT = 5300
 UNBOUND = f"""server:
@@ -83,6 +86,15 @@ def test_real_and_simulated_members_agree_on_pauses(tidings: str, simulator: str
         measured = list(threads.map(measure, ["process", "machine", "machine"], ["80ms", "80ms", "600ms"]))
     for results in measured:
         script("benches/pauses.py", "compare", simulator, results)
+
+
+@step("storm-speed")
+def test_300_members_know_each_other_soon(machine: Machine) -> None:
+    storm = Storm(machine)
+    storm.play()
+    took = storm.changed_at - storm.started_at
+    print(f"all views are complete {took:.1f} s after the last start")
+    assert took <= STORM_COMPLETE_S_MAX
 
 
 @step("dns-speed")

@@ -92,6 +92,7 @@ SIMULATION = [
 
 BENCHMARK = [
     Step("tune", "the README's question to tune, within a minute"),
+    Step("storm-speed", "300 members on one machine know each other within 15 s"),
     Step("dns-speed", "DNS queries a second, beside unbound", needs="dig dnsperf unbound"),
     Step("silent-host", "open requests to a silent host end soon", 60),
     Step("shards", "keys in 50 random partitions", 60),
