@@ -14,11 +14,12 @@ class Step(NamedTuple):
     runs_alone: bool = False
 
 
+# Each worker begins with two neighbours of this list, so the two longest tests come early and apart.
 BEHAVIOUR = [
     Step("renewal", "certificates of a minute, and a new authority", 20),
+    Step("partition", "a partial partition, and pauses"),
     Step("firewalls", "firewalls and forged packets", 12),
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10),
-    Step("partition", "a partial partition, and pauses"),
     Step("joining", "joining works, or says why not"),
     Step("hosts", "SRV records, port mapping, small MTU, IPv6", needs="dnsmasq"),
     Step("real-networks", "bridges, balancers, NAT and slow links"),
