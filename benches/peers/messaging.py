@@ -90,6 +90,8 @@ def cluster_of(program: Path) -> Iterator[Cluster]:
             time.sleep(0.5)
         time.sleep(10)
         yield cluster
+        if ended := [name for name, member in cluster.members.items() if member.has_ended()]:
+            raise ChildProcessError(f"the members {ended} of {program.name} have ended by themselves")
 
 
 def trial(cluster: Cluster, row: str, number: int) -> float:

@@ -12,6 +12,7 @@ import re
 import shutil
 import signal
 import tempfile
+import time
 import traceback
 from collections.abc import Callable, Iterator
 from pathlib import Path
@@ -49,8 +50,9 @@ def pytest_runtest_protocol(item: pytest.Item) -> bool:
         logs = Path(folder, "logs")
         logs.mkdir()
         result = Path(folder, "reports")
+        began = time.monotonic()
         in_namespaces(lambda: run_test(item, logs, result))
-        reports = pickle.loads(result.read_bytes()) if result.exists() else reports_of_abort(item, logs)
+        reports = pickle.loads(result.read_bytes()) if result.exists() else reports_of_abort(item, logs, began)
         keep_logs(item, reports, logs)
     for report in reports:
         item.ihook.pytest_runtest_logreport(report=report)
@@ -65,7 +67,7 @@ def pytest_runtest_call(item: pytest.Item) -> None:
 
 def start_timeout(item: pytest.Item) -> None:
     """The timeout ends the process, because an exception would wait for the test's threads."""
-    stacks = os.open(Path(os.environ[KEPT_LOGS], TIMEOUT_LOG), os.O_WRONLY | os.O_CREAT)
+    stacks = os.open(Path(os.environ[KEPT_LOGS], TIMEOUT_LOG), os.O_WRONLY | os.O_CREAT, 0o644)
     faulthandler.dump_traceback_later(step_of(item).minutes * 60, exit=True, file=stacks)
 
 
@@ -112,13 +114,13 @@ def fork(work: Callable[[], None]) -> int:
         os._exit(0)
 
 
-def reports_of_abort(item: pytest.Item, logs: Path) -> list[pytest.TestReport]:
+def reports_of_abort(item: pytest.Item, logs: Path, began: float) -> list[pytest.TestReport]:
     stacks = logs / TIMEOUT_LOG
     why = (stacks.exists() and stacks.read_text()) or "the process of the test has ended without a result"
     output = item.config.pluginmanager.getplugin("capturemanager").read_global_capture()
     sections = [("Captured stdout call", output.out), ("Captured stderr call", output.err)]
     return [
-        pytest.TestReport(item.nodeid, item.location, {}, "failed", why, "call", sections),
+        pytest.TestReport(item.nodeid, item.location, {}, "failed", why, "call", sections, time.monotonic() - began),
         pytest.TestReport(item.nodeid, item.location, {}, "passed", None, "teardown"),
     ]
 
@@ -130,8 +132,8 @@ def keep_logs(item: pytest.Item, reports: list[pytest.TestReport], logs: Path) -
     if not failure:
         return
     shutil.rmtree(kept, ignore_errors=True)
-    shutil.copytree(logs, kept)
-    written = [log for log in kept.glob("*.log") if log.stat().st_size and log.name != TIMEOUT_LOG]
+    shutil.copytree(logs, kept, ignore=shutil.ignore_patterns(TIMEOUT_LOG))
+    written = [log for log in kept.glob("*.log") if log.stat().st_size]
     for log in sorted(written, key=os.path.getmtime)[-LOGS_SHOWN_MAX:]:
         lines = log.read_text(errors="replace").splitlines()[-LOG_LINES_SHOWN:]
         failure.sections.append((log.name, "\n".join(line[:300] for line in lines)))
