@@ -101,9 +101,9 @@ fn question(rng: &mut Xoshiro256PlusPlus) -> (String, TuneQuestion) {
 
 fn holds(scenario: &Scenario, claimed: &TuneRequirements) -> bool {
     let measured_s = QUIET_MEMBER_S / scenario.topology.nodes as u64;
-    let (learning, whole) = (totals(scenario, LEARNING_S), totals(scenario, LEARNING_S + measured_s));
-    let per_hour = (whole.ejections - learning.ejections) * 3_600.0 / measured_s as f64;
-    let bytes_per_s = (whole.bytes - learning.bytes) / measured_s as f64;
+    let totals = totals(scenario, measured_s);
+    let per_hour = totals.ejections * 3_600.0 / measured_s as f64;
+    let bytes_per_s = totals.bytes / measured_s as f64;
     let detections = claimed.detect_p99_ms.is_finite().then(|| detections_ms(scenario, claimed.detect_p99_ms));
     let late = detections.iter().flatten().filter(|ms| **ms > claimed.detect_p99_ms).count();
     let holds = detections.as_ref().is_none_or(|all| all.len() >= CRASHES && late * 100 <= all.len())
@@ -129,10 +129,7 @@ fn detections_ms(scenario: &Scenario, wished_ms: f64) -> Vec<f64> {
     runs(&crashes, CRASHES.div_ceil(times) as u64).into_iter().flat_map(|outcome| outcome.detections_ms).collect()
 }
 
-/// An answer does not cover the time in which members learn their stalls.
-const LEARNING_S: u64 = 120;
-
-/// Means over the runs. Equal seeds begin equally, so the totals of a shorter run can be subtracted.
+/// Means over the runs.
 struct QuietTotals {
     ejections: f64,
     bytes: f64,

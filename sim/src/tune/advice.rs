@@ -1,12 +1,13 @@
 //! The answer of `tune`, as it is written to a file.
 
 use serde::{Deserialize, Serialize};
+use tidings_core::detector::STALL_FIGURE_MAX;
 use tidings_core::node::Tuning;
 use tidings_core::settings::SETTINGS;
 
 use super::calls::CallModel;
 use super::figures::TimingFigures;
-use super::measure::{rare_pauses, stall_to_learn};
+use super::measure::{first_pauses, rare_pauses};
 use super::search::TuneQuestion;
 use super::settings::{PauseSettings, TunedSettings};
 use super::timing::ProbeTiming;
@@ -118,11 +119,7 @@ impl TuneAdvice {
         let scenario = answer.scenario(&question.scenario);
         let mut notes = Vec::from_iter(far_regions(&question.scenario.network()));
         notes.extend(rare_pauses(&question.scenario));
-        if let Some(stall) = stall_to_learn(&scenario).map(Span).filter(|stall| *stall > answer.pauses.machine_pause) {
-            notes.push(format!(
-                "Members get up to two minutes to learn pauses of {stall}. The figures begin after that."
-            ));
-        }
+        notes.extend(about_first_pauses(question, &candidates));
         if question.scenario.tuning.has_detect_within() {
             notes.push(
                 "These settings replace detect_within. Remove it if you use them, or a member may refuse to start."
@@ -198,6 +195,18 @@ impl TuneAdvice {
     pub(crate) fn answer_row(&self) -> &AdviceRow {
         self.candidates.iter().find(|row| row.is_answer).expect("the answer was measured, and a file is checked")
     }
+}
+
+/// Explains why a running cluster may show fewer ejections than the row of the settings in use.
+fn about_first_pauses(question: &TuneQuestion, rows: &[AdviceRow]) -> Option<String> {
+    let pause = first_pauses(&question.scenario).filter(|length| *length <= STALL_FIGURE_MAX).max().map(Span)?;
+    rows.iter().any(|row| row.is_in_use && row.figures.ejections > 0).then(|| {
+        format!(
+            "Every pause counts as a member's first, as in a new cluster or when pauses are rare. Members learn \
+             frequent pauses of {pause}, and then have fewer ejections and failed calls than shown. With \
+             machine_pause, they also tolerate the first one."
+        )
+    })
 }
 
 /// Advises against one cluster if its members are far apart. No settings make up for that.

@@ -6,12 +6,12 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt, SeedableRng};
 use rayon::prelude::*;
-use tidings_core::detector::STALL_FIGURE_MAX;
+use tidings_core::detector::{DetectorMechanism, STALL_FIGURE_MAX};
 use toml::Spanned;
 
 use super::figures::{CRASHES_FOR_P99, TimingFigures};
 use super::wishes::TuneRequirements;
-use super::world::is_steady;
+use super::world::{PauseKind, is_steady};
 use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, TrialParts, TrialResult};
 use crate::scenario::Scenario;
 use crate::timeline::Step;
@@ -86,7 +86,7 @@ pub(super) struct TrialPlan {
     crashes: Scenario,
     crashes_per_run: usize,
     is_steady: bool,
-    /// Whether crashes follow in the run that has measured ejections, so that the members join and learn only once.
+    /// Whether crashes follow in the run that has measured ejections, so that the members join only once.
     shares_runs: bool,
 }
 
@@ -98,10 +98,15 @@ impl TrialPlan {
             life = with_frequent_pauses(scenario);
             life.lasts = steady_life(&life, effort.member_s);
         }
+        // Crashes are still measured with stall figures, because these delay the detection.
+        let has_first_pauses = first_pauses(scenario).next().is_some();
+        if has_first_pauses {
+            ignore_stall_figures(&mut life);
+        }
         let member_s = members as f64 * life.lasts.0.as_secs_f64();
         let life_runs = effort.lives * (effort.member_s / member_s).round().clamp(1.0, LIFE_RUNS_MAX) as usize;
         let crashes_per_run = (members / MEMBERS_PER_CRASH).max(1);
-        let shares_runs = is_steady && rare_pauses(scenario).is_empty();
+        let shares_runs = is_steady && !has_first_pauses && rare_pauses(scenario).is_empty();
         Self { effort, life, life_runs, crashes, crashes_per_run, is_steady, shares_runs }
     }
 
@@ -143,7 +148,8 @@ impl TrialPlan {
         let spread_over =
             if self.is_steady { Duration::ZERO } else { self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER) };
         crashes.into_iter().enumerate().map(move |(index, crashes)| TrialParts {
-            stall_to_learn: stall_to_learn(&self.crashes).unwrap_or_default(),
+            // Ejections count from the start of a run.
+            stall_to_learn: stall_to_learn(&self.crashes).filter(|_| index >= lives).unwrap_or_default(),
             life: (index < lives).then_some(self.life.lasts.0),
             crashes,
             crashes_apart: spread_over.div_f64(crashes.max(1) as f64),
@@ -178,6 +184,22 @@ impl TrialPlan {
     }
 }
 
+/// The lengths of the pauses that the settings do not cover, and that get more time once a member has measured one.
+pub(super) fn first_pauses(scenario: &Scenario) -> impl Iterator<Item = Duration> {
+    let settings = scenario.tuning.tuning().detector;
+    let of_processes = PauseKind::Process.lengths(scenario).filter(move |length| *length > settings.process_pause);
+    let lengths = PauseKind::Machine.lengths(scenario).chain(of_processes);
+    lengths.filter(move |length| STALL_FIGURE_MAX.min(*length) > settings.machine_pause)
+}
+
+/// Makes every pause count as a member's first. A real stall figure fades within hours and ends with its process, but
+/// a run is too short to show that.
+fn ignore_stall_figures(scenario: &mut Scenario) {
+    let mut tuning = scenario.tuning.tuning();
+    tuning.detector.leave_out(DetectorMechanism::StallFigures);
+    scenario.tuning = scenario.tuning.replaced_by(&tuning);
+}
+
 /// Lets each repeated pause begin at a random moment, so that crashes meet pauses as often as they would in life.
 fn shift_pauses(scenario: &mut Scenario, seed: u64) {
     let mut rng = Xoshiro256PlusPlus::seed_from_u64(seed);
@@ -187,7 +209,7 @@ fn shift_pauses(scenario: &mut Scenario, seed: u64) {
 }
 
 /// The longest pause of a steady timeline that is short and frequent enough for the members to learn it.
-pub(super) fn stall_to_learn(scenario: &Scenario) -> Option<Duration> {
+fn stall_to_learn(scenario: &Scenario) -> Option<Duration> {
     let pauses = scenario.timeline.iter().filter_map(|step| step.get_ref().lasts.zip(step.get_ref().every));
     let learnable = pauses.filter(|(lasts, every)| lasts.0 <= STALL_FIGURE_MAX && every.0 < LEARNING_MAX);
     learnable.map(|(lasts, _)| lasts.0).max().filter(|_| is_steady(scenario))

@@ -61,6 +61,18 @@ fn each_kind_of_long_pause_gets_its_setting_which_holds_with_other_seeds() {
     assert!(page == again && !page.contains("NaN") && !page.contains("<script"));
 }
 
+/// Members learn a pause within a run. That hid the ejections of new members, and those by pauses that are forgotten.
+#[test]
+fn every_pause_counts_as_a_first_one_which_machine_pause_tolerates() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (code, text) = sim(dir.path(), "tune --nodes 8 --pauses 400ms/100s --seeds 1 --candidates 2 --out a.json");
+    assert!(code == 0 && text.contains("--tuning machine_pause=400ms"), "{text}");
+    assert!(text.contains("Every pause counts as a member's first"), "{text}");
+    // The run has 120 pauses, and only 8 of them are really a member's first.
+    let result = json(&dir.path().join("a.json"));
+    assert!(row(&result, "is_in_use")["ejections"].as_u64() > Some(30), "{text}");
+}
+
 #[test]
 fn settings_in_use_that_fit_are_kept_and_named() {
     let dir = tempfile::tempdir().expect("a directory");
