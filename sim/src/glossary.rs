@@ -28,13 +28,14 @@ const STATISTICS: [(&str, &str); 7] = [
 ];
 
 /// The endings of the metrics of each measurement. Any other measurement has one metric, of its own name.
-const ENDINGS: [(&[&str], &str); 11] = [
+const ENDINGS: [(&[&str], &str); 12] = [
     (
         &["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms"],
         "arrival arrival_everywhere canary_off canary_told canary_took detect_first drain \
          held_cleared_after held_marked_after message_arrival query returned_after",
     ),
     (&["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms", "_mean_ms"], "detect_last"),
+    (&["_p50_ms", "_p95_ms", "_p99_ms", "_p99.9_ms", "_max_ms"], "detect_median"),
     (&["_ms"], "avoided_all avoided_last ejected_last heal joined settled"),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
@@ -45,7 +46,10 @@ const ENDINGS: [(&[&str], &str); 11] = [
     ),
     (&["_p95"], "told_in_moments"),
     (&["_p50", "_p99"], "canary_told_to_took"),
-    (&["_mean"], "bytes_in_worst_s packets_at_end packets_in_worst_s streams_per_min"),
+    (
+        &["_mean"],
+        "bytes_in_worst_s packets_at_end packets_in_worst_s running_bytes_per_s running_packets_per_s streams_per_min",
+    ),
     (&["_mean", "_p99", "_max"], "bytes_per_s packets_per_s"),
 ];
 

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use tidings_core::node::Node;
 use tidings_core::time::Time;
 
 use crate::link::LinkConfig;
@@ -45,7 +46,9 @@ impl IdleWindow {
             if streams > STREAMS_MAX {
                 return Err(format!("host {host} opens {streams} streams in {lasted:?}, limit {STREAMS_MAX}"));
             }
-            let rate = (sent.datagrams - self.before[host].datagrams) as f64 / lasted.as_secs_f64();
+            let to_lost = sent.to_lost_addresses - self.before[host].to_lost_addresses;
+            let excused = if may_be_partitioned(node) { to_lost } else { 0 };
+            let rate = (sent.datagrams - self.before[host].datagrams - excused) as f64 / lasted.as_secs_f64();
             let limit = node.estimate().packets_per_s * DATAGRAMS_FACTOR_MAX;
             if rate > limit && is_clean(link) {
                 return Err(format!("host {host} sends {rate:.1} datagrams a second, limit {limit:.1}"));
@@ -55,20 +58,27 @@ impl IdleWindow {
     }
 }
 
+/// A member that is alone, or holds others as the far side of a partition, looks for them without backoff.
+fn may_be_partitioned(node: &Node) -> bool {
+    node.neighbours().next().is_none() || node.unreachable_incarnations().next().is_some()
+}
+
 /// On other links, lost and late heartbeats cause probes at any time, so only the streams have an idle rate.
 fn is_clean(link: &LinkConfig) -> bool {
     link.loss.0 < 0.01 && link.reorder.0 == 0.0 && link.burst.is_none()
 }
 
 struct SentSoFar {
-    /// Without the probes of addresses at which no member runs.
     datagrams: u64,
+    /// The datagrams to addresses at which no member runs.
+    to_lost_addresses: u64,
     streams: u64,
 }
 
 impl SentSoFar {
     fn by(host: HostIndex, world: &World) -> Self {
         let traffic = world.traffic_of(host);
-        Self { datagrams: traffic.datagrams - world.datagrams_to_lost_addresses(host), streams: traffic.streams }
+        let to_lost_addresses = world.datagrams_to_lost_addresses(host);
+        Self { datagrams: traffic.datagrams, to_lost_addresses, streams: traffic.streams }
     }
 }

@@ -59,6 +59,10 @@ impl RunMetrics {
         if !last.is_empty() {
             self.record("detect_last_mean_ms", last.iter().sum::<f64>() / last.len() as f64);
         }
+        let median = self.record_quantiles("detect_median", log.losses().iter().filter_map(ProcessCrash::median_after));
+        if !median.is_empty() {
+            self.record("detect_median_p95_ms", quantile(&median, 0.95));
+        }
         let arrivals = self.record_quantiles("arrival", log.arrivals().iter().copied());
         for (name, count) in [
             ("downs_right", downs.right),

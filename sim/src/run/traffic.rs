@@ -23,6 +23,9 @@ pub(super) struct TrafficMeter {
     peak: (f64, f64),
     /// The packet rates of the last samples, in the same unit.
     last_packet_rates: VecDeque<f64>,
+    samples: usize,
+    /// The running members, summed over the samples.
+    running_sum: usize,
 }
 
 impl TrafficMeter {
@@ -38,8 +41,10 @@ impl TrafficMeter {
     /// Compares the traffic since the last sample with the peak. The last sample was `every` ago.
     pub(super) fn sample(&mut self, world: &World, every: Duration) {
         let sent = world.traffic();
+        let running = world.running().count().max(1);
+        self.samples += 1;
+        self.running_sum += running;
         if let Some(before) = self.sampled.replace(sent) {
-            let running = world.running().count().max(1);
             let (sent, node_s) = (sent - before, running as f64 * every.as_secs_f64());
             self.peak.0 = self.peak.0.max(sent.packets() as f64 / node_s);
             self.peak.1 = self.peak.1.max(sent.bytes() as f64 / node_s);
@@ -62,6 +67,10 @@ impl TrafficMeter {
         for (name, values) in [("packets_per_s", &mut packets), ("bytes_per_s", &mut bytes)] {
             values.sort_unstable_by(f64::total_cmp);
             metrics.record(format!("{name}_mean"), values.iter().sum::<f64>() / hosts as f64);
+            if self.samples > 0 {
+                let running = self.running_sum as f64 / self.samples as f64;
+                metrics.record(format!("running_{name}_mean"), values.iter().sum::<f64>() / running);
+            }
             metrics.record(format!("{name}_p99"), quantile(values, 0.99));
             metrics.record(format!("{name}_max"), quantile(values, 1.0));
         }

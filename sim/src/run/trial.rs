@@ -18,8 +18,8 @@ use crate::world::report_log::ProcessCrash;
 /// The first crash comes this long after the beginning of the timeline, when the members have measured their links.
 pub(crate) const FIRST_CRASH_AFTER: Duration = Duration::from_secs(5);
 
-/// The least time between the end of one detection and the next crash. Members report crashes to their programs at most
-/// every 350 ms, and that must not count as detection time.
+/// The least time between the end of one detection and the next crash. A report can delay the next one by up to
+/// 350 ms, and that must not count as detection time.
 const CRASHES_APART_MIN: Duration = Duration::from_millis(400);
 
 /// A crash that some member does not know of after this time counts as never known to all.

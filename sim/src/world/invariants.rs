@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tidings_core::effect::Event;
 use tidings_core::membership::NodeId;
+use tidings_core::node::Node;
 use tidings_core::records::Key;
 use tidings_core::time::Time;
 
@@ -64,7 +65,7 @@ impl InvariantChecker {
             return Ok(());
         }
         let me = host.owner();
-        let figure = node.as_tidings().and_then(|node| node.pause_allowance(me.id)).unwrap_or_default().measured;
+        let figure = node.as_tidings().map(Node::published_stall_figure).unwrap_or_default();
         let has_new_figure = self.stall_figures.insert(me.id, figure).unwrap_or_default() != figure;
         if host.pending.is_some() || has_new_figure || events.iter().any(|event| is_about(event, me.id)) {
             let own = node.own_records();

@@ -36,6 +36,9 @@ pub struct ProcessCrash {
     /// When the last of the other members reported the crash to its program. Members that stopped before they noticed
     /// it do not count. `None` while at least one member has not reported the crash.
     pub last: Option<Time>,
+    /// When half of the other members had reported the crash.
+    median: Option<Time>,
+    noticed_by: usize,
     start: StartKey,
     waiting: BTreeSet<HostIndex>,
 }
@@ -251,7 +254,8 @@ impl ReportLog {
         }
         let waiting = self.others(host);
         self.open.insert(start, self.losses.len());
-        let mut crash = ProcessCrash { host, at: now, first: None, last: None, start, waiting };
+        let mut crash =
+            ProcessCrash { host, at: now, first: None, last: None, median: None, noticed_by: 0, start, waiting };
         // Members that count it as unreachable already have nothing more to report.
         for &observer in self.counted_unreachable.get(&start).into_iter().flatten() {
             crash.observe(now, observer, true);
@@ -411,6 +415,12 @@ impl ProcessCrash {
         Some(self.last?.since(self.at))
     }
 
+    /// Time from the end of the process until half of the members had reported the crash. Unlike the last member, the
+    /// median one is not paused itself.
+    pub(crate) fn median_after(&self) -> Option<Duration> {
+        Some(self.median?.since(self.at))
+    }
+
     /// Stops waiting for `observer`. `has_noticed` is false if the observer's own process ended before it noticed the
     /// crash.
     fn observe(&mut self, now: Time, observer: HostIndex, has_noticed: bool) {
@@ -419,6 +429,10 @@ impl ProcessCrash {
         }
         if has_noticed {
             self.first.get_or_insert(now);
+            self.noticed_by += 1;
+        }
+        if self.noticed_by >= self.waiting.len().max(1) {
+            self.median.get_or_insert(now);
         }
         if self.waiting.is_empty() && self.first.is_some() {
             self.last = Some(now);

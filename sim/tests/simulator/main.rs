@@ -6,6 +6,7 @@ mod figures;
 mod identity;
 mod library;
 mod measured;
+mod noise;
 mod playground;
 mod readme;
 mod regressions;

@@ -16,11 +16,6 @@ def tidings(optimised_tidings):
     return optimised_tidings
 
 
-class TooMuchTraffic(AssertionError):
-    pass
-
-
-@pytest.mark.xfail(raises=TooMuchTraffic, reason="after the start, each member gossips its stall figure to all others")
 def test_300_members_settle(machine):
     storm = Storm(machine)
     storm.play()
@@ -29,5 +24,5 @@ def test_300_members_settle(machine):
     idle = storm.packet_rate(complete + 10, complete + WATCHED_S)
     figures = f"complete after {complete - storm.started_at:.1f} s; then at most {most:.1f} packets/s, {idle:.1f} idle"
     print(figures)
-    if most > PACKETS_AFTER or idle > PACKETS_IDLE:
-        raise TooMuchTraffic(figures)
+    assert most <= PACKETS_AFTER, figures
+    assert idle <= PACKETS_IDLE, figures

@@ -68,7 +68,11 @@ pub(super) async fn explain(args: ExplainArgs, output: &Output) -> Result<(), Cl
         let (figure, allowed) = (answer.stall_figure_ms, answer.allowed_pause_ms);
         if allowed > 0 {
             let waited = format!("its machine may pause for {allowed} ms, and its process for process_pause");
-            screen.line(format!("Pauses: its longest recent stall is {figure} ms; {waited}")).await;
+            let stall = match figure {
+                0 => "no recent stall is known here".to_owned(),
+                _ => format!("its longest recent stall is {figure} ms"),
+            };
+            screen.line(format!("Pauses: {stall}; {waited}")).await;
         }
         // A service may have the name of a member.
         explain_service(&api, &screen, &args.name).await?;

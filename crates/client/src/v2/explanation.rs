@@ -26,7 +26,7 @@ pub struct ExplanationJson {
     /// The smoothed round-trip time in microseconds, if this member has probed the other.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rtt_us: Option<u64>,
-    /// How long the member has stalled recently, by its own measurement, in milliseconds.
+    /// How long the member has stalled recently, by its own measurement, in milliseconds; 0 if the agent knows of none.
     #[serde(default)]
     pub stall_figure_ms: u64,
     /// How long a silence of its machine is waited out, in milliseconds: the longest of its stall figure, the setting

@@ -50,8 +50,9 @@ pub struct MemberJson {
     /// True during a planned restart of the member, and absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restarting: bool,
-    /// How long the member has stalled recently, in milliseconds; absent if it has published no stall figure. Only
-    /// `/v2/members` and `/v2/members/{member}` have it. A new figure changes no index.
+    /// How long the member has stalled recently, in milliseconds; absent if the agent knows of no stall. An agent
+    /// knows its own figure and those of the next 32 members on the ring. Only `/v2/members` and
+    /// `/v2/members/{member}` have it. A new figure changes no index.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stall_figure_ms: Option<u64>,
     /// The size of the member's records in bytes, if it is above 16 MiB. Like `heard_from` and `addr_unreached`, it is

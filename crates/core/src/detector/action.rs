@@ -15,8 +15,8 @@ pub(crate) enum DetectorAction {
     SendProbe { to: Peer, probe: Probe },
     /// Connect to the TCP port of a member.
     ProbeHost(Peer),
-    /// The member at this address has not answered, but is not suspected, because this one is overloaded.
-    SuspicionWithheld(SocketAddr),
+    /// The member at this address has not answered. If it is a seed, send it a Hello, because it may have restarted.
+    GreetIfSeed(SocketAddr),
     /// This member no longer reaches the given one. Others may still reach it.
     Suspect(NodeId),
     /// This member reaches the given one again.
@@ -43,7 +43,6 @@ impl DetectorAction {
             Self::SendProbe { probe: Probe::Ping { .. }, .. } => &mut counters.probes_sent,
             Self::SendProbe { probe: Probe::Heartbeat { .. }, .. } => &mut counters.heartbeats_sent,
             Self::ProbeHost(_) => &mut counters.host_probes,
-            Self::SuspicionWithheld(_) => &mut counters.suspicions_withheld,
             Self::PublishFailure { .. } => &mut counters.suspicions_confirmed,
             Self::PublishRecovery { .. } => &mut counters.recoveries,
             Self::CutOff(true) => &mut counters.isolations,

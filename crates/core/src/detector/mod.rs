@@ -52,6 +52,7 @@ mod recovery;
 mod roll_call;
 mod rounds;
 mod settings;
+mod stall_figures;
 mod stalls;
 mod successor_run;
 mod suspicion;
@@ -90,20 +91,20 @@ use prober::{AwaitedProbe, Prober};
 use quick_check::{QuickCheckStep, QuickChecks};
 use reach_check::ReachCheck;
 use recovery::Recoveries;
-use roll_call::{RollCallCause, RollCalls, SILENT_SUCCESSORS_MIN};
+use roll_call::{RollCallCause, RollCalls, SILENT_SUCCESSORS_MIN, is_tiny_side};
 use rounds::{Rounds, Successors, random_unreachable};
 pub use settings::DetectorSettings;
 pub(crate) use settings::PROBE_INTERVAL_MIN;
-use stalls::PublishedStalls;
+use stall_figures::StallFigures;
+pub(crate) use stalls::MeasuredStall;
 pub use stalls::STALL_FIGURE_MAX;
-pub(crate) use stalls::{MeasuredStall, OwnStalls};
 use suspicion::Suspicions;
 pub use suspicion::{SUSPICIONS_MAX, SUSPICIONS_WHILE_CUT_OFF_MAX};
 
 use crate::counters::Counters;
 use crate::histogram::Histogram;
 use crate::membership::history::Observation;
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::status_update::Finding;
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::time::Time;
@@ -133,8 +134,7 @@ pub(crate) struct Detector {
     recoveries: Recoveries,
     indirect_probes: IndirectProbes,
     reach_check: Option<ReachCheck>,
-    /// The stall figures of all members.
-    pub(crate) stalls: PublishedStalls,
+    pub(crate) stalls: StallFigures,
     /// Counters of the detector.
     pub(crate) counters: Counters,
     /// Round-trip times of the answered probes, except probes that were under way while this process stalled.
@@ -158,7 +158,7 @@ impl Detector {
             indirect_probes: IndirectProbes::default(),
             reach_check: None,
             host_probes: HostProbes::default(),
-            stalls: PublishedStalls::default(),
+            stalls: StallFigures::new(now),
             counters: Counters::default(),
             answered_rtts: Histogram::default(),
         }
@@ -294,6 +294,7 @@ impl Detector {
         self.recoveries.retain(is_present);
         self.indirect_probes.remove_outdated(now);
         self.doubt_limit.remove_outdated(now);
+        self.stalls.remove_outdated(now, self.prober.settings.probe_interval);
     }
 
     /// Handles a stall: this process did not run for the time `stall`, so probes without an answer prove nothing.
@@ -415,15 +416,16 @@ impl Detector {
         }
     }
 
-    /// How long the machine of a member may stand still, if the member is known for this long.
-    pub(crate) fn allowed_pause(&self, id: NodeId, known_for: Duration, roster: &Roster) -> Duration {
+    /// How long the machine of a member with this stall figure may stand still.
+    pub(crate) fn pause_for_figure(&self, figure: Duration) -> Duration {
         let settings = &self.prober.settings;
-        let measured = settings
-            .uses(DetectorMechanism::StallFigures)
-            .then(|| self.stalls.expected_of(id, known_for, roster.present_len() + 1));
-        measured
-            .max(settings.uses(DetectorMechanism::MachinePause).then_some(settings.machine_pause))
-            .unwrap_or_default()
+        let measured = settings.uses(DetectorMechanism::StallFigures).then_some(figure);
+        let set = settings.uses(DetectorMechanism::MachinePause).then_some(settings.machine_pause);
+        measured.max(set).unwrap_or_default()
+    }
+
+    fn allowed_pause(&self, now: Time, member: &RosterEntry, roster: &Roster) -> Duration {
+        self.pause_for_figure(self.stalls.to_wait_out(now, member, roster))
     }
 
     /// Handles the news that the host of a silent member runs. The evidence is still gathered, but the verdict waits.
@@ -466,8 +468,7 @@ impl Detector {
         if let Some(entry) = roster.get(id).filter(|entry| !is_under_way && entry.state.is_present()) {
             let is_successor = roster.successor() == Some(id);
             let has_had_its_pause = entry.state != MemberState::Reachable || self.suspicions.suspects.contains(id);
-            let pause =
-                if has_had_its_pause { Duration::ZERO } else { self.allowed_pause(id, now.since(entry.since), roster) };
+            let pause = if has_had_its_pause { Duration::ZERO } else { self.allowed_pause(now, entry, roster) };
             self.attempts.begin(now, entry, pause, is_successor, &self.prober);
             // If the successor was never reported, the waves were probably this member's own. They make a quick check
             // fail, so it can report nothing wrong.
@@ -532,7 +533,7 @@ impl Detector {
             return;
         }
         let pauses = roster.present().map(|entry| {
-            let of_machine = self.allowed_pause(entry.peer.id, now.since(entry.since), roster);
+            let of_machine = self.pause_for_figure(self.stalls.of(entry.peer.id));
             of_machine.max(self.prober.waves.patience(now, entry.peer.id))
         });
         let pause = pauses.fold(self.prober.settings.process_pause, Duration::max);
@@ -546,12 +547,16 @@ impl Detector {
             return;
         }
         self.suspicions.enter_small_side();
-        for id in silent {
+        for &id in &silent {
             self.forget(id);
             self.suspicions.suspects.insert(id);
             self.prober.act(DetectorAction::Suspect(id));
         }
         self.suspicions.backoffs.delay_all(now, self.prober.health);
+        if is_tiny_side(silent.len(), roster) {
+            self.suspicions.hold_reports(now + self.prober.settings.evict_after);
+            return;
+        }
         let unreported = roster.successors().filter(|(_, state)| *state != MemberState::Unreachable);
         let observed = unreported.take_while(|(id, _)| self.suspicions.suspects.contains(*id));
         for peer in observed.filter_map(|(id, _)| Some(*roster.get(id)?.peer)).collect::<Vec<_>>() {
@@ -580,9 +585,12 @@ impl Detector {
             // This member is cut off, so the missing answer says nothing about the probed member.
             return;
         }
+        if entry.state == MemberState::Reachable {
+            self.prober.act(DetectorAction::GreetIfSeed(entry.peer.addr));
+        }
         let was_heard = || entry.last_heard().is_some_and(|heard| now.since(heard) < SILENCE_WHILE_POOR);
         if self.health().is_poor() && was_heard() {
-            self.prober.act(DetectorAction::SuspicionWithheld(entry.peer.addr));
+            self.counters.suspicions_withheld += 1;
             return;
         }
         self.heartbeats.add_missing_to_history(id, &mut self.prober);
@@ -599,10 +607,12 @@ impl Detector {
         let id = burst.peer.id;
         self.quick_checks.forget(id);
         let is_new = self.suspicions.suspects.insert(id);
-        self.begin_suspicion(now, burst, false, roster, rng);
+        if is_new || !self.suspicions.are_reports_held(now) {
+            self.begin_suspicion(now, burst, false, roster, rng);
+        }
         // Behind a cut link, only the helpers can see how long a silence lasts.
         if let Some(entry) = roster.get(id).filter(|_| self.suspicions.backoffs.is_reached_by_others(id)) {
-            self.suspicions.allow_pause(id, now + self.allowed_pause(id, now.since(entry.since), roster));
+            self.suspicions.allow_pause(id, now + self.allowed_pause(now, entry, roster));
         }
         if !is_new {
             return;

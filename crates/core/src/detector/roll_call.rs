@@ -17,6 +17,10 @@ use crate::wire::Probe;
 /// This many silent successors in a row begin a roll call. If half of a cluster is lost, one member in 256 has them.
 pub(super) const SILENT_SUCCESSORS_MIN: usize = 8;
 
+/// A side is tiny if it has lost more than this many members, and more than [`TINY_SIDE_ONE_IN`] for each of its own.
+const TINY_SIDE_LOST_MIN: usize = 256;
+const TINY_SIDE_ONE_IN: usize = 16;
+
 /// How many members the first pass probes. The order of the ring is random, so the next ones are a fair sample.
 const SAMPLE: usize = 40;
 
@@ -38,6 +42,12 @@ const PASSES_WITHOUT_ANSWER_MAX: u32 = 2;
 
 /// The least time between the beginnings of two roll calls with the same cause.
 const BEGIN_EVERY: Duration = Duration::from_secs(5);
+
+/// Whether a side should not report its `silent` members yet. They get no calls anyway, the side would find helpers for
+/// only a few, and after a partition each report costs every member a refutation.
+pub(super) fn is_tiny_side(silent: usize, roster: &Roster) -> bool {
+    silent > TINY_SIDE_LOST_MIN.max(roster.reachable_len().saturating_sub(silent) * TINY_SIDE_ONE_IN)
+}
 
 /// Why a roll call begins. Each cause has its own limit, so that requests cannot hold up a member's own roll call.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,9 @@
-//! The stall figure of a member says how long it stands still at times. Each member measures and publishes its own, and
-//! the others wait that long before they suspect it.
+//! The stall figure of a member says how long it stands still at times. Each member measures its own, and the others
+//! wait that long before they suspect it.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::STALL_MIN;
-use crate::membership::NodeId;
 use crate::time::Time;
 
 /// The largest stall figure. A longer stall does not count: callers are better off if that member is reported.
@@ -16,11 +14,7 @@ const FIGURE_STEP: Duration = Duration::from_millis(100);
 
 /// A stall counts fully until the end of the next such period, and half as much in each further one. A member is new
 /// until it has run for one period.
-const STALL_PERIOD: Duration = Duration::from_secs(30 * 60);
-
-/// A figure is usual if one member in this many reaches it, and at least [`USUAL_MEMBERS_MIN`] do.
-const USUAL_ONE_IN: usize = 10;
-const USUAL_MEMBERS_MIN: usize = 3;
+pub(super) const STALL_PERIOD: Duration = Duration::from_secs(30 * 60);
 
 /// A report about this member that arrives this soon after a stall is taken to be about that stall.
 const REPORTED_WITHIN: Duration = Duration::from_secs(1);
@@ -73,56 +67,17 @@ impl OwnStalls {
 
     pub(crate) fn figure(&self) -> Duration {
         let longest = self.current.max(self.earlier);
-        if longest < STALL_MIN { Duration::ZERO } else { whole_steps(longest) }
+        if longest < STALL_MIN { Duration::ZERO } else { from_steps(to_steps(longest)) }
     }
 }
 
-/// The figures that members have published, this one included. None of them is zero.
-#[derive(Default, Debug)]
-pub(crate) struct PublishedStalls {
-    by_member: BTreeMap<NodeId, Duration>,
-    /// How many members have each figure.
-    counts: BTreeMap<Duration, usize>,
+/// A span as a number of [`FIGURE_STEP`]s, rounded up.
+pub(super) fn to_steps(span: Duration) -> u8 {
+    span.min(STALL_FIGURE_MAX).as_nanos().div_ceil(FIGURE_STEP.as_nanos()) as u8
 }
 
-impl PublishedStalls {
-    pub(crate) fn set(&mut self, id: NodeId, figure: Duration) {
-        if let Some(before) = self.by_member.remove(&id) {
-            self.counts.entry(before).and_modify(|count| *count -= 1);
-        }
-        if !figure.is_zero() {
-            let figure = whole_steps(figure);
-            self.by_member.insert(id, figure);
-            *self.counts.entry(figure).or_default() += 1;
-        }
-    }
-
-    pub(crate) fn of(&self, id: NodeId) -> Duration {
-        self.by_member.get(&id).copied().unwrap_or_default()
-    }
-
-    /// The figure to expect of a member that is known for this long, in a cluster of this size. A new member has not
-    /// met its stalls yet, so it begins with the usual figure.
-    pub(crate) fn expected_of(&self, id: NodeId, known_for: Duration, members: usize) -> Duration {
-        if known_for < STALL_PERIOD { self.of(id).max(self.usual(members)) } else { self.of(id) }
-    }
-
-    /// The largest figure that is usual in a cluster of this size.
-    pub(crate) fn usual(&self, members: usize) -> Duration {
-        let needed = (members / USUAL_ONE_IN).max(USUAL_MEMBERS_MIN);
-        let mut reaching = 0;
-        for (figure, count) in self.counts.iter().rev() {
-            reaching += count;
-            if reaching >= needed {
-                return *figure;
-            }
-        }
-        Duration::ZERO
-    }
-}
-
-fn whole_steps(span: Duration) -> Duration {
-    FIGURE_STEP * span.min(STALL_FIGURE_MAX).as_nanos().div_ceil(FIGURE_STEP.as_nanos()) as u32
+pub(super) fn from_steps(steps: u8) -> Duration {
+    STALL_FIGURE_MAX.min(FIGURE_STEP * u32::from(steps))
 }
 
 #[cfg(test)]
@@ -156,20 +111,5 @@ mod tests {
             stalls.figure()
         });
         assert_eq!(figures, [400, 400, 200, 100, 0].map(ms));
-    }
-
-    #[test]
-    fn only_a_new_member_gets_the_figure_that_several_others_reach() {
-        let (mut stalls, new) = (PublishedStalls::default(), NodeId(9));
-        for (id, figure) in [(1, 60_000), (2, 400), (3, 300)] {
-            assert_eq!(stalls.expected_of(new, ms(0), 20), ms(0));
-            stalls.set(NodeId(id), ms(figure));
-        }
-        assert_eq!(stalls.of(NodeId(1)), STALL_FIGURE_MAX);
-        assert_eq!(stalls.expected_of(new, ms(0), 20), ms(300));
-        assert_eq!(stalls.expected_of(new, ms(0), 200), ms(0));
-        assert_eq!(stalls.expected_of(new, STALL_PERIOD, 20), ms(0));
-        stalls.set(NodeId(2), ms(0));
-        assert_eq!(stalls.usual(20), ms(0));
     }
 }

@@ -151,6 +151,8 @@ pub(super) struct Suspicions {
     pub(super) backoffs: SuspicionBackoffs,
     /// Whether a roll call has left more suspects than a round probes.
     is_on_small_side: bool,
+    /// Until when this member begins no suspicion of those suspects.
+    reports_held_until: Time,
 }
 
 impl Suspicions {
@@ -165,6 +167,7 @@ impl Suspicions {
             last_evidence_at: now,
             backoffs: SuspicionBackoffs::new(now),
             is_on_small_side: false,
+            reports_held_until: now,
         }
     }
 
@@ -174,6 +177,14 @@ impl Suspicions {
 
     pub(super) const fn enter_small_side(&mut self) {
         self.is_on_small_side = true;
+    }
+
+    pub(super) const fn hold_reports(&mut self, until: Time) {
+        self.reports_held_until = until;
+    }
+
+    pub(super) fn are_reports_held(&self, now: Time) -> bool {
+        self.is_on_small_side && now < self.reports_held_until
     }
 
     /// Returns whether this member was on the small side.
@@ -264,12 +275,12 @@ impl Suspicions {
         prober.add_to_history(id, Observation::HelpersAsked { helpers, is_final });
     }
 
-    /// The members that a round probes beside the successors: a few suspects, or all of them with `is_all`, and a few
-    /// members that this one has reported.
+    /// The members that a round probes beside the successors: a few suspects and a few members that this one has
+    /// reported, or all of both with `is_all`.
     pub(super) fn next_to_probe(&mut self, is_all: bool, roster: &Roster) -> Vec<NodeId> {
         let mut members = if is_all { self.suspects.iter().collect() } else { self.suspects.next_few() };
         self.reported.retain(|id| roster.get(*id).is_some_and(|entry| entry.state == MemberState::Unreachable));
-        members.extend(self.reported.next_few());
+        members.extend(if is_all { self.reported.iter().collect() } else { self.reported.next_few() });
         // If the link to its successor is cut, this member needs answers from another one. Without any answers it would
         // believe wrong reports that it was silent, and wait before it refutes them.
         if roster.successor().is_some_and(|id| self.suspects.contains(id)) {
@@ -453,6 +464,8 @@ impl Suspicions {
             }
             late.extend(is_late.then_some(*other));
         }
+        // Above the rate limit, a helper that does not answer probes either is not worth a reminder.
+        late.retain(|other| !prober.is_failure_limit_reached(now) || !self.suspects.contains(*other));
         for other in late {
             self.ask_helper(now, id, other, roster, prober);
         }

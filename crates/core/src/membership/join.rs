@@ -9,6 +9,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::rngs::Xoshiro256PlusPlus;
 
+use super::lost_address::LostAddress;
 use crate::time::Time;
 
 /// Limit on addresses that are asked at once. Further addresses are asked when other members report them again.
@@ -31,7 +32,7 @@ const SEEDS_AGAIN_AFTER_MIN: Duration = Duration::from_millis(150);
 /// Longest time until the seeds are tried again while no other member is known.
 const SEEDS_AGAIN_AFTER_MAX: Duration = Duration::from_secs(2);
 
-/// Time between two tries of seeds and remembered addresses that this member does not reach. Each try asks one of them.
+/// Minimum time between two tries of seeds and remembered addresses that this member does not reach.
 const RETRY_ADDRESS_EVERY: Duration = Duration::from_secs(1);
 
 /// One try in this many goes to an address at which a member is known to have ended. These addresses are not given up,
@@ -72,9 +73,11 @@ pub(crate) struct Contacts {
     own_addrs: BTreeSet<SocketAddr>,
     /// The seeds at which a member has answered that advertises another address.
     aliases: BTreeSet<SocketAddr>,
-    remembered: VecDeque<SocketAddr>,
+    remembered: VecDeque<LostAddress>,
     /// Like `remembered`, for members that are known to have ended.
-    ended: VecDeque<SocketAddr>,
+    ended: VecDeque<LostAddress>,
+    /// The seeds that this member does not reach.
+    lost_seeds: BTreeMap<SocketAddr, LostAddress>,
     /// The value of [`PresentMembers::revision`] when present members were last removed from these two lists.
     remembered_revision: Option<u64>,
     retries: u64,
@@ -95,6 +98,8 @@ pub(crate) struct Contacts {
 pub(crate) trait PresentMembers {
     /// Whether no other member is present.
     fn is_alone(&self) -> bool;
+    /// How many members this one reaches, itself included.
+    fn connected_len(&self) -> u32;
     /// Whether a present member listens at an address.
     fn is_present_at(&self, addr: SocketAddr) -> bool;
     /// Whether this member reaches one at an address.
@@ -111,6 +116,7 @@ impl Contacts {
             aliases: BTreeSet::new(),
             remembered: VecDeque::new(),
             ended: VecDeque::new(),
+            lost_seeds: BTreeMap::new(),
             remembered_revision: None,
             retries: 0,
             retried_seed: 0,
@@ -127,6 +133,7 @@ impl Contacts {
     /// Replaces the seeds. They are tried at once if no other member is present.
     pub(crate) fn set_seeds(&mut self, seeds: Vec<SocketAddr>, now: Time) {
         self.aliases.retain(|alias| seeds.contains(alias));
+        self.lost_seeds.retain(|addr, _| seeds.contains(addr));
         self.seeds = seeds;
         self.seeds_at = now;
         self.seeds_again_after = SEEDS_AGAIN_AFTER_MIN;
@@ -155,7 +162,7 @@ impl Contacts {
     }
 
     pub(crate) fn remembered(&self) -> impl Iterator<Item = SocketAddr> {
-        self.remembered.iter().chain(&self.ended).copied()
+        self.remembered.iter().chain(&self.ended).map(|lost| lost.addr)
     }
 
     /// Notes that an address is one of this member itself.
@@ -172,16 +179,16 @@ impl Contacts {
     }
 
     /// Remembers the address of a member that is gone, and goes on trying it.
-    pub(crate) fn remember(&mut self, addr: SocketAddr) {
+    pub(crate) fn remember(&mut self, addr: SocketAddr, now: Time) {
         if self.make_room_for(addr) {
-            self.remembered.push_back(addr);
+            self.remembered.push_back(LostAddress::new(addr, now));
         }
     }
 
     /// Remembers the address of a member that is known to have ended, and tries it rarely.
-    pub(crate) fn remember_ended(&mut self, addr: SocketAddr) {
+    pub(crate) fn remember_ended(&mut self, addr: SocketAddr, now: Time) {
         if self.make_room_for(addr) {
-            self.ended.push_back(addr);
+            self.ended.push_back(LostAddress::new(addr, now));
         }
     }
 
@@ -197,8 +204,8 @@ impl Contacts {
 
     /// Stops trying an address, because the member there has left or another one lives there now.
     pub(crate) fn forget(&mut self, addr: SocketAddr) {
-        self.remembered.retain(|other| *other != addr);
-        self.ended.retain(|other| *other != addr);
+        self.remembered.retain(|lost| lost.addr != addr);
+        self.ended.retain(|lost| lost.addr != addr);
     }
 
     /// Asks an address soon, unless it is being asked already or did not answer a moment ago.
@@ -255,6 +262,7 @@ impl Contacts {
     pub(crate) fn note_found(&mut self, addr: SocketAddr, now: Time) {
         if self.seeds.contains(&addr) {
             self.retry_at = now;
+            self.lost_seeds.clear();
         }
     }
 
@@ -341,17 +349,21 @@ impl Contacts {
     fn retry_address(&mut self, now: Time, around: &impl PresentMembers, rng: &mut Xoshiro256PlusPlus) {
         // This runs once a second. Mostly no member has come or gone since the last time, so the lists are still right.
         if self.remembered_revision.replace(around.revision()) != Some(around.revision()) {
-            self.remembered.retain(|addr| !around.is_present_at(*addr));
-            self.ended.retain(|addr| !around.is_present_at(*addr));
+            self.remembered.retain(|lost| !around.is_present_at(lost.addr));
+            self.ended.retain(|lost| !around.is_present_at(lost.addr));
         }
         self.retries += 1;
+        let members = around.connected_len();
         let turn = match self.retries {
-            turn if turn % ENDED_TRY_EVERY == 0 => rotate(&mut self.ended),
-            turn if turn % 2 == 0 => rotate(&mut self.remembered),
+            turn if turn % ENDED_TRY_EVERY == 0 => rotate(&mut self.ended, now, members, rng),
+            turn if turn % 2 == 0 => rotate(&mut self.remembered, now, members, rng),
             _ => None,
         };
-        let addr = turn.or_else(|| self.next_lost_seed(around)).or_else(|| rotate(&mut self.remembered));
-        let Some(addr) = addr.or_else(|| around.is_alone().then(|| rotate(&mut self.ended))?) else { return };
+        let addr = turn
+            .or_else(|| self.next_lost_seed(now, around, rng))
+            .or_else(|| rotate(&mut self.remembered, now, members, rng))
+            .or_else(|| around.is_alone().then(|| rotate(&mut self.ended, now, members, rng))?);
+        let Some(addr) = addr else { return };
         // The address is asked only once, because its turn comes again.
         match self.pending.get_mut(&addr) {
             Some(asked) if asked.tries >= TRIES && !around.is_alone() => (asked.tries, asked.next) = (TRIES - 1, now),
@@ -360,10 +372,22 @@ impl Contacts {
     }
 
     /// The next seed that this member does not reach. It may have restarted, and then knows no member to ask.
-    fn next_lost_seed(&mut self, around: &impl PresentMembers) -> Option<SocketAddr> {
+    fn next_lost_seed(
+        &mut self,
+        now: Time,
+        around: &impl PresentMembers,
+        rng: &mut Xoshiro256PlusPlus,
+    ) -> Option<SocketAddr> {
         let is_lost = |addr: SocketAddr| !self.own_addrs.contains(&addr) && !around.is_reached_at(addr);
         let mut indices = (1..=self.seeds.len()).map(|step| (self.retried_seed + step) % self.seeds.len());
-        self.retried_seed = indices.find(|index| is_lost(self.seeds[*index]))?;
+        self.lost_seeds.retain(|addr, _| is_lost(*addr));
+        // A seed that is lost only now may have been so since the last try.
+        let since = Time::from(now.since(Time::from(RETRY_ADDRESS_EVERY)));
+        let mut is_due = |addr| {
+            let lost = self.lost_seeds.entry(addr).or_insert_with(|| LostAddress::new(addr, since));
+            lost.take_seed_try(now, around.connected_len(), rng)
+        };
+        self.retried_seed = indices.find(|index| is_lost(self.seeds[*index]) && is_due(self.seeds[*index]))?;
         Some(self.seeds[self.retried_seed])
     }
 
@@ -373,11 +397,17 @@ impl Contacts {
     }
 }
 
-/// Moves the first address to the end, and returns it.
-fn rotate(addrs: &mut VecDeque<SocketAddr>) -> Option<SocketAddr> {
-    let addr = addrs.pop_front()?;
-    addrs.push_back(addr);
-    Some(addr)
+/// Moves the first address to the end, and returns it if it is to be tried now.
+fn rotate(
+    addrs: &mut VecDeque<LostAddress>,
+    now: Time,
+    members: u32,
+    rng: &mut Xoshiro256PlusPlus,
+) -> Option<SocketAddr> {
+    let mut lost = addrs.pop_front()?;
+    let due = lost.take_try(now, members, rng).then_some(lost.addr);
+    addrs.push_back(lost);
+    due
 }
 
 #[cfg(test)]
@@ -394,6 +424,9 @@ mod tests {
     impl PresentMembers for World {
         fn is_alone(&self) -> bool {
             self.is_alone
+        }
+        fn connected_len(&self) -> u32 {
+            self.present.len() as u32 + 1
         }
         fn is_present_at(&self, addr: SocketAddr) -> bool {
             self.present.contains(&addr)
@@ -435,22 +468,30 @@ mod tests {
     fn a_dead_member_is_tried_for_ever_at_a_bounded_rate() {
         let mut contacts = Contacts::new(addr(1), Time::ZERO);
         let world = World { is_alone: false, present: vec![addr(2)] };
-        contacts.remember(addr(2));
-        contacts.remember(addr(3));
+        contacts.remember(addr(2), Time::ZERO);
+        contacts.remember(addr(3), Time::ZERO);
         let asked = run(&mut contacts, &world, Duration::from_secs(3_600));
         assert!(asked.iter().all(|(_, to)| *to == addr(3)), "not those that are present");
-        assert!((1_500..4_000).contains(&asked.len()), "{}", asked.len());
+        assert!((350..400).contains(&asked.len()), "{}", asked.len());
     }
 
     #[test]
     fn members_that_have_ended_are_tried_rarely_and_do_not_delay_a_seed() {
         let mut contacts = Contacts::new(addr(1), Time::ZERO);
         contacts.set_seeds(vec![addr(2)], Time::ZERO);
-        (100..300).for_each(|port| contacts.remember_ended(addr(port)));
+        (100..300).for_each(|port| contacts.remember_ended(addr(port), Time::ZERO));
         let asked = run(&mut contacts, &World { is_alone: false, present: vec![addr(2)] }, Duration::from_secs(100));
         assert_eq!(asked.len(), 10);
         let asked = run(&mut contacts, &World { is_alone: false, present: Vec::new() }, Duration::from_secs(200));
         assert!(asked.iter().filter(|(_, to)| *to == addr(2)).count() >= 80, "{asked:?}");
+    }
+
+    #[test]
+    fn a_member_of_a_large_cluster_tries_a_lost_seed_twice_a_minute() {
+        let mut contacts = Contacts::new(addr(1), Time::ZERO);
+        contacts.set_seeds(vec![addr(2)], Time::ZERO);
+        let world = World { is_alone: false, present: (3..1_000).map(addr).collect() };
+        assert_eq!(run(&mut contacts, &world, Duration::from_secs(300)).len(), 10);
     }
 
     #[test]

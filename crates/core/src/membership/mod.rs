@@ -4,6 +4,7 @@
 pub mod history;
 pub mod join;
 mod last_heard;
+mod lost_address;
 pub(crate) mod precedence;
 mod ring;
 pub mod roster;

@@ -341,7 +341,12 @@ impl Roster {
 
     /// The next reachable or suspected member behind this one on the ring.
     pub(crate) fn successor(&self) -> Option<NodeId> {
-        self.reachable_ring.successors().next().map(|place| self.id_at(place))
+        self.reachable_successors().next()
+    }
+
+    /// The reachable and the suspected members behind this one on the ring, in order.
+    pub(crate) fn reachable_successors(&self) -> impl Iterator<Item = NodeId> {
+        self.reachable_ring.successors().map(|place| self.id_at(place))
     }
 
     /// The unreachable member with this index, in order of the ring. Larger indices start again at the first.

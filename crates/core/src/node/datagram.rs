@@ -9,7 +9,7 @@ use super::Node;
 use crate::effect::{Datagram, InputError, KeyProblem, Outbox, Warning};
 use crate::identity::{IdentityCheck, is_private_datagram, pair};
 use crate::membership::join::HelloAnswer;
-use crate::membership::{MemberState, Peer};
+use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::{Key, Owner};
 use crate::time::Time;
 use crate::wire::{
@@ -91,6 +91,7 @@ impl Node {
         let known = self.roster.get(header.sender).filter(|entry| header.is_from(&entry.peer));
         let Some(known) = known else {
             self.counters.unknown_senders += 1;
+            self.take_own_end_from_forgotten(now, header.sender, body, out);
             self.contacts.ask_sender(from, now, &mut self.rng);
             return Err(InputError::NotAccepted("an unknown sender"));
         };
@@ -132,6 +133,22 @@ impl Node {
         result
     }
 
+    /// Lets a forgotten member tell this one that its generation is over. If two members have tombstones of each other,
+    /// neither would otherwise begin the new generation that the other waits for.
+    fn take_own_end_from_forgotten(&mut self, now: Time, sender: NodeId, body: &[u8], out: &mut Outbox) {
+        if self.roster.get(sender).is_some() || self.roster.tombstone(sender).is_none() {
+            return;
+        }
+        let updates = match Sections::new(body).next() {
+            Some(Ok(Section::StatusUpdates { updates, .. })) => updates,
+            Some(Ok(Section::SignedUpdates { updates, .. })) => self.take_signatures(&updates),
+            _ => return,
+        };
+        if let Some(end) = updates.iter().find(|end| end.subject == self.config.id && end.finding.ends_generation()) {
+            self.handle_update(now, end, None, sender, out);
+        }
+    }
+
     /// Asks the source of gossip which address its member advertises. The announcement of a new address may be lost,
     /// and anti-entropy cannot repair that, because its requests and the answers to probes go to the old one.
     fn check_address(&mut self, now: Time, source: SocketAddr) {
@@ -166,6 +183,10 @@ impl Node {
             }
             Section::Probe(probe) => {
                 self.on_probe(now, sender, probe, out);
+                Ok(())
+            }
+            Section::StallFigures(list) => {
+                self.detector.stalls.take_list(now, sender.id, &list, &self.roster);
                 Ok(())
             }
             Section::Swim(message) => {

@@ -5,7 +5,7 @@
 //! records to each member directly, in notices. A member answers each notice with a receipt once it has stored the
 //! records. Unreachable members are not waited for.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -40,6 +40,10 @@ struct DirectNotice {
     /// The number of the first of these datagrams. The others have the numbers that follow.
     first: u32,
     waiting: BTreeMap<NodeId, NoticeProgress>,
+    /// The waiting members, in the order in which they get their next datagrams.
+    queue: BTreeSet<(Time, NodeId)>,
+    /// Members that the present input has found unreachable or gone.
+    lost: Vec<NodeId>,
     confirmed: usize,
     unreachable: BTreeMap<NodeId, UnconfirmedMember>,
     until: Time,
@@ -57,6 +61,19 @@ struct NoticeProgress {
 }
 
 impl DirectNotice {
+    /// Lets these members confirm all datagrams, from the first one on.
+    fn begin_waiting(&mut self, now: Time, members: impl Iterator<Item = NodeId>) {
+        let progress = || NoticeProgress { next: 0, send_at: now, repeat_after: NOTICE_REPEAT };
+        self.waiting = members.map(|id| (id, progress())).collect();
+        self.queue = self.waiting.keys().map(|id| (now, *id)).collect();
+        self.next_at = now;
+    }
+
+    /// Returns whether the member was waited for.
+    fn stop_waiting(&mut self, member: NodeId) -> bool {
+        self.waiting.remove(&member).is_some_and(|one| self.queue.remove(&(one.send_at, member)))
+    }
+
     /// Whether the member should confirm the datagram with this number next.
     fn awaits(&self, member: NodeId, number: u32) -> bool {
         self.waiting.get(&member).is_some_and(|one| one.next == number.wrapping_sub(self.first) as usize)
@@ -83,7 +100,14 @@ impl Notices {
     /// it need not get them again, one datagram after the other.
     pub(super) fn confirm_bulk(&mut self, member: NodeId) {
         for notice in self.current.iter_mut().filter(|notice| notice.datagrams.len() as u64 >= BULK_MIN) {
-            notice.confirmed += usize::from(notice.waiting.remove(&member).is_some());
+            notice.confirmed += usize::from(notice.stop_waiting(member));
+        }
+    }
+
+    /// Notes that a member is unreachable or gone, so that no notice waits for it.
+    pub(super) fn note_lost(&mut self, member: NodeId) {
+        for notice in &mut self.current {
+            notice.lost.push(member);
         }
     }
 
@@ -133,26 +157,26 @@ impl Node {
     fn begin_notice(&mut self, now: Time, instance: Option<Key>, until: Time, out: &mut Outbox) {
         self.flush(now, out);
         let (parcels, first) = self.numbered_datagrams(instance.as_ref());
-        let waiting = if parcels.is_empty() { BTreeMap::new() } else { self.others_present(now) };
         let mut notice = DirectNotice {
             instance,
             datagrams: parcels,
             first,
-            waiting,
+            waiting: BTreeMap::new(),
+            queue: BTreeSet::new(),
+            lost: Vec::new(),
             confirmed: 0,
             unreachable: BTreeMap::new(),
             until,
             next_at: now,
             is_over: false,
         };
+        if !notice.datagrams.is_empty() {
+            notice.begin_waiting(now, self.roster.present().map(|entry| entry.peer.id));
+            notice.lost.extend(self.roster.unreachable().map(|entry| entry.peer.id));
+        }
         self.send_notice(now, &mut notice, out);
         self.notices.current.retain(|other| other.instance != notice.instance);
         self.notices.current.push(notice);
-    }
-
-    fn others_present(&self, now: Time) -> BTreeMap<NodeId, NoticeProgress> {
-        let waiting = || NoticeProgress { next: 0, send_at: now, repeat_after: NOTICE_REPEAT };
-        self.roster.present().map(|entry| (entry.peer.id, waiting())).collect()
     }
 
     /// Gives the status "draining" to every own instance that takes work, or soon would.
@@ -207,10 +231,8 @@ impl Node {
 
     fn restart_notice(&mut self, now: Time, notice: &mut DirectNotice) {
         (notice.datagrams, notice.first) = self.numbered_datagrams(notice.instance.as_ref());
-        notice.next_at = now;
-        for one in notice.waiting.values_mut() {
-            *one = NoticeProgress { next: 0, send_at: now, repeat_after: NOTICE_REPEAT };
-        }
+        let members = std::mem::take(&mut notice.waiting).into_keys();
+        notice.begin_waiting(now, members);
     }
 
     fn own_record(&self, key: &Key) -> Option<Vec<u8>> {
@@ -233,11 +255,11 @@ impl Node {
 
     /// Sends a notice to the members for which it is due.
     fn send_notice(&mut self, now: Time, notice: &mut DirectNotice, out: &mut Outbox) {
-        let due: Vec<_> = notice.waiting.iter().filter(|(_, one)| one.send_at <= now).map(|(id, _)| *id).collect();
-        for id in due.into_iter().take(NOTICES_AT_ONCE) {
+        let due = notice.queue.iter().take(NOTICES_AT_ONCE).take_while(|(at, _)| *at <= now);
+        for id in due.map(|(_, id)| *id).collect::<Vec<_>>() {
             self.send_next_records(now, id, notice, out);
         }
-        let next = notice.waiting.values().map(|one| one.send_at).min().unwrap_or(notice.until);
+        let next = notice.queue.first().map_or(notice.until, |(at, _)| *at);
         notice.next_at = next.max(now + BURST_EVERY);
     }
 
@@ -254,7 +276,9 @@ impl Node {
             return self.restart_notice(now, notice);
         }
         let is_repeat = one.repeat_after > NOTICE_REPEAT;
+        notice.queue.remove(&(one.send_at, id));
         one.send_at = now + one.repeat_after;
+        notice.queue.insert((one.send_at, id));
         one.repeat_after = (one.repeat_after * 2).min(NOTICE_REPEAT_MAX);
         notice.next_at = notice.next_at.min(one.send_at);
         let number = notice.first.wrapping_add(u32::try_from(one.next).unwrap_or(u32::MAX));
@@ -264,7 +288,9 @@ impl Node {
     }
 
     fn drop_unreachable(&self, id: NodeId, notice: &mut DirectNotice) {
-        notice.waiting.remove(&id);
+        if !notice.stop_waiting(id) {
+            return;
+        }
         // A member that has left, or is forgotten, sends no more requests to the instances here. So the result need not
         // name it.
         if let Some(silent) = self.roster.get(id).filter(|entry| entry.state != MemberState::Left) {
@@ -282,8 +308,9 @@ impl Node {
     pub(super) fn finish_notices(&mut self, out: &mut Outbox) {
         let mut notices = std::mem::take(&mut self.notices.current);
         for notice in &mut notices {
-            let lost: Vec<_> = notice.waiting.keys().copied().filter(|id| !self.is_awaited(*id)).collect();
-            lost.into_iter().for_each(|id| self.drop_unreachable(id, notice));
+            for id in std::mem::take(&mut notice.lost).into_iter().filter(|id| !self.is_awaited(*id)) {
+                self.drop_unreachable(id, notice);
+            }
         }
         for notice in notices.extract_if(.., |notice| notice.is_over || notice.waiting.is_empty()) {
             let silent = notice.waiting.keys().filter_map(|id| self.roster.get(*id));
@@ -355,7 +382,7 @@ impl Node {
             one.repeat_after = NOTICE_REPEAT;
             self.send_next_records(now, from, notice, out);
         } else {
-            notice.waiting.remove(&from);
+            notice.stop_waiting(from);
             notice.confirmed += 1;
         }
     }

@@ -20,8 +20,9 @@ use crate::records::anti_entropy::{
 };
 use crate::time::Time;
 use crate::wire::{
-    Delta, DeltaRequest, FrameRequest, FrameResponse, ListedMember, OwnerDigest, Record, RecordBody, WIRE_OLDEST,
-    content_hash, decode_answer, decode_ask, encode_answer, encode_ask,
+    Delta, DeltaRequest, Differences, FrameRequest, FrameResponse, MemberBuckets, MemberSums, OwnerDigest, Record,
+    RecordBody, WIRE_OLDEST, WIRE_WITH_MEMBER_BUCKETS, content_hash, decode_answer, decode_ask, encode_answer,
+    encode_ask,
 };
 
 /// If anti-entropy brings at most this many records, they are also passed on as rumors. Otherwise the other members get
@@ -63,7 +64,12 @@ impl Node {
             return;
         }
         let sums = self.table.salted_buckets(salt).to_vec();
-        let ask = FrameRequest::Compare { asker: self.peer(), salt, sums, members: self.members_fingerprint() };
+        let ask = if self.common_wire_version(&with) >= WIRE_WITH_MEMBER_BUCKETS {
+            let members = MemberSums::new(self.roster.len(), self.responder().member_fingerprints());
+            FrameRequest::CompareBuckets { asker: self.peer(), salt, sums, members }
+        } else {
+            FrameRequest::Compare { asker: self.peer(), salt, sums, members: self.members_fingerprint() }
+        };
         if self.send_request(with, &ask, OpenRequest::Compare { with, salt }, out) {
             self.counters.anti_entropy_exchanges += 1;
             self.sync.begin(with.id);
@@ -242,7 +248,16 @@ impl Node {
             }
             FrameRequest::Compare { asker, salt, sums, members } => {
                 self.add_requester(now, from, asker, out);
-                self.responder().differences(salt, &sums, members != self.members_fingerprint())
+                let has_other_members = members != self.members_fingerprint();
+                let Differences { buckets, digests, members, .. } =
+                    self.responder().differences(salt, &sums, MemberBuckets::all_if(has_other_members));
+                FrameResponse::Differs { buckets, digests, members: has_other_members.then_some(members) }
+            }
+            FrameRequest::CompareBuckets { asker, salt, sums, members } => {
+                self.add_requester(now, from, asker, out);
+                let responder = self.responder();
+                let member_buckets = members.compare(responder.member_fingerprints());
+                FrameResponse::BucketsDiffer(responder.differences(salt, &sums, member_buckets))
             }
             FrameRequest::Trade { asker, want, give, members } => {
                 let sender = self.add_requester(now, from, asker, out);
@@ -278,7 +293,7 @@ impl Node {
         self.responder().deltas(&want, DELTA_BYTES_MAX)
     }
 
-    fn responder(&self) -> Responder<'_> {
+    pub(super) fn responder(&self) -> Responder<'_> {
         Responder {
             me: self.peer(),
             own_status: self.own_status(),
@@ -363,7 +378,12 @@ impl Node {
                 _,
             ) => self.on_pull_failure(now, with),
             (OpenRequest::Compare { with, salt }, Some(FrameResponse::Differs { buckets, digests, members })) => {
-                self.on_differences(now, with, salt, buckets, &digests, members, out);
+                let member_buckets = MemberBuckets::all_if(members.is_some());
+                let members = members.unwrap_or_default();
+                self.on_differences(now, with, salt, Differences { buckets, digests, member_buckets, members }, out);
+            }
+            (OpenRequest::Compare { with, salt }, Some(FrameResponse::BucketsDiffer(differences))) => {
+                self.on_differences(now, with, salt, differences, out);
             }
             (OpenRequest::Exchange { with, want, rounds, brought }, Some(FrameResponse::Traded { deltas })) => {
                 let rest = remaining_wants(&want, &deltas);
@@ -402,26 +422,10 @@ impl Node {
         if is_malformed { Err(InputError::Malformed("answer")) } else { Ok(()) }
     }
 
-    #[expect(clippy::too_many_arguments, reason = "the parts of one answer, and whose it is")]
-    fn on_differences(
-        &mut self,
-        now: Time,
-        with: Peer,
-        salt: u64,
-        buckets: Vec<u8>,
-        digests: &[OwnerDigest],
-        members: Option<Vec<ListedMember>>,
-        out: &mut Outbox,
-    ) {
+    fn on_differences(&mut self, now: Time, with: Peer, salt: u64, differences: Differences, out: &mut Outbox) {
+        let Differences { buckets, digests, member_buckets, members } = differences;
         let members_before = self.members_fingerprint();
-        let (listing, has_members) = match members {
-            Some(theirs) => {
-                self.handle_member_list(now, &theirs, with, out);
-                self.examine_unlisted(now, &theirs, out);
-                (self.responder().members(), true)
-            }
-            None => (Vec::new(), false),
-        };
+        let listing = self.merge_member_buckets(now, &member_buckets, &members, with, out);
         if let Some(own) = digests.iter().find(|digest| digest.owner == self.owner()) {
             self.on_own_version(now, own.highest, out);
         }
@@ -433,7 +437,7 @@ impl Node {
             // With identities, no list adds a member, but only its records.
             _ => self.is_strict(),
         };
-        let mut found = plan_exchange(&self.table, digests, &buckets, salt, is_welcome);
+        let mut found = plan_exchange(&self.table, &digests, &buckets, salt, is_welcome);
         found.want.retain(|want| !self.backlogs.covers(want.id, &self.table));
         found.give.retain(|delta| !self.backlogs.covers(delta.owner.id, &self.table));
         for want in found.disputed.drain(..).take(REPAIRS_MAX) {
@@ -443,11 +447,11 @@ impl Node {
                 _ => {}
             }
         }
-        if found.want.is_empty() && found.give.is_empty() && !has_members {
-            self.end_anti_entropy(now, false);
+        let brought = self.members_fingerprint() != members_before;
+        if found.want.is_empty() && found.give.is_empty() && listing.is_empty() {
+            self.end_anti_entropy(now, brought);
             return;
         }
-        let brought = self.members_fingerprint() != members_before;
         let want = found.want.clone();
         let ask = FrameRequest::Trade { asker: self.peer(), want: found.want, give: found.give, members: listing };
         if !self.send_request(with, &ask, OpenRequest::Exchange { with, want, rounds: 0, brought }, out) {

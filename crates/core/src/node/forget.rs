@@ -121,7 +121,7 @@ impl Node {
     /// down, now with [`has_ended`](crate::membership::Member::has_ended), so its instances are not kept any longer.
     pub(super) fn on_down_member_forgotten(&mut self, id: NodeId, out: &mut Outbox) {
         let Some(entry) = self.roster.get(id) else { return };
-        self.contacts.remember_ended(entry.peer.addr);
+        self.contacts.remember_ended(entry.peer.addr, self.clock.now());
         out.events.extend(entry.reported_member().map(Event::MemberDown));
     }
 
@@ -170,6 +170,7 @@ impl Node {
         self.note_sender_ends(now, id);
         let Some(entry) = self.roster.remove(id) else { return };
         self.joining.remove_namesake(id);
+        self.notices.note_lost(id);
         self.roster.add_tombstone(id, entry.peer.generation, now);
         if let Some(shown) = entry.reported_member() {
             out.events.push(Event::MemberForgotten(shown));

@@ -9,7 +9,7 @@ use rand::RngExt;
 use super::{Node, QueueLengths};
 use crate::effect::Outbox;
 use crate::membership::roster::Roster;
-use crate::membership::status_update::StatusUpdate;
+use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{Generation, NodeId, Peer};
 use crate::records::rumors::Rumors;
 use crate::records::spare_copies::SpareCopies;
@@ -44,6 +44,10 @@ const DIRECT_SENDS_MAX: usize = 6;
 /// Minimum time between two deliveries of the latest status updates to a member whose fingerprints differ.
 const SEND_RECENT_EVERY: Duration = Duration::from_millis(150);
 
+/// For this long after a refutation, other fingerprints most likely mean that it is still on its way. When a partition
+/// ends, every datagram would otherwise be answered with the latest status updates.
+const REFUTATION_SPREADS_FOR: Duration = Duration::from_millis(100);
+
 /// Up to this many records are repeated without a sign that any member lacks them. That costs few bytes, and a member
 /// that has missed a single change need not ask for it. A join leaves a repeat for each record of each new member.
 const BLIND_REPEATS_MAX: usize = 4;
@@ -61,6 +65,8 @@ pub(super) struct Gossip {
     updates: Rumors<(NodeId, Generation)>,
     /// When each member was last sent the latest status updates because its fingerprints differed.
     recent_updates_sent_at: BTreeMap<NodeId, Time>,
+    /// Until when the latest status update spreads, if it is a refutation.
+    refutation_spreads_until: Time,
     /// Leave messages to pass on, and when they arrived. The other records of their senders are deleted already.
     leave_messages: BTreeMap<NodeId, (Time, Record)>,
     /// When this member repeats its own leave message.
@@ -78,6 +84,7 @@ impl Gossip {
             spare_copies: SpareCopies::new(now),
             updates: Rumors::default(),
             recent_updates_sent_at: BTreeMap::new(),
+            refutation_spreads_until: now,
             leave_messages: BTreeMap::new(),
             own_leave_repeats_at: Vec::new(),
             last_heard: None,
@@ -142,7 +149,7 @@ impl Gossip {
     }
 
     /// Whether there is a new record to send, or a new status update among those that `is_sendable` selects.
-    pub(super) fn has_due(&self, now: Time, is_sendable: impl Fn(&(NodeId, Generation)) -> bool) -> bool {
+    fn has_due(&self, now: Time, is_sendable: impl Fn(&(NodeId, Generation)) -> bool) -> bool {
         self.records.has_due(|_| true) || self.spare_copies.are_due(now) || self.updates.has_due(is_sendable)
     }
 
@@ -166,7 +173,7 @@ impl Gossip {
     /// member got them a moment ago.
     pub(super) fn recent_updates_for(&mut self, now: Time, to: NodeId) -> Vec<(NodeId, Generation)> {
         let is_due = self.recent_updates_sent_at.get(&to).is_none_or(|at| now.since(*at) >= SEND_RECENT_EVERY);
-        if self.updates.len() == 0 || !is_due {
+        if self.updates.len() == 0 || !is_due || now < self.refutation_spreads_until {
             return Vec::new();
         }
         self.recent_updates_sent_at.insert(to, now);
@@ -219,6 +226,12 @@ impl Gossip {
     pub(super) fn forget_leave_messages(&mut self, now: Time) {
         self.leave_messages.retain(|_, (since, _)| now.since(*since) <= LEAVE_MESSAGES_KEPT);
     }
+}
+
+/// Whether a status update is exempt from the rate limit on failure traffic. No other member can refute a report about
+/// this one, and overload causes no closed ports.
+fn is_urgent(subject: NodeId, me: NodeId, roster: &Roster) -> bool {
+    subject == me || roster.get(subject).is_some_and(|entry| entry.status.finding == Finding::Refused)
 }
 
 /// Encodes a record for a rumor; `None` if the record is no longer stored.
@@ -291,16 +304,17 @@ impl Node {
 
     /// Passes a status update on that is new here. `until` ends the part of the ring that gets it.
     pub(super) fn gossip_update(&mut self, now: Time, update: &StatusUpdate, until: u64) {
+        let is_refutation = update.finding == Finding::Clear;
+        self.gossip.refutation_spreads_until = if is_refutation { now + REFUTATION_SPREADS_FOR } else { now };
         if !self.gossip.updates.add((update.subject, update.generation), update.version(), until, now) {
             self.counters.rumors_limited += 1;
         }
     }
 
-    /// Returns a filter for the status updates that may be sent now. The rate limit on failure traffic does not hold
-    /// back the update about this member itself, because no other member can refute a report about it.
-    pub(super) fn sendable_updates(&self, now: Time) -> impl Fn(&(NodeId, Generation)) -> bool + use<> {
-        let (me, is_spent) = (self.config.id, self.detector.is_failure_limit_reached(now));
-        move |(subject, _)| !is_spent || *subject == me
+    /// Whether there is gossip that may be sent now.
+    pub(super) fn has_due_gossip(&self, now: Time) -> bool {
+        let is_limited = self.detector.is_failure_limit_reached(now);
+        self.gossip.has_due(now, |(subject, _)| !is_limited || is_urgent(*subject, self.config.id, &self.roster))
     }
 
     /// Sends all that is new: along the gossip tree, to the successor on the ring, and to random members.
@@ -312,7 +326,8 @@ impl Node {
     }
 
     fn flush_updates(&mut self, out: &mut Outbox) {
-        let due = self.gossip.updates.take_due(self.sendable_updates(self.clock.now()));
+        let is_limited = self.detector.is_failure_limit_reached(self.clock.now());
+        let due = self.gossip.updates.take_due(|(id, _)| !is_limited || is_urgent(*id, self.config.id, &self.roster));
         self.counters.status_updates_limited += u64::from(self.gossip.updates.has_due(|_| true));
         let reachable = self.roster.reachable_len();
         if reachable == 0 || due.is_empty() {

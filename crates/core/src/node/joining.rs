@@ -204,6 +204,10 @@ impl PresentMembers for KnownMembers<'_> {
         self.roster.present_len() == 0
     }
 
+    fn connected_len(&self) -> u32 {
+        if self.is_cut_off { 1 } else { self.roster.reachable_len() as u32 + 1 }
+    }
+
     fn is_present_at(&self, addr: SocketAddr) -> bool {
         self.roster.is_present_at(addr)
     }

@@ -1,6 +1,6 @@
 //! What follows from the list of members that another member sends, in a join or in anti-entropy.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use super::Node;
 use super::guard::UNPROVEN;
@@ -10,7 +10,7 @@ use crate::membership::roster::RosterEntry;
 use crate::membership::status_update::{Finding, MemberStatus, StatusUpdate};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::time::Time;
-use crate::wire::{ListedMember, ListedState};
+use crate::wire::{ListedMember, ListedState, MemberBuckets};
 
 /// Limit on the members that are probed at once because another member does not list them. Further ones follow after
 /// the next comparison.
@@ -61,11 +61,36 @@ impl Node {
         self.send_updates(&from, 0, &buried, out);
     }
 
+    /// Handles the members that another one has in some buckets. Returns the entries that it lacks, or has otherwise.
+    pub(super) fn merge_member_buckets(
+        &mut self,
+        now: Time,
+        buckets: &MemberBuckets,
+        theirs: &[ListedMember],
+        from: Peer,
+        out: &mut Outbox,
+    ) -> Vec<ListedMember> {
+        if buckets.is_empty() {
+            return Vec::new();
+        }
+        self.handle_member_list(now, theirs, from, out);
+        let theirs: BTreeMap<_, _> = theirs.iter().map(|listed| (listed.peer.id, listed)).collect();
+        self.examine_unlisted(now, buckets, &theirs, out);
+        let mut ours = self.responder().members_in(buckets);
+        ours.retain(|listed| theirs.get(&listed.peer.id) != Some(&listed));
+        ours
+    }
+
     /// Examines the members that another member does not list as present, because they may be gone.
-    pub(super) fn examine_unlisted(&mut self, now: Time, members: &[ListedMember], out: &mut Outbox) {
-        let listed: BTreeSet<_> =
-            members.iter().filter(|listed| !self.says_gone(listed)).map(|listed| listed.peer.id).collect();
-        let unlisted = self.roster.present().map(|entry| entry.peer.id).filter(|id| !listed.contains(id));
+    fn examine_unlisted(
+        &mut self,
+        now: Time,
+        buckets: &MemberBuckets,
+        theirs: &BTreeMap<NodeId, &ListedMember>,
+        out: &mut Outbox,
+    ) {
+        let compared = self.roster.present().map(|entry| entry.peer.id).filter(|id| buckets.contains(*id));
+        let unlisted = compared.filter(|id| theirs.get(id).is_none_or(|listed| self.says_gone(listed)));
         for id in unlisted.take(UNLISTED_MAX).collect::<Vec<_>>() {
             self.examine_unlisted_member(now, id, out);
         }

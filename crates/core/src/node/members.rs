@@ -177,8 +177,13 @@ impl Node {
             _ => {}
         }
         self.detector.forget(peer.id);
-        if known.is_some_and(|(before, _)| before.nonce != peer.nonce) {
+        if let Some((before, _)) = known.filter(|(before, _)| before.nonce != peer.nonce) {
             self.note_sender_ends(now, peer.id);
+            self.detector.stalls.forget(peer.id);
+            if self.roster.successor() == Some(peer.id) {
+                // The earlier start may still run. It learns of the later one when it answers.
+                self.contacts.ask_now(before.addr, now, &mut self.rng);
+            }
         }
         let owner = Owner { id: peer.id, epoch: peer.epoch() };
         if self.table.epoch(peer.id).is_some_and(|epoch| epoch < owner.epoch) {
@@ -204,10 +209,11 @@ impl Node {
         self.detector.forget(peer.id);
         self.roster.insert(self.table.interner().intern_peer(peer), MemberState::Down, now);
         self.table.set_counted(peer.id, false);
+        self.notices.note_lost(peer.id);
         if self.roster.get(peer.id).is_some_and(RosterEntry::has_ended) {
-            self.contacts.remember_ended(peer.addr);
+            self.contacts.remember_ended(peer.addr, now);
         } else {
-            self.contacts.remember(peer.addr);
+            self.contacts.remember(peer.addr, now);
         }
         if let Some(shown) = self.report_state(peer.id, MemberState::Down) {
             out.events.push(Event::MemberDown(shown));
@@ -246,6 +252,7 @@ impl Node {
     pub(super) fn mark_left(&mut self, now: Time, peer: Peer, out: &mut Outbox) {
         let id = peer.id;
         self.note_sender_ends(now, id);
+        self.notices.note_lost(id);
         self.roster.add_tombstone(id, Generation::new(peer.epoch(), u16::MAX), now);
         let shown = self.roster.set_reported_state(id, MemberState::Left);
         self.drop_records(id, GoneReason::OwnerLeft, out);

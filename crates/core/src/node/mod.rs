@@ -11,6 +11,7 @@
 //! - `status_updates`: publishing and checking status updates; `partition`, `overdue`: recognising network partitions
 //! - `guard`: signing and checking, for a member with an identity
 //! - `pauses`: how long members may stand still; `address_signs`: signs that an advertised address is not reached
+//! - `stall_record`: the stall figure for members of earlier releases
 //! - `swim`: the messages and the doubts of foca
 //! - `datagram`: receiving and sending datagrams; `gossip`: passing on what is new; `records`: storing the records that
 //!   arrive; `backlog`: fetching many changes of one owner
@@ -57,11 +58,13 @@ mod pauses;
 mod preload;
 mod queue_lengths;
 mod records;
+mod report_batches;
 #[cfg(test)]
 mod report_tests;
 mod reports;
 mod responder;
 mod restart;
+mod stall_record;
 #[cfg(test)]
 mod status_update_tests;
 mod status_updates;
@@ -81,7 +84,7 @@ use rand::SeedableRng;
 use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::counters::Counters;
-use crate::detector::{Detector, DetectorMechanism, OwnStalls};
+use crate::detector::{Detector, DetectorMechanism};
 use crate::effect::{Event, Fatal, Input, InputError, Outbox, Report, Warning};
 use crate::membership::history::History;
 use crate::membership::join::Contacts;
@@ -139,6 +142,7 @@ pub use records::{ORPHAN_BYTES_MAX, ORPHANS_MAX};
 use reports::Reports;
 use restart::AwaitedRestarts;
 pub use restart::RESTART_WAIT_MAX;
+use stall_record::StallRecord;
 pub use status_updates::Reachability;
 use survey::FingerprintSurvey;
 pub use survey::{ASK_AGAIN_AFTER, Agreement, SURVEYED_AT_ONCE};
@@ -191,7 +195,7 @@ pub struct Node {
     joining: Joining,
     own_status: OwnStatus,
     own_records: OwnRecords,
-    own_stalls: OwnStalls,
+    stall_record: StallRecord,
     notices: Notices,
 
     // What this member knows about the other members.
@@ -236,7 +240,7 @@ impl Node {
         let mut contacts = Contacts::new(config.addr, now);
         contacts.set_seeds(config.seeds.clone(), now);
         for addr in &config.remembered {
-            contacts.remember(*addr);
+            contacts.remember(*addr, now);
         }
         // Do not swap the next two lines. Both draw from `rng`, so another order would change what follows from a seed.
         let detector = Detector::new(config.tuning.detector.clone(), now, &mut rng);
@@ -254,7 +258,7 @@ impl Node {
             joining: Joining::new(now),
             own_status: OwnStatus::new(&me, now),
             own_records: OwnRecords::new(now),
-            own_stalls: OwnStalls::new(now),
+            stall_record: StallRecord::default(),
             notices: Notices::default(),
             contacts,
             roster: Roster::new(me.id),
@@ -666,7 +670,7 @@ impl Node {
         }
         // Status updates that the rate limit holds back are sent after a later input. There is an input at least every
         // second, because the housekeeping needs a wake-up.
-        let has_due = self.gossip.has_due(now, self.sendable_updates(now)) || self.canaries.has_due();
+        let has_due = self.has_due_gossip(now) || self.canaries.has_due();
         if self.gossip.is_flush_due(now, has_due, self.detector.health().score()) {
             self.flush(now, out);
         }
@@ -680,7 +684,7 @@ impl Node {
         self.gossip.forget_rumors(now);
         self.detector.remove_outdated(now, &self.roster);
         self.refute_if_allowed(now, out);
-        self.publish_stall_figure(now, out);
+        self.publish_stall_record(now, out);
         self.remove_predecessors(now, out);
         self.end_isolation_if_last(now);
         self.check_long_unreachable(now);

@@ -14,7 +14,7 @@ impl Node {
             Some(number) if owner != self.config.id => drop(self.changed_pages.insert((number, owner))),
             Some(_) => {}
             None if key.value_key().is_some() => self.note_value_record(owner, key),
-            None if key.is_of_stalls() => self.note_stall_figure(owner),
+            None if key.is_of_stalls() => self.note_stall_record(owner),
             None if !key.is_of_source() || !self.has_right(owner, IdentityRight::Import) => {}
             None => self.imports.note_record(owner, key),
         }

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use super::Node;
+use super::report_batches::ReportBatches;
 use crate::effect::{Event, GoneReason, Outbox, Report};
 use crate::membership::{Member, MemberState, NodeId, Peer};
 use crate::records::stored::StoredRecord;
@@ -15,10 +15,6 @@ use crate::records::table::MergeResult;
 use crate::records::{Key, MemberRecord, PackedInstance, RecordContent};
 use crate::time::Time;
 use crate::wire::Record;
-
-/// Minimum time between two reports of changed states to the program. Members that change one after another are then
-/// reported together: a reader sees one change, not ten.
-const REPORT_STATES_EVERY: Duration = Duration::from_millis(350);
 
 /// What the program was told last, and what it has yet to be told.
 #[derive(Debug)]
@@ -32,20 +28,22 @@ pub(super) struct Reports {
     changed_states: BTreeMap<NodeId, Time>,
     /// When the program learns of changed states next.
     states_at: Option<Time>,
-    /// When the program last learned of a changed state.
-    states_reported_at: Time,
+    batches: ReportBatches,
+    /// Reports with proof have batches of their own, so that no other report delays them.
+    proven_batches: ReportBatches,
     /// The reports of the present input that an outbox cannot hold, each with the number of events before it there.
     packed: Vec<(usize, Report)>,
 }
 
 impl Reports {
-    pub(super) const fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             own: None,
             unreported_instances: BTreeSet::new(),
             changed_states: BTreeMap::new(),
             states_at: None,
-            states_reported_at: Time::ZERO,
+            batches: ReportBatches::without_proof(),
+            proven_batches: ReportBatches::with_proof(),
             packed: Vec::new(),
         }
     }
@@ -120,8 +118,16 @@ impl Reports {
     /// state is still the same, together with other changes at about that time.
     pub(super) fn schedule_state(&mut self, now: Time, id: NodeId, due: Time) {
         self.changed_states.insert(id, due);
-        let at = due.max(self.states_reported_at + REPORT_STATES_EVERY);
+        let at = due.max(self.batches.next_at());
         self.states_at = Some(self.states_at.map_or(at, |earlier| earlier.min(at)).max(now));
+    }
+
+    /// Schedules the report of a member that is proven to have ended. Other changes that are due go with it.
+    pub(super) fn schedule_proven_state(&mut self, now: Time, id: NodeId) {
+        self.changed_states.insert(id, now);
+        let at = now.max(self.proven_batches.next_at());
+        self.states_at = Some(self.states_at.map_or(at, |earlier| earlier.min(at)));
+        self.proven_batches.count(now);
     }
 
     /// When [`take_changed_states`](Self::take_changed_states) returns something next.
@@ -140,7 +146,7 @@ impl Reports {
     /// Schedules the report of the changed states that are left.
     fn schedule_next_states(&mut self) {
         let next = self.changed_states.values().min();
-        self.states_at = next.map(|due| (*due).max(self.states_reported_at + REPORT_STATES_EVERY));
+        self.states_at = next.map(|due| (*due).max(self.batches.next_at()));
     }
 }
 
@@ -210,7 +216,7 @@ impl Node {
                 // A report that a member is suspect must not delay the next report, which may say what other members
                 // found about it.
                 if state != MemberState::Suspect {
-                    self.reports.states_reported_at = now;
+                    self.reports.batches.count(now);
                 }
                 out.events.push(Event::MemberChanged(member));
             }

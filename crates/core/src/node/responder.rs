@@ -2,13 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::membership::roster::Roster;
+use crate::membership::roster::{Roster, fingerprint_of};
 use crate::membership::status_update::{Finding, MemberStatus};
 use crate::membership::{Generation, MemberState, NodeId, Peer};
 use crate::records::anti_entropy::{DELTA_BYTES_MAX, delta_bytes};
 use crate::records::table::RecordTable;
 use crate::records::{Key, Owner, Version};
-use crate::wire::{BodyRef, Delta, DeltaRequest, FRAME_BYTES_MAX, FrameResponse, ListedMember, ListedState};
+use crate::wire::{
+    BodyRef, Delta, DeltaRequest, Differences, FRAME_BYTES_MAX, FrameResponse, ListedMember, ListedState, MemberBuckets,
+};
 
 /// Upper limit on the encoded size of a listed member: id, IPv6 address, generation, nonce and status.
 const LISTED_BYTES_MAX: usize = 80;
@@ -40,7 +42,7 @@ impl Responder<'_> {
     /// A page of all records, beginning behind the owner `after`. The first page also lists the members.
     pub(super) fn page(&self, asker: &Peer, after: Option<NodeId>) -> FrameResponse {
         let (teller, is_ready) = (self.me, self.is_ready);
-        let mut members = if after.is_none() { self.members() } else { Vec::new() };
+        let mut members = if after.is_none() { self.members(|_| true) } else { Vec::new() };
         members.extend(self.later_start(asker).map(|peer| ListedMember { peer, state: NEVER_UNREACHABLE }));
         let mut deltas: Vec<Delta> = Vec::new();
         let mut room =
@@ -73,28 +75,40 @@ impl Responder<'_> {
         known.into_iter().chain(gone).max_by_key(Peer::rank)
     }
 
-    /// All members known, this one included, each with its status.
-    pub(super) fn members(&self) -> Vec<ListedMember> {
+    /// Some of the known members, which include this one, each with its status.
+    fn members(&self, is_meant: impl Fn(NodeId) -> bool) -> Vec<ListedMember> {
         let listed = |status: &MemberStatus| {
             let MemberStatus { incarnation, finding, by, confirmations, .. } = *status;
             ListedState::Known { incarnation, finding, by, confirmations }
         };
-        let others = self.roster.iter().map(|(_, entry)| match entry.state {
+        let others = self.roster.iter().filter(|(id, _)| is_meant(*id)).map(|(_, entry)| match entry.state {
             MemberState::Left => (*entry.peer, ListedState::Left),
             _ => (*entry.peer, listed(&entry.status)),
         });
-        let me = (self.me, listed(&self.own_status));
-        others.chain([me]).map(|(peer, state)| ListedMember { peer, state }).collect()
+        let me = is_meant(self.me.id).then(|| (self.me, listed(&self.own_status)));
+        others.chain(me).map(|(peer, state)| ListedMember { peer, state }).collect()
     }
 
-    /// Compares the checksums `sums` of another member with those of this one. If the known members differ as well,
-    /// the answer lists them.
-    pub(super) fn differences(&self, salt: u64, sums: &[u64], has_other_members: bool) -> FrameResponse {
+    /// The known members in some buckets.
+    pub(super) fn members_in(&self, buckets: &MemberBuckets) -> Vec<ListedMember> {
+        if buckets.is_empty() { Vec::new() } else { self.members(|id| buckets.contains(id)) }
+    }
+
+    /// The present members, this one included, each with what it adds to the fingerprint.
+    pub(super) fn member_fingerprints(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        let others = self.roster.present().map(|entry| (&*entry.peer, &entry.status));
+        let all = others.chain([(&self.me, &self.own_status)]);
+        all.map(|(peer, status)| (peer.id, fingerprint_of(peer, status.unreachable_incarnation())))
+    }
+
+    /// Compares the checksums `sums` of another member with those of this one, and lists the members in the buckets
+    /// that differ.
+    pub(super) fn differences(&self, salt: u64, sums: &[u64], member_buckets: MemberBuckets) -> Differences {
         let ours = self.table.salted_buckets(salt);
         let buckets: BTreeSet<u8> = (0..=255).filter(|at| sums[usize::from(*at)] != ours[usize::from(*at)]).collect();
         let digests = self.table.digests(salt, |bucket| buckets.contains(&bucket));
-        let members = has_other_members.then(|| self.members());
-        FrameResponse::Differs { buckets: buckets.into_iter().collect(), digests, members }
+        let members = self.members_in(&member_buckets);
+        Differences { buckets: buckets.into_iter().collect(), digests, member_buckets, members }
     }
 
     /// The records that another member wants, as many as fit into `room` bytes.

@@ -107,7 +107,7 @@ impl Node {
     pub fn estimate(&self) -> Estimate {
         let (members, rtt) = (self.roster.present_len() + 1, self.detector.links().overall);
         let mut tuning = self.config.tuning.clone();
-        tuning.detector.machine_pause = tuning.detector.machine_pause.max(self.detector.stalls.usual(members));
+        tuning.detector.machine_pause = tuning.detector.machine_pause.max(self.detector.stalls.usual(&self.roster));
         Estimate::of(&tuning, &Conditions { members, rtt, answered: self.answer_ratio() })
     }
 
@@ -130,7 +130,7 @@ impl Node {
         match act {
             DetectorAction::SendProbe { to, probe } => self.send_probe(&to, probe, out),
             DetectorAction::ProbeHost(peer) => self.hosts_to_probe.push(peer),
-            DetectorAction::SuspicionWithheld(addr) => self.contacts.ask_suspected_seed(addr, now, &mut self.rng),
+            DetectorAction::GreetIfSeed(addr) => self.contacts.ask_suspected_seed(addr, now, &mut self.rng),
             DetectorAction::Suspect(id) => {
                 if self.roster.set_suspect(id, true) {
                     self.reports.schedule_state(now, id, now);
@@ -176,7 +176,11 @@ impl Node {
         if let Probe::Ping { suspicion: accusation, .. } | Probe::Pong { suspicion: accusation, .. } = &mut probe {
             *accusation = held;
         }
-        self.send(to, out, |builder| builder.probe(&probe));
+        let figures = self.stall_figures_beside(&probe, to);
+        self.send(to, out, |builder| {
+            builder.probe(&probe)?;
+            figures.map_or(Ok(()), |figures| builder.stall_figures(&figures))
+        });
     }
 
     pub(super) fn on_probe(&mut self, now: Time, from: Peer, probe: Probe, out: &mut Outbox) {
@@ -189,6 +193,7 @@ impl Node {
                 measurement.note_answer(now, &from, number);
             }
         }
+        self.publish_skipped_stall_record(now, &from, out);
         if let Probe::Ask { suspect, .. } = probe {
             self.contacts.ask_suspected_seed(suspect.addr, now, &mut self.rng);
         }
@@ -460,24 +465,31 @@ impl Node {
             Finding::Silent | Finding::Refused | Finding::Lossy => {
                 self.counters.members_unreachable += u64::from(was_reachable);
                 self.detector.bring_round_forward(now, &mut self.rng);
-                // If the host has refused a quorum of members, no refutation is to be expected.
-                let wait = match update.finding {
-                    Finding::Refused => Duration::ZERO,
-                    _ if !self.uses(DetectorMechanism::RefutationWait) => Duration::ZERO,
-                    _ => refutation_wait(self.detector.links().overall),
-                };
-                self.reports.schedule_state(now, id, now + wait);
+                self.notices.note_lost(id);
+                match update.finding {
+                    // If the host has refused a quorum of members, no refutation is to be expected.
+                    Finding::Refused => self.reports.schedule_proven_state(now, id),
+                    _ if !self.uses(DetectorMechanism::RefutationWait) => self.reports.schedule_state(now, id, now),
+                    _ => self.reports.schedule_state(now, id, now + refutation_wait(self.detector.links().overall)),
+                }
             }
             Finding::Clear => {
                 self.counters.members_recovered += 1;
-                if self.partition.since().is_some() {
-                    // The partition may be over, so other unreachable members are likely to be back as well. Probe them
+                if self.partition.since().is_some() || self.observes_silent_member() {
+                    // A partition may be over, so other unreachable members are likely to be back as well. Probe them
                     // soon.
                     self.detector.bring_round_forward(now, &mut self.rng);
                 }
                 self.reports.schedule_state(now, id, now);
             }
         }
+    }
+
+    /// Whether the next member on the ring, or one that this member has reported, is unreachable and may come back.
+    fn observes_silent_member(&self) -> bool {
+        let next = self.roster.successors().take(1).map(|(id, _)| id);
+        let mut observed = next.chain(self.detector.reported_unreachable()).filter_map(|id| self.roster.get(id));
+        observed.any(|entry| entry.status.finding == Finding::Silent)
     }
 
     /// Begins the final check of members that have been unreachable for long. This member checks those that follow it

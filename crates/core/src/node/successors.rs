@@ -30,7 +30,7 @@ impl Node {
         }
         for peer in predecessors(&self.roster, &self.config.name) {
             self.remove_replaced(now, peer.id, out);
-            self.contacts.remember_ended(peer.addr);
+            self.contacts.remember_ended(peer.addr, now);
         }
     }
 }

@@ -3,11 +3,11 @@
 #[cfg(test)]
 use super::future_version;
 use super::header::{HEADER_BYTES, Header};
-use super::probe::Probe;
+use super::probe::{Probe, StallFigureList};
 use super::section::{
     CanaryMessage, DatagramRefusal, Fingerprints, Hello, SECTION_HEAD_BYTES, TAG_CANARY, TAG_FINGERPRINTS, TAG_HELLO,
     TAG_MEMBERS, TAG_MESSAGING, TAG_NOTICE, TAG_PROBE, TAG_RECEIPT, TAG_REFUSAL, TAG_RULE_PART, TAG_RULE_PARTS_WANTED,
-    TAG_RULES, TAG_RUMORS, TAG_SIGNATURE, TAG_SIGNED_UPDATES, TAG_STATUS_UPDATES, TAG_SWIM,
+    TAG_RULES, TAG_RUMORS, TAG_SIGNATURE, TAG_SIGNED_UPDATES, TAG_STALL_FIGURES, TAG_STATUS_UPDATES, TAG_SWIM,
 };
 use super::swim::SwimMessage;
 use super::{MessagingSection, RulePart, RulePartsWanted, SignedUpdate, WireError, put};
@@ -98,6 +98,10 @@ impl DatagramBuilder {
 
     pub(crate) fn probe(&mut self, probe: &Probe) -> Result<(), WireError> {
         self.section(TAG_PROBE, |into| put(into, probe))
+    }
+
+    pub(crate) fn stall_figures(&mut self, list: &StallFigureList) -> Result<(), WireError> {
+        self.section(TAG_STALL_FIGURES, |into| put(into, list))
     }
 
     pub(crate) fn swim(&mut self, message: &SwimMessage) -> Result<(), WireError> {

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::record::{Record, VERSION_MAX};
-use super::{Introduction, WIRE_OLDEST, WireError, put, split, take_all};
+use super::{Introduction, MemberBuckets, MemberSums, WIRE_OLDEST, WireError, put, split, take_all};
 use crate::membership::status_update::Finding;
 use crate::membership::{Epoch, NodeId, Peer};
 use crate::records::{Key, Owner, Version};
@@ -85,6 +85,8 @@ pub(crate) enum FrameRequest {
     Content { asker: Requester, owner: Owner, key: Key, version: Version },
     /// Exchanges credentials and rules, and asks for the credentials of the members in `about`.
     Introduce { own: Introduction, about: Vec<NodeId> },
+    /// Like [`Compare`](Self::Compare), and also asks which members differ. From wire version 4 on.
+    CompareBuckets { asker: Requester, salt: u64, sums: Vec<u64>, members: MemberSums },
 }
 
 /// A response.
@@ -104,6 +106,17 @@ pub(crate) enum FrameResponse {
     Missing,
     /// Answers [`FrameRequest::Introduce`].
     Introduced(Introduction),
+    /// Answers [`FrameRequest::CompareBuckets`].
+    BucketsDiffer(Differences),
+}
+
+/// The buckets in which the sender differs from the asking member, with all that it has in them.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct Differences {
+    pub(crate) buckets: Vec<u8>,
+    pub(crate) digests: Vec<OwnerDigest>,
+    pub(crate) member_buckets: MemberBuckets,
+    pub(crate) members: Vec<ListedMember>,
 }
 
 pub(crate) fn encode_ask(ask: &FrameRequest, version: u8) -> Result<Bytes, WireError> {
@@ -116,7 +129,10 @@ pub(crate) fn decode_ask(bytes: &[u8], newest: u8) -> Result<FrameRequest, WireE
         FrameRequest::Pull { own, .. } => check(own)?,
         FrameRequest::Trade { give, .. } => check(give)?,
         FrameRequest::Introduce { own, .. } => own.check()?,
-        FrameRequest::Compare { sums, .. } if sums.len() != 256 => return Err(WireError::Invalid("number of buckets")),
+        FrameRequest::Compare { sums, .. } | FrameRequest::CompareBuckets { sums, .. } if sums.len() != 256 => {
+            return Err(WireError::Invalid("number of buckets"));
+        }
+        FrameRequest::CompareBuckets { members, .. } => members.check()?,
         FrameRequest::Compare { .. } | FrameRequest::Content { .. } => {}
     }
     Ok(ask)
@@ -132,6 +148,7 @@ pub(crate) fn decode_answer(bytes: &[u8], newest: u8) -> Result<FrameResponse, W
     match &mut answer {
         FrameResponse::Pulled { deltas, .. } | FrameResponse::Traded { deltas } => check(deltas)?,
         FrameResponse::Introduced(introduction) => introduction.check()?,
+        FrameResponse::BucketsDiffer(differences) => differences.member_buckets.check()?,
         FrameResponse::Content { bytes } if bytes.len() > crate::records::limits::RECORD_BYTES_MAX => {
             return Err(WireError::Invalid("record length"));
         }

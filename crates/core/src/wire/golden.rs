@@ -520,3 +520,31 @@ fn version_3_of_values_messages_and_queries_stays() {
     vectors.note("mark of a member that has published", &with_published_mark(&[]));
     vectors.check("messaging.txt", include_str!("golden/messaging.txt"));
 }
+
+#[test]
+fn version_4_of_stall_figures_and_member_buckets_stays() {
+    let mut vectors = Vectors::default();
+    let successors = StallFigureList::checksum([NodeId(3), NodeId(4)].into_iter());
+    let list = StallFigureList { successors, steps: vec![4, 0, 10] };
+    let mut builder = DatagramBuilder::new(&Header::new(DatagramKind::Gossip, cluster_tag("shop"), &peer(), 9));
+    builder.stall_figures(&list).unwrap();
+    let body = builder.finish().split_off(HEADER_BYTES);
+    vectors.note("StallFigures", &body);
+    assert_eq!(Sections::new(&body).next(), Some(Ok(Section::StallFigures(list))));
+
+    let fingerprints = || (1..=40).map(|n| (NodeId(n), n << 28));
+    let members = MemberSums::new(40, fingerprints());
+    let member_buckets = members.compare(fingerprints().skip(2));
+    let ask = FrameRequest::CompareBuckets { asker: peer(), salt: 5, sums: vec![1; 256], members };
+    let bytes = encode_ask(&ask, 4).unwrap();
+    vectors.note("ask CompareBuckets", &bytes);
+    assert_eq!(decode_ask(&bytes, 4), Ok(ask));
+
+    let digests = vec![OwnerDigest { owner: owner(), watermark: 300, highest: 301, sum: 8 }];
+    let differences = Differences { buckets: vec![1, 255], digests, member_buckets, members: listed() };
+    let answer = FrameResponse::BucketsDiffer(differences);
+    let bytes = encode_answer(&answer, &[4]).unwrap();
+    vectors.note("answer BucketsDiffer", &bytes);
+    assert_eq!(decode_answer(&bytes, 4), Ok(answer));
+    vectors.check("fleet.txt", include_str!("golden/fleet.txt"));
+}

@@ -22,6 +22,7 @@ mod golden;
 mod header;
 mod identity;
 mod keyring;
+mod member_buckets;
 mod messaging;
 mod page;
 mod probe;
@@ -49,8 +50,8 @@ pub(crate) use datagram_builder::{
 pub use forge::{FALSE_STATEMENTS, forge};
 pub use frame::FRAME_BYTES_MAX;
 pub(crate) use frame::{
-    Delta, DeltaRequest, FrameRequest, FrameResponse, ListedMember, ListedState, OwnerDigest, decode_answer,
-    decode_ask, encode_answer, encode_ask,
+    Delta, DeltaRequest, Differences, FrameRequest, FrameResponse, ListedMember, ListedState, OwnerDigest,
+    decode_answer, decode_ask, encode_answer, encode_ask,
 };
 pub use header::{DatagramKind, HEADER_BYTES, Header, cluster_tag};
 pub(crate) use identity::{
@@ -58,12 +59,13 @@ pub(crate) use identity::{
     SignedUpdate, bytes_to_sign, decode_rules, encode_rules,
 };
 pub use keyring::{KeyringMessage, decode_ring, encode_ring, is_about_keys};
+pub(crate) use member_buckets::{MemberBuckets, MemberSums};
 pub(crate) use messaging::{
     GAPS_NAMED_MAX, LogPosition, MESSAGES_ROOM, MessagesWanted, MessagingSection, POSITIONS_ROOM, ReplyPart, SenderId,
     SentMessage, decode_value, encode_value, has_published_mark, with_published_mark,
 };
 pub(crate) use page::statement_digest;
-pub(crate) use probe::{HeartbeatRequest, Probe, SuspicionNotice};
+pub(crate) use probe::{HeartbeatRequest, Probe, StallFigureList, SuspicionNotice};
 pub use quote::{DatagramQuote, QUOTE_BYTES};
 #[cfg(test)]
 pub(crate) use record::VERSION_MAX;
@@ -87,11 +89,15 @@ pub(crate) use swim::{SwimCodec, SwimId, SwimMessage};
 pub const WIRE_OLDEST: u8 = 1;
 /// The newest wire version that this program reads. Only messages to members that have announced that they read this
 /// version are written in it. So members can be upgraded and downgraded one by one.
-pub const WIRE_NEWEST: u8 = 3;
+pub const WIRE_NEWEST: u8 = 4;
 /// The first wire version that has foca's messages.
 pub(crate) const WIRE_WITH_SWIM: u8 = 2;
 /// The first wire version that has messages and queries.
 pub const WIRE_WITH_MESSAGING: u8 = 3;
+/// The first wire version that has stall figures in heartbeats.
+pub(crate) const WIRE_WITH_STALL_LISTS: u8 = 4;
+/// The first wire version that compares members by buckets.
+pub(crate) const WIRE_WITH_MEMBER_BUCKETS: u8 = 4;
 
 /// Why bytes could not be decoded, or a value could not be encoded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]

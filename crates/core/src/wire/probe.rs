@@ -1,9 +1,10 @@
 //! Probes: the section with which members check whether others are reachable.
 
 use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::membership::Peer;
 use crate::membership::status_update::Finding;
+use crate::membership::{NodeId, Peer};
 
 /// Tells the receiver of a probe that it counts as unreachable, so that it can refute this.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -34,6 +35,21 @@ impl SuspicionNotice {
 pub(crate) struct HeartbeatRequest {
     pub(crate) every_ms: u16,
     pub(crate) count: u8,
+}
+
+/// The stall figures of the sender and of its next reachable successors on the ring.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub(crate) struct StallFigureList {
+    /// The [checksum](Self::checksum) of those successors. It takes the place of their ids.
+    pub(crate) successors: u32,
+    /// The figures in steps of 100 ms, that of the sender first. 0 stands for none, and for an unknown one.
+    pub(crate) steps: Vec<u8>,
+}
+
+impl StallFigureList {
+    pub(crate) fn checksum(members: impl Iterator<Item = NodeId>) -> u32 {
+        members.fold(0, |seed, id| xxh3_64_with_seed(&id.0.to_le_bytes(), seed)) as u32
+    }
 }
 
 /// A direct probe, an indirect probe, or the answer to one.

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use serde::{Deserialize, Serialize};
 
 use super::header::Header;
-use super::probe::Probe;
+use super::probe::{Probe, StallFigureList};
 use super::quote::DatagramQuote;
 use super::record::Record;
 use super::swim::SwimMessage;
@@ -35,6 +35,7 @@ pub(super) const TAG_RULES: u8 = 16;
 pub(super) const TAG_RULE_PARTS_WANTED: u8 = 17;
 pub(super) const TAG_RULE_PART: u8 = 18;
 pub(super) const TAG_MESSAGING: u8 = 19;
+pub(super) const TAG_STALL_FIGURES: u8 = 20;
 // Tag 1 had another meaning in 0.1.0.
 
 /// Two numbers that summarise what a node knows. Nodes with equal numbers know the same.
@@ -138,6 +139,7 @@ pub(crate) enum Section {
     RulePartsWanted(RulePartsWanted),
     RulePart(RulePart),
     Messaging(MessagingSection),
+    StallFigures(StallFigureList),
     /// A section with an unknown tag.
     Unknown(u8),
 }
@@ -200,6 +202,7 @@ impl<'a> Sections<'a> {
             TAG_RULE_PARTS_WANTED => RulePartsWanted::read(bytes).map(Section::RulePartsWanted),
             TAG_RULE_PART => RulePart::read(bytes).map(Section::RulePart),
             TAG_MESSAGING => MessagingSection::read(bytes).map(Section::Messaging),
+            TAG_STALL_FIGURES => take_all(bytes, "stall figures").map(Section::StallFigures),
             tag => Ok(Section::Unknown(tag)),
         }
     }

@@ -118,7 +118,7 @@ pub struct HealthStats {
     /// The 99th percentile of the smoothed round-trip times to the members that were probed, in microseconds; 0 if none
     /// was.
     pub rtt_us_p99: u64,
-    /// The stall figure that this member has published, in milliseconds: how long it has stalled recently.
+    /// The stall figure of this member, in milliseconds: how long it has stalled recently.
     pub stall_figure_ms: u64,
     /// How long members with the same settings wait out a silence of this member's machine, in milliseconds.
     pub allowed_pause_ms: u64,

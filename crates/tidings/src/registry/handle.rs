@@ -495,7 +495,8 @@ impl Registry {
     }
 
     /// The stall figure of a member, also of this one: how long it has stalled recently, by its own measurement.
-    /// `None` if it has published none. A new figure shows here after about a second, and causes no event.
+    /// `None` if this member knows of none: it is usually told only those of the next 32 members on the ring. A new
+    /// figure shows here within seconds, and causes no event.
     pub fn stall_figure(&self, member: NodeId) -> Option<Duration> {
         self.driver.shared().stall_figures.load().get(&member).copied()
     }

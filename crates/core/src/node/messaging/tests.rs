@@ -65,7 +65,9 @@ fn the_tree_leaves_out_members_of_an_earlier_release_and_a_query_names_them_at_o
     let mut nodes = TestNodes::joined(1);
     for n in 2..=12 {
         let mut config = config(n, 1, &[1]);
-        config.tuning.wire_newest -= u8::from(n % 2 == 0);
+        if n % 2 == 0 {
+            config.tuning.wire_newest = crate::wire::WIRE_WITH_MESSAGING - 1;
+        }
         nodes.start(config);
         nodes.run(SECOND / 10);
     }
