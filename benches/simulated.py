@@ -130,6 +130,13 @@ ARRIVAL = [
     Column("everywhere, median", "arrival_everywhere_p50_ms", mean, any_duration),
     Column("worst", "arrival_everywhere_max_ms", max, any_duration),
 ]
+BUSY = [
+    Column("median kill", "detect_median_p50_ms", mean, duration),
+    Column("95 of 100 kills", "detect_median_p95_ms", max, duration),
+    WRONG,
+    Column("packets/s", "running_packets_per_s_mean", mean, "{:.1f}".format),
+    Column("bytes/s", "running_bytes_per_s_mean", mean, whole),
+]
 # The simulator does not print these two: `run_seed` takes them from the kernel.
 COST = [
     Column("CPU time of a run", "processor_ms", mean, duration),
@@ -149,9 +156,15 @@ KILLED = [
     Row("128, a process ends", "killed-processes --nodes 128", 10),
     Row("1,000, a process ends", f"killed-processes {LARGE}", 1),
 ]
-# The seeds are chosen so that all rows together take less than four minutes of CPU time.
+# The seeds are chosen so that all rows together take about a quarter of an hour of CPU time.
 TABLES = [
     Table("crashes", "members, fault", [MEDIAN, WORST, WRONG], SILENT + KILLED),
+    Table("busy", "cluster", BUSY, [
+        Row("quiet", "killed-processes --nodes 1000 --set topology.preloaded=true --set topology.rests=12s", 1),
+        Row("busy, pauses of 300 ms", "busy-fleet", 2),
+        Row("busy, pauses of 2 s", "busy-fleet-long-pauses", 2),
+        Row("busy, pauses of 300 ms, plain foca", "busy-fleet", 1, is_foca=True),
+    ]),
     Table("loss", "loss", [MEDIAN, WORST, WRONG, PACKETS], [
         Row(f"{loss} %{', plain foca' * is_foca}", f"steady-loss {LOSS}={loss}%", 5, is_foca)
         for is_foca in (False, True) for loss in (0, 5, 10, 30)

@@ -1,8 +1,8 @@
 //! Plays a cold start, a change, a kill, a silent host and a split that heals in one large cluster, and prints what
 //! each step costs the members and this program. One member in ten has an instance. Linux only.
 //!
-//! `cargo run --release -p tidings-benches --features simulator --example large -- [MEMBERS]`; the default is 10,000.
-//! The exit code is 1 if a step does not end, or if a healthy member is reported.
+//! `cargo run --release -p tidings-benches --features simulator --example large -- [MEMBERS [SEED]]`; the defaults are
+//! 10,000 and 1. The exit code is 1 if a step does not end, or if a healthy member is reported.
 
 use std::error::Error;
 use std::net::SocketAddr;
@@ -35,7 +35,8 @@ fn main() -> Result<(), Box<dyn Error>> {
     if !(SPLIT_OFF_ONE_IN..=10_000).contains(&members) {
         return Err(format!("MEMBERS must be {SPLIT_OFF_ONE_IN} to 10000, not {members}").into());
     }
-    let world = &mut World::new(WorldConfig::new(1));
+    let seed: u64 = std::env::args().nth(2).map_or(Ok(1), |text| text.parse())?;
+    let world = &mut World::new(WorldConfig::new(seed));
     println!("| step | simulated time | bytes that a member sends | processor time | memory so far |");
     println!("|---|---|---|---|---|");
     measure(world, "a cold start, from the last start", |world| cold_start(world, members))?;
