@@ -191,9 +191,12 @@ pub fn contains(text: &str) -> bool {
 }
 
 /// The scenario as a test of tidings: it also fails if one of its faults has no effect, because that fault tests
-/// nothing. In a user's scenario a harmless fault is a result.
+/// nothing. In a user's scenario a harmless fault is a result. A scenario with background noise sets its own limit.
 pub fn as_test(mut scenario: Scenario) -> Scenario {
-    scenario.expect.push(Expect { figure: "faults_without_effect".to_owned(), at_most: Some(0.0), at_least: None });
+    let figure = "faults_without_effect".to_owned();
+    if scenario.expect.iter().all(|limit| limit.figure != figure) {
+        scenario.expect.push(Expect { figure, at_most: Some(0.0), at_least: None });
+    }
     scenario
 }
 
