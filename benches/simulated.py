@@ -163,7 +163,7 @@ TABLES = [
         Row("quiet", "killed-processes --nodes 1000 --set topology.preloaded=true --set topology.rests=12s", 1),
         Row("busy, pauses of 300 ms", "busy-fleet", 2),
         Row("busy, pauses of 2 s", "busy-fleet-long-pauses", 2),
-        Row("busy, pauses of 300 ms, plain foca", "busy-fleet", 1, is_foca=True),
+        Row("busy, pauses of 300 ms, plain foca", "benches/simulator/busy-foca.toml", 1, is_foca=True),
     ]),
     Table("loss", "loss", [MEDIAN, WORST, WRONG, PACKETS], [
         Row(f"{loss} %{', plain foca' * is_foca}", f"steady-loss {LOSS}={loss}%", 5, is_foca)
