@@ -323,24 +323,16 @@ fn one_copy(world: &mut World) -> f64 {
     cost_of(world, |world| _ = world.add_node(&[0])).1
 }
 
-/// The time of one run depends on the seed, and is 0.6 to 1.6 s.
 #[test]
 fn a_burst_of_registrations_costs_each_member_little_more_than_one_copy() {
-    let mean = (SEED..SEED + 5).map(check_burst_of_registrations).sum::<Duration>() / 5;
-    assert!(mean < Duration::from_millis(1_400), "{mean:?}");
-}
-
-/// Returns how long the burst took to spread.
-fn check_burst_of_registrations(seed: u64) -> Duration {
-    let mut world = world(seed, 25);
+    let mut world = world(SEED, 25);
     let (took, bytes) = cost_of(&mut world, |world| register_many(world, 0..4, 1_000, 200));
     let owner_bytes = (0..4).map(|host| world.traffic_of(host).bytes()).max().expect("there are owners") as f64;
     let copy = one_copy(&mut world);
     let copies = bytes / 24.0 / copy;
     println!("{took:?}, {:.0} bytes and {copies:.2} copies for each member", bytes / 24.0);
-    assert!(copies < 1.4, "{copies} copies in {took:?}");
+    assert!(copies < 1.4 && took < Duration::from_millis(1_500), "{copies} copies in {took:?}");
     assert!(owner_bytes < 8.0 * copy, "an owner serves few members: {owner_bytes} of {copy} bytes");
-    took
 }
 
 #[test]

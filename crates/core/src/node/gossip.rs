@@ -11,6 +11,7 @@ use crate::effect::Outbox;
 use crate::membership::roster::Roster;
 use crate::membership::status_update::{Finding, StatusUpdate};
 use crate::membership::{Generation, NodeId, Peer};
+use crate::records::batch::BULK_MIN;
 use crate::records::rumors::Rumors;
 use crate::records::spare_copies::SpareCopies;
 use crate::records::table::RecordTable;
@@ -290,6 +291,17 @@ impl Node {
         let key = self.table.key(record.owner.id, &record.key).unwrap_or(&record.key).clone();
         if !self.gossip.records.add((record.owner, key), record.version, until, now) {
             self.counters.rumors_limited += 1;
+        }
+    }
+
+    /// Passes on the record that announces bulk, although this member has fetched it already. The members below this
+    /// one in the gossip tree would otherwise wait for anti-entropy.
+    pub(super) fn relay_fetched_announcement(&mut self, now: Time, record: &Record, until: Option<u64>) {
+        let is_announcement = until.is_some_and(|until| until != 0)
+            && self.table.live_count(record.owner.id) as u64 >= BULK_MIN
+            && self.table.watermark(record.owner) == record.version;
+        if is_announcement && !self.gossip.records.contains(&(record.owner, record.key.clone())) {
+            self.gossip_record(now, record, until);
         }
     }
 

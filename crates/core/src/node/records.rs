@@ -154,6 +154,7 @@ impl Node {
         let counter = match &merge {
             MergeResult::New { .. } => &mut self.counters.rumors_new,
             MergeResult::Known => {
+                self.relay_fetched_announcement(now, &record, until);
                 self.gossip.receive_record_again(&record, until);
                 return StoreResult::Known;
             }

@@ -133,6 +133,10 @@ impl<S: RumorSubject> Rumors<S> {
         true
     }
 
+    pub(crate) fn contains(&self, subject: &S) -> bool {
+        self.find(subject).is_ok()
+    }
+
     /// Handles a known rumor that arrived again along the tree. If it first arrived outside of the tree, this node has
     /// yet to pass it on to its part of the ring.
     pub(crate) fn receive_again(&mut self, subject: &S, version: u64, until: u64) {
