@@ -96,7 +96,7 @@ impl StallFigures {
         list.filter(|list| before.as_ref() != Some(list))
     }
 
-    /// Takes the figures of the near successors from a list. If the sender has another ring, only its own one counts.
+    /// Takes the figures of the near successors from a list. If the rings differ, only the sender's figure counts.
     pub(crate) fn take_list(&mut self, now: Time, from: NodeId, list: &StallFigureList, roster: &Roster) {
         let Some(distance) = near_successors(roster).position(|id| id == from) else { return };
         let members = || roster.reachable_successors().skip(distance).take(list.steps.len());

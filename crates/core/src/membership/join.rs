@@ -78,7 +78,7 @@ pub(crate) struct Contacts {
     ended: VecDeque<LostAddress>,
     /// The seeds that this member does not reach.
     lost_seeds: BTreeMap<SocketAddr, LostAddress>,
-    /// The value of [`PresentMembers::revision`] when present members were last removed from these two lists.
+    /// The value of [`PresentMembers::revision`] when present members were last removed from `remembered` and `ended`.
     remembered_revision: Option<u64>,
     retries: u64,
     /// The index of the seed that was retried last.
@@ -381,7 +381,7 @@ impl Contacts {
         let is_lost = |addr: SocketAddr| !self.own_addrs.contains(&addr) && !around.is_reached_at(addr);
         let mut indices = (1..=self.seeds.len()).map(|step| (self.retried_seed + step) % self.seeds.len());
         self.lost_seeds.retain(|addr, _| is_lost(*addr));
-        // A seed that is lost only now may have been so since the last try.
+        // A newly lost seed counts as lost since the previous turn, so a small cluster tries it at once.
         let since = Time::from(now.since(Time::from(RETRY_ADDRESS_EVERY)));
         let mut is_due = |addr| {
             let lost = self.lost_seeds.entry(addr).or_insert_with(|| LostAddress::new(addr, since));

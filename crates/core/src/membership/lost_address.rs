@@ -1,5 +1,5 @@
-//! Decides how often a member tries an address at which no member answers. All members know the same lost addresses, so
-//! they share the tries: what an address receives does not grow with the cluster.
+//! Decides how often a member tries an address at which no member answers. Most members know the same lost addresses,
+//! so they share the tries: what an address receives does not grow with the cluster.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use rand::rngs::Xoshiro256PlusPlus;
 
 use crate::time::Time;
 
-/// The cluster tries a lost address at intervals of this share of the time since its loss, within the next two limits.
+/// The interval between the cluster's tries, as a share of the time since the address was lost.
 const INTERVAL_SHARE_OF_AGE: f64 = 0.1;
 const INTERVAL_MIN: Duration = Duration::from_millis(250);
 /// Twelve tries fit into the minute within which views converge.
@@ -18,7 +18,7 @@ const INTERVAL_MAX: Duration = Duration::from_secs(5);
 /// The cluster tries a lost seed at this interval, without backoff. A seed that has restarted knows no member, and
 /// gives new ones an empty view until it is found.
 const SEED_INTERVAL: Duration = Duration::from_millis(125);
-/// Each member tries a lost seed at least this often, because no other member may have that seed.
+/// Each member tries a lost seed at least this often, because the others may have other seeds.
 const OWN_SEED_INTERVAL_MAX: Duration = Duration::from_secs(30);
 
 /// An address at which no member answers.

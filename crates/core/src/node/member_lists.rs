@@ -61,7 +61,7 @@ impl Node {
         self.send_updates(&from, 0, &buried, out);
     }
 
-    /// Handles the members that another one has in some buckets. Returns the entries that it lacks, or has otherwise.
+    /// Handles another member's list of some buckets. Returns the own entries that are missing or different there.
     pub(super) fn merge_member_buckets(
         &mut self,
         now: Time,

@@ -10,7 +10,7 @@ const SINGLE_CHANGES_PER_SECOND: u32 = 8;
 /// Burst size of the rate [`SINGLE_CHANGES_PER_SECOND`].
 const SINGLE_CHANGES_AT_ONCE: u32 = 4;
 
-/// Above that rate, changes are collected for this time. Hosts that fall silent together are found within a second.
+/// Above that rate, changes are collected for this time.
 const BATCH_LASTS: Duration = Duration::from_millis(350);
 /// The same for changes with proof. Processes that are killed together are found within about this time.
 const PROVEN_BATCH_LASTS: Duration = Duration::from_millis(10);

@@ -75,7 +75,7 @@ impl Responder<'_> {
         known.into_iter().chain(gone).max_by_key(Peer::rank)
     }
 
-    /// Some of the known members, which include this one, each with its status.
+    /// The members that `is_meant` selects from the roster and this member, each with its status.
     fn members(&self, is_meant: impl Fn(NodeId) -> bool) -> Vec<ListedMember> {
         let listed = |status: &MemberStatus| {
             let MemberStatus { incarnation, finding, by, confirmations, .. } = *status;

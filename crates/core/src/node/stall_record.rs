@@ -20,15 +20,14 @@ const CATCH_UP_MAX: Duration = Duration::from_secs(90);
 /// The record with the stall figure of this member.
 #[derive(Default, Debug)]
 pub(super) struct StallRecord {
-    figure: Duration,
     /// Whether the last turn left a figure out, because no member would have read it.
     was_skipped: bool,
 }
 
 impl Node {
     /// The stall figure that this member has published as a record.
-    pub const fn published_stall_figure(&self) -> Duration {
-        self.stall_record.figure
+    pub fn published_stall_figure(&self) -> Duration {
+        self.figure_in_record(self.config.id).unwrap_or_default()
     }
 
     /// Brings the record up to date. In a large cluster, the members take turns.
@@ -42,7 +41,7 @@ impl Node {
         }
     }
 
-    /// The first reader that joins a cluster may observe this member, so it cannot wait for the next turn.
+    /// Publishes a skipped record as soon as a member of an earlier release probes this one.
     pub(super) fn publish_skipped_stall_record(&mut self, now: Time, prober: &Peer, out: &mut Outbox) {
         if self.stall_record.was_skipped && self.reads_only_stall_records(prober) {
             self.update_stall_record(now, out);
@@ -51,10 +50,8 @@ impl Node {
 
     /// Notes that the record of a member was stored or deleted.
     pub(super) fn note_stall_record(&mut self, id: NodeId) {
-        let figure = self.figure_in_record(id).unwrap_or_default();
-        if id == self.config.id {
-            self.stall_record.figure = figure;
-        } else {
+        if id != self.config.id {
+            let figure = self.figure_in_record(id).unwrap_or_default();
             self.detector.stalls.set_published(id, figure);
         }
     }
@@ -64,7 +61,7 @@ impl Node {
         let has_readers = || self.roster.present().any(|entry| self.reads_only_stall_records(&entry.peer));
         self.stall_record.was_skipped = !measured.is_zero() && !has_readers();
         let figure = if self.stall_record.was_skipped { Duration::ZERO } else { measured };
-        if figure != self.stall_record.figure {
+        if figure != self.published_stall_figure() {
             // If a limit refuses the record, the next turn tries again.
             let _ = self.state(now, &Statement::Stalls(figure), out);
         }

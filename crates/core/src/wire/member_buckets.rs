@@ -26,7 +26,7 @@ pub(crate) struct MemberBuckets {
 }
 
 impl MemberSums {
-    /// The sums for a list of `len` members, each of which comes with its fingerprint.
+    /// Sums the fingerprints of `members` by bucket. The length `len` of the list decides the number of buckets.
     pub(crate) fn new(len: usize, members: impl Iterator<Item = (NodeId, u64)>) -> Self {
         Self::in_buckets((len / MEMBERS_PER_BUCKET).clamp(1, BUCKETS_MAX), members)
     }
