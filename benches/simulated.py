@@ -161,7 +161,7 @@ TABLES = [
     Table("crashes", "members, fault", [MEDIAN, WORST, WRONG], SILENT + KILLED),
     Table("busy", "cluster", BUSY, [
         Row("quiet", "killed-processes --nodes 1000 --set topology.preloaded=true --set topology.rests=12s", 1),
-        Row("busy, pauses of 300 ms", "busy-fleet", 2),
+        Row("busy, pauses of 300 ms", "benches/simulator/busy-fleet.toml", 2),
         Row("busy, pauses of 2 s", "busy-fleet-long-pauses", 2),
         Row("busy, pauses of 300 ms, plain foca", "benches/simulator/busy-foca.toml", 1, is_foca=True),
     ]),

@@ -22,7 +22,6 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("blinking-link", include_str!("../scenarios/blinking-link.toml")),
     ("blocked-nodes", include_str!("../scenarios/blocked-nodes.toml")),
     ("bursty-mobile", include_str!("../scenarios/bursty-mobile.toml")),
-    ("busy-fleet", include_str!("../scenarios/busy-fleet.toml")),
     ("busy-fleet-long-pauses", include_str!("../scenarios/busy-fleet-long-pauses.toml")),
     ("canary", include_str!("../scenarios/canary.toml")),
     ("churn", include_str!("../scenarios/churn.toml")),
@@ -191,12 +190,9 @@ pub fn contains(text: &str) -> bool {
 }
 
 /// The scenario as a test of tidings: it also fails if one of its faults has no effect, because that fault tests
-/// nothing. In a user's scenario a harmless fault is a result. A scenario with background noise sets its own limit.
+/// nothing. In a user's scenario a harmless fault is a result.
 pub fn as_test(mut scenario: Scenario) -> Scenario {
-    let figure = "faults_without_effect".to_owned();
-    if scenario.expect.iter().all(|limit| limit.figure != figure) {
-        scenario.expect.push(Expect { figure, at_most: Some(0.0), at_least: None });
-    }
+    scenario.expect.push(Expect { figure: "faults_without_effect".to_owned(), at_most: Some(0.0), at_least: None });
     scenario
 }
 

@@ -376,7 +376,7 @@ impl<'a> TimingSearch<'a> {
         if !self.tried[&settings].figures.meets(wishes) {
             return Ok(false);
         }
-        if settings.is_as_safe_as(self.candidates[0]) || self.tried[&settings].safety == Some(Ok(())) {
+        if settings == self.candidates[0] || self.tried[&settings].safety == Some(Ok(())) {
             return Ok(true);
         }
         self.progress.begin(format!("checking {settings}"), 1);

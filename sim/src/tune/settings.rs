@@ -5,7 +5,6 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tidings_core::detector::STALL_FIGURE_MAX;
 use tidings_core::node::Tuning;
 
 use super::timing::ProbeTiming;
@@ -62,14 +61,6 @@ impl TunedSettings {
     pub(super) fn neighbours(self, candidates: &[Self]) -> Vec<Self> {
         let timings: Vec<_> = candidates.iter().map(|other| other.timing).collect();
         self.timing.neighbours(&timings).into_iter().map(|timing| Self { timing, ..self }).collect()
-    }
-
-    /// Whether these are the settings `in_use`, or only add a wait that a stall figure can cause with those too.
-    pub(super) fn is_as_safe_as(self, in_use: Self) -> bool {
-        let least = in_use.pauses.machine_pause.0;
-        self.timing == in_use.timing
-            && self.pauses.process_pause == in_use.pauses.process_pause
-            && (least..=least.max(STALL_FIGURE_MAX)).contains(&self.pauses.machine_pause.0)
     }
 
     /// These settings, waiting for a silent member no longer than `other` does.
