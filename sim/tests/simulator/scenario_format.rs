@@ -163,7 +163,7 @@ fn any_text_gives_a_scenario_or_an_error_with_a_line() {
     let values: Vec<&str> = VALUES.split_whitespace().collect();
     let others: Vec<&str> = library::LIBRARY.iter().flat_map(|(_, text)| text.lines()).collect();
     let (mut rng, mut valid) = (Xoshiro256PlusPlus::seed_from_u64(1), 0);
-    for _ in 0..1_000 {
+    for _ in 0..2_000 {
         let (_, text) = library::LIBRARY.choose(&mut rng).expect("it has scenarios");
         let mut lines: Vec<String> = text.lines().filter(|line| line.contains(['=', '['])).map(Into::into).collect();
         for _ in 0..rng.random_range(1..=2) {
