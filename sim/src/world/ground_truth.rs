@@ -48,6 +48,10 @@ impl<'a> GroundTruth<'a> {
         host.node.is_some() && !host.is_leaving && !host.refuses && matches!(host.hold, ProcessPause::Running)
     }
 
+    pub(crate) fn is_leaving_foca(self, host: HostIndex) -> bool {
+        self.hosts[host].is_leaving && matches!(self.hosts[host].node, Some(Process::Foca(_)))
+    }
+
     pub(crate) fn is_draining(self, host: HostIndex) -> bool {
         self.hosts[host].drains_since.is_some()
     }

@@ -290,6 +290,10 @@ impl ReportLog {
 
     fn log_unreachable_member(&mut self, now: Time, observer: HostIndex, about: StartKey, truth: GroundTruth<'_>) {
         let Some(&subject) = self.hosts.get(&about) else { return };
+        // Plain foca reports a member that leaves as down, while its process still runs.
+        if truth.is_leaving_foca(subject) {
+            return;
+        }
         let is_open = !truth.is_cut_off(subject, observer);
         let (is_healthy, subject_is_healthy) = (!truth.is_anomalous(observer), !truth.is_anomalous(subject));
         self.log_unreachable(now, observer, about, is_open, is_healthy, subject_is_healthy);
