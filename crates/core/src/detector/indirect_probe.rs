@@ -78,6 +78,8 @@ impl IndirectProbes {
         let at = (requester.id, suspicion);
         if let Some(probing) = self.0.get_mut(&at) {
             probing.requested_at = now;
+            // The requester may have changed its address since its first request.
+            probing.requester.peer = requester;
             if probing.is_reported {
                 probing.probes_wanted = probing.probes_wanted.saturating_add(probes.clamp(1, 6)).min(HELPER_PROBES_MAX);
                 let goes_on = probing.suspect.probes.len() < usize::from(probing.probes_wanted);
