@@ -113,7 +113,7 @@ HEALED = Column("views equal after", "heal_ms", max, duration)
 PACKETS = Column("packets/s", "packets_per_s_mean", mean, "{:.1f}".format)
 BYTES = Column("bytes/s", "bytes_per_s_mean", mean, whole)
 CHANGES = Column("changes a minute", "state_changes_per_min_max", max, whole)
-LOST_CALLS = Column("lost calls", "calls_lost_share", mean, percent)
+LOST_CALLS = Column("avoidable lost calls", "calls_avoidable_share", mean, percent)
 NOTICED = Column("noticed or over after", "held_marked_after_max_ms", max, duration)
 BACK = Column("back after", "held_cleared_after_max_ms", max, duration)
 PROPAGATION = [
@@ -259,7 +259,8 @@ def run_seed(simulator: str, row: Row, seed: int) -> Run:
             stop(f"no result from {' '.join(command)}: {error}")
     # Linux counts resident memory in KiB.
     cost = {"processor_ms": (usage.ru_utime + usage.ru_stime) * 1000, "memory_mib": usage.ru_maxrss / 1024}
-    return {"passed": not result["failures"], "figures": result["figures"] | cost}
+    figures = {name: value for name, value in result["figures"].items() if value is not None}
+    return {"passed": not result["failures"], "figures": figures | cost}
 
 
 def machine() -> str:

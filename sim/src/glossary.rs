@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::library::most_similar;
 use crate::units::{Share, Span};
 
@@ -36,7 +37,11 @@ const ENDINGS: [(&[&str], &str); 12] = [
     ),
     (&["_p50_ms", "_p99_ms", "_p99.9_ms", "_max_ms", "_mean_ms"], "detect_last"),
     (&["_p50_ms", "_p95_ms", "_p99_ms", "_p99.9_ms", "_max_ms"], "detect_median"),
-    (&["_ms"], "avoided_all avoided_last ejected_last heal joined settled"),
+    (
+        &["_ms"],
+        "avoided_all avoided_last ejected_last fault1_healed fault1_noticed_first fault1_noticed_last heal \
+         joined settled",
+    ),
     (&["_max_ms"], "cut_avoided_after two_minds"),
     (&["_max"], "ghosts state_changes_per_min"),
     (&["_min"], "faulty_marked_share"),
@@ -53,7 +58,7 @@ const ENDINGS: [(&[&str], &str); 12] = [
     (&["_mean", "_p99", "_max"], "bytes_per_s packets_per_s"),
 ];
 
-/// The names of all metrics that a run can record.
+/// The names of all metrics that a run can record. Those of `fault1` stand for the metrics of each fault.
 pub fn metrics() -> impl Iterator<Item = String> {
     GLOSSARY.lines().filter_map(|line| line.split(" | ").next()).flat_map(|stem| {
         let listed = ENDINGS.iter().find(|(_, stems)| stems.split(' ').any(|listed| listed == stem));
@@ -61,11 +66,17 @@ pub fn metrics() -> impl Iterator<Item = String> {
     })
 }
 
+pub(crate) fn is_metric(name: &str) -> bool {
+    FaultFigure::parse(name).is_some() || metrics().any(|known| known == name)
+}
+
 /// Checks that a run can record a metric of this name. The error suggests a similar one.
 pub(crate) fn check_name(metric: &str) -> Result<(), String> {
+    if is_metric(metric) {
+        return Ok(());
+    }
     let known: Vec<String> = metrics().collect();
     match most_similar(metric, known.iter().map(String::as_str)) {
-        Some(meant) if meant == metric => Ok(()),
         Some(meant) => Err(format!("no figure {metric:?}; did you mean {meant}?")),
         None => Err(format!("no figure {metric:?}; `tidings-sim run` prints the figures, such as heal_ms")),
     }
@@ -85,6 +96,12 @@ pub(crate) fn value_of(metric: &str, text: &str) -> Result<f64, String> {
 
 /// The meaning of a metric such as `detect_last_p50_ms`. `None` if `glossary.txt` has no line for the metric.
 pub fn meaning(metric: &str) -> Option<MetricMeaning> {
+    let Some((fault, figure)) = FaultFigure::parse(metric) else { return listed_meaning(metric) };
+    let listed = listed_meaning(&figure.name(FaultNumber::FIRST))?;
+    Some(MetricMeaning { title: format!("Fault {fault}: {}", listed.title), ..listed })
+}
+
+fn listed_meaning(metric: &str) -> Option<MetricMeaning> {
     let name = metric.trim_end_matches("_ms");
     let split = STATISTICS.iter().find_map(|(suffix, words)| Some((name.strip_suffix(suffix)?, format!(" ({words})"))));
     let (stem, statistic) = split.unwrap_or((name, String::new()));

@@ -44,6 +44,7 @@ pub mod compat;
 mod dead_members;
 pub mod experiment;
 pub mod fault;
+mod fault_figures;
 pub mod foca_node;
 pub mod fuzz;
 pub mod glossary;

@@ -2,6 +2,7 @@
 //! passed.
 
 mod fuzz_command;
+mod help;
 mod huge_pages;
 #[cfg(test)]
 mod reference;
@@ -15,7 +16,7 @@ use std::process::ExitCode;
 use std::time::Instant;
 
 use clap::builder::RangedU64ValueParser;
-use clap::{Args, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use tidings_core::node::Tuning;
 use tidings_sim::compare::{self, MedianComparison};
 use tidings_sim::experiment::{self, Experiment, ExperimentOptions};
@@ -50,7 +51,7 @@ enum SimCommand {
         #[arg(long, default_value = "7380")]
         port: NonZero<u16>,
     },
-    /// Run a scenario from the library or from a file, and print all metrics
+    /// Run a scenario from the library or from a file, and print what happened and all metrics
     Run(RunArgs),
     /// List the scenarios of the library, or show one of them
     List {
@@ -295,7 +296,9 @@ impl From<io::Error> for CommandFailure {
 
 fn main() -> ExitCode {
     huge_pages::take_huge_pages();
-    let done = match SimCli::parse().command {
+    let matches = help::with_groups(SimCli::command()).get_matches();
+    let cli = SimCli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
+    let done = match cli.command {
         SimCommand::Run(args) => run_command(&args),
         SimCommand::Play { port } => PlayServer::default().serve(port).map(|()| true).map_err(CommandFailure::from),
         SimCommand::List { name } => list_command(name.as_deref()),
@@ -369,7 +372,7 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
         }
         let shows = io::stderr().is_terminal();
         let summary = RunSummary::of_seeds(name, &scenario, args.seed, args.seeds, shows);
-        write!(io::stdout(), "{}{}{summary}", summary.metrics(), summary.answer())?;
+        write!(io::stdout(), "{}{}{summary}", summary.answer().trim_start(), summary.metrics())?;
         return Ok(summary.is_acceptable());
     }
     let trace = args.trace.as_ref().map(fs::File::create).transpose()?;
@@ -382,12 +385,11 @@ fn run_one(name: &str, text: &str, args: &RunArgs) -> Result<bool, CommandFailur
     let outcome = run(&scenario, args.seed, options);
     let speed = timer.finish(outcome.simulated_s);
     let summary = RunSummary { name, scenario: &scenario, outcomes: vec![outcome] };
-    write!(io::stdout(), "{}{speed}", summary.metrics())?;
     if let Some(path) = &args.result {
         let result = RunResult::new(text, point, &scenario, summary.outcomes[0].clone());
         fs::write(path, serde_json::to_vec(&result).map_err(io::Error::from)?)?;
     }
-    write!(io::stdout(), "{}{summary}", summary.answer())?;
+    write!(io::stdout(), "{}{}{speed}{summary}", summary.answer().trim_start(), summary.metrics())?;
     Ok(summary.is_acceptable())
 }
 
@@ -531,8 +533,6 @@ fn compare_command(args: &CompareArgs) -> Result<bool, CommandFailure> {
 
 #[cfg(test)]
 mod tests {
-    use clap::CommandFactory;
-
     use super::*;
 
     #[test]

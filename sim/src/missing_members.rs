@@ -26,12 +26,18 @@ pub struct Outages {
     /// When the two hosts of such a pair last had no way to find each other. The limit counts from then.
     unacquainted_at: BTreeMap<(HostIndex, HostIndex), Time>,
     longest: Duration,
+    has_compared: bool,
 }
 
 impl Outages {
     /// The longest time for which a healthy member was missing from the view of another healthy member.
     pub const fn longest(&self) -> Duration {
         self.longest
+    }
+
+    /// Like [`longest`](Self::longest), but `None` if no two healthy members were ever compared.
+    pub(crate) fn measured(&self) -> Option<Duration> {
+        self.has_compared.then_some(self.longest)
     }
 
     /// Compares all views with the healthy members. Call it about once a second.
@@ -51,6 +57,7 @@ impl Outages {
             return Ok(());
         }
         let healthy: Vec<_> = (0..world.host_count()).filter(|host| truth.is_healthy(*host)).collect();
+        self.has_compared |= healthy.len() > 1;
         let mut still = BTreeMap::new();
         for &observer in &healthy {
             let Some(node) = world.node(observer).and_then(|node| node.as_tidings()) else { continue };

@@ -7,6 +7,8 @@ use rayon::prelude::*;
 use serde::Serialize;
 use tidings_core::{compat, grammar, settings};
 
+use crate::fault_figures::{FaultFigure, FaultNumber};
+use crate::glossary::with_unit;
 use crate::run::{RunOptions, RunOutcome, run};
 use crate::scenario::settings::DERIVING;
 use crate::scenario::{Scenario, ScenarioError, document};
@@ -220,7 +222,7 @@ fn t95(freedom: usize) -> f64 {
     SMALL.get(freedom - 1).copied().unwrap_or_else(|| 1.96 + 2.5 / freedom as f64)
 }
 
-/// The rows as a text table.
+/// The rows as a text table. A second table has the figures of each fault.
 pub fn table(rows: &[SweepResult]) -> String {
     let Some(first) = rows.first() else { return String::new() };
     let shown: Vec<&str> =
@@ -235,12 +237,49 @@ pub fn table(rows: &[SweepResult]) -> String {
             .collect::<Vec<_>>(),
     ];
     for row in rows {
-        let figure = |name: &&str| {
-            row.figures.get(*name).map_or_else(|| "-".to_owned(), |m| format!("{:.1} ±{:.1}", m.mean, m.ci95))
+        let figure = |name: &&str| match row.figures.get(*name) {
+            Some(Mean { mean, seeds: 1, .. }) => format!("{mean:.1} ±-"),
+            Some(Mean { mean, ci95, .. }) => format!("{mean:.1} ±{ci95:.1}"),
+            None => "-".to_owned(),
         };
         let cells = row.point.iter().map(|(_, value)| value.clone()).chain(shown.iter().map(figure));
         lines.push(cells.chain([row.failures.len().to_string()]).collect());
     }
+    let faults = fault_table(rows);
+    if faults.is_empty() { aligned(&lines) } else { format!("{}\n{}", aligned(&lines), aligned(&faults)) }
+}
+
+/// The heads of the columns, and a line for each fault and combination. Empty if no fault has figures.
+pub(crate) fn fault_table(rows: &[SweepResult]) -> Vec<Vec<String>> {
+    let faults = FaultNumber::all_in(rows.iter().flat_map(|row| row.figures.keys()));
+    if faults.is_empty() {
+        return Vec::new();
+    }
+    let axes = rows[0].point.iter().map(|(name, _)| name.as_str());
+    let heads = axes.chain(["step"]).chain(FaultFigure::ALL.map(FaultFigure::head));
+    let mut lines = vec![heads.map(str::to_owned).collect()];
+    for fault in faults {
+        lines.extend(rows.iter().map(|row| {
+            let values = row.point.iter().map(|(_, value)| value.clone());
+            let cells = FaultFigure::ALL.map(|figure| row.cell(&figure.name(fault)));
+            values.chain([format!("fault{fault}")]).chain(cells).collect()
+        }));
+    }
+    lines
+}
+
+impl SweepResult {
+    /// A mean with its unit and its interval. It says so if only some of the seeds have the figure.
+    pub(crate) fn cell(&self, name: &str) -> String {
+        let Some(Mean { mean, ci95, seeds }) = self.figures.get(name).copied() else { return "-".to_owned() };
+        let all = self.figures.values().map(|mean| mean.seeds).max().unwrap_or(seeds);
+        let interval = if seeds > 1 { format!(" ± {}", with_unit(name, ci95)) } else { String::new() };
+        let basis = if seeds < all { format!(" ({seeds} of {all} seeds)") } else { String::new() };
+        format!("{}{interval}{basis}", with_unit(name, mean))
+    }
+}
+
+fn aligned(lines: &[Vec<String>]) -> String {
     let widths: Vec<usize> = (0..lines[0].len())
         .map(|column| lines.iter().map(|line| line[column].chars().count()).max().unwrap_or(0))
         .collect();

@@ -51,6 +51,9 @@ pub(crate) struct TuneArgs {
     /// Time within which 99 of 100 silent crashes must be known to every member
     #[arg(long, default_value = "10s", value_name = "TIME", help_heading = WISHES)]
     detect_p99: Span,
+    /// Time within which every member must notice 95 of 100 partitions into two halves
+    #[arg(long, value_name = "TIME", help_heading = WISHES)]
+    partition_p95: Option<Span>,
     /// How often a running member may be taken out, in the whole cluster, such as 2/hour or 1/day
     #[arg(long, default_value = "1/month", value_name = "RATE", help_heading = WISHES)]
     ejections: EjectionRate,
@@ -60,7 +63,7 @@ pub(crate) struct TuneArgs {
     /// Maximum mean traffic that each member may send
     #[arg(long, default_value = "20kbit/s", value_name = "RATE", help_heading = WISHES)]
     budget: Rate,
-    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic
+    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic,partition
     #[arg(long, value_name = "WISHES", help_heading = WISHES)]
     rank: Option<WishRanking>,
     /// The profile that the members use today: lan, wan or local [default: lan]
@@ -125,6 +128,7 @@ pub(crate) fn run(args: &TuneArgs) -> Result<bool, CommandFailure> {
     let mut question = TuneQuestion::new(args.scenario().map_err(CommandFailure::Wrong)?, args.wishes());
     (question.candidates, question.seeds, question.from) = (args.candidates.into(), args.seeds.into(), args.from);
     (question.ranking, question.crashes_per_month) = (args.rank, args.crashes.per_month());
+    question.partition_p95 = args.partition_p95;
     args.out.iter().chain(&args.html).try_for_each(|path| check_writable(path))?;
     #[expect(clippy::disallowed_methods, reason = "how long a person waits bounds the search, and no run in it")]
     let begin = Instant::now();

@@ -60,7 +60,9 @@ Start with:
   tidings run web:8080 -- PROGRAM  a program that the others find as web
   tidings get web                  its address, and whether it is healthy";
 
-const MORE_HELP: &str = "tidings help COMMAND explains a command.";
+const MORE_HELP: &str = "\
+tidings help COMMAND explains a command.
+To simulate faults or to tune the heartbeat interval, see tidings-sim --help.";
 
 /// A service registry without a central server: members gossip their service instances, and each member knows all of
 /// them.

@@ -82,6 +82,7 @@ fn the_help_begins_with_how_to_start() {
     for flag in ["-h", "--help"] {
         let (_, help, _) = run(&[flag]);
         assert!(help.starts_with("Start with:\n  tidings dev "), "{help}");
+        assert!(help.contains("tidings-sim --help"), "{help}");
     }
 }
 

@@ -1,5 +1,6 @@
 //! Keeps the names of the releases working.
 
+pub(crate) mod figures;
 mod methods;
 pub mod names;
 #[allow(deprecated)]

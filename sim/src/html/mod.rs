@@ -12,8 +12,9 @@ use std::path::PathBuf;
 
 use serde::Deserialize;
 
-use crate::glossary::{meaning, with_unit};
-use crate::sweep::{SHOWN, in_words};
+use crate::fault_figures::{FaultFigure, FaultNumber};
+use crate::glossary::meaning;
+use crate::sweep::{Mean, SHOWN, SweepResult, fault_table, in_words};
 use crate::tune::{TuneAdvice, TuneFile, TuneRow};
 use result_file::ResultText;
 use runs::RunComparison;
@@ -35,6 +36,16 @@ pub struct SweepRow {
 pub struct MeanResult {
     mean: f64,
     ci95: f64,
+    #[serde(default)]
+    seeds: usize,
+}
+
+impl SweepRow {
+    fn as_result(&self) -> SweepResult {
+        let mean = |&MeanResult { mean, ci95, seeds }: &MeanResult| Mean { mean, ci95, seeds };
+        let figures = self.figures.iter().map(|(name, figure)| (name.clone(), mean(figure))).collect();
+        SweepResult { point: self.point.clone(), figures, failures: self.failures.clone() }
+    }
 }
 
 /// Width of the charts, in CSS pixels. The next constant is their left margin.
@@ -101,6 +112,24 @@ fn explanation(metric: &str) -> String {
     meaning(metric).map(|meaning| format!("<small>{}</small>", meaning.explanation)).unwrap_or_default()
 }
 
+fn table(heads: &[String], lines: &[Vec<String>]) -> String {
+    let row = |tag: &str, cells: &[String]| {
+        let cells: String = cells.iter().map(|cell| format!("<{tag}>{}</{tag}>", escape(cell))).collect();
+        format!("<tr>{cells}</tr>\n")
+    };
+    let rows: String = lines.iter().map(|cells| row("td", cells)).collect();
+    format!("<section tabindex=\"0\"><table>{}{rows}</table></section>", row("th", heads))
+}
+
+/// Explains the columns of a table of faults.
+fn fault_legend() -> String {
+    let line = |figure: FaultFigure| {
+        let explanation = meaning(&figure.name(FaultNumber::FIRST))?.explanation;
+        Some(format!("<small><b>{}:</b> {explanation}</small>", figure.head()))
+    };
+    format!("<p>{}</p>", FaultFigure::ALL.into_iter().filter_map(line).collect::<String>())
+}
+
 /// Round values from 0 to at most `most`, each with its text.
 fn round_marks(most: f64) -> impl Iterator<Item = (f64, String)> {
     let step = nice_step(most / f64::from(AXIS_STEPS_MAX));
@@ -119,6 +148,10 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
     let shown: Vec<&str> =
         SHOWN.iter().copied().filter(|name| rows.iter().any(|row| row.figures.contains_key(*name))).collect();
     let mut text = format!("<section tabindex=\"0\"><h2>{}</h2>\n", escape(name));
+    let results: Vec<SweepResult> = rows.iter().map(SweepRow::as_result).collect();
+    if let Some((heads, lines)) = fault_table(&results).split_first() {
+        text += &format!("<h3>Each fault</h3>{}{}", table(heads, lines), fault_legend());
+    }
     let plots = [
         ("ejections_per_hour", "detect_last_p50_ms"),
         ("detect_first_p99_ms", "bytes_per_s_mean"),
@@ -134,14 +167,9 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
         .unwrap_or_default();
     let heads: String = shown.iter().map(|name| format!("<th>{}</th>", title(name))).collect();
     text += &format!("<table><tr>{axes}<th>Failed runs</th>{heads}</tr>");
-    for row in rows {
+    for row in &results {
         let point: String = row.point.iter().map(|(_, value)| format!("<td>{}</td>", escape(value))).collect();
-        let cell = |name: &&str| {
-            row.figures.get(*name).map_or_else(
-                || "<td>-</td>".to_owned(),
-                |mean| format!("<td>{} ± {}</td>", with_unit(name, mean.mean), with_unit(name, mean.ci95)),
-            )
-        };
+        let cell = |name: &&str| format!("<td>{}</td>", row.cell(name));
         let cells: String = shown.iter().map(cell).collect();
         text += &format!("<tr>{point}<td>{}</td>{cells}</tr>", row.failures.len());
     }

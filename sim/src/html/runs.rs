@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
-use super::{escape, explanation, timeline, title};
-use crate::glossary::{unlisted_members, with_unit};
-use crate::run::{RunFrames, RunOutcome};
+use super::{escape, explanation, fault_legend, table, timeline, title};
+use crate::compat::figures::was_zero_if_absent;
+use crate::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
+use crate::glossary::{metrics, unlisted_members, with_unit};
+use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
 
 /// The contents of the file that `run --result` writes.
@@ -24,12 +26,26 @@ pub struct RunResult {
     /// The zones, to which the hosts are assigned in turn.
     #[serde(default)]
     zones: Box<[String]>,
+    /// The first steps of the timeline, each in a few words.
+    #[serde(default)]
+    steps: Box<[String]>,
     seed: u64,
     hash: String,
     failures: Vec<String>,
+    #[serde(serialize_with = "with_absent_figures", deserialize_with = "without_absent_figures")]
     figures: BTreeMap<String, f64>,
     simulated_s: f64,
     film: Option<RunFrames>,
+}
+
+fn with_absent_figures<S: Serializer>(figures: &BTreeMap<String, f64>, serializer: S) -> Result<S::Ok, S::Error> {
+    let names: BTreeSet<_> = metrics().filter(|name| was_zero_if_absent(name)).chain(figures.keys().cloned()).collect();
+    serializer.collect_map(names.iter().map(|name| (name, figures.get(name))))
+}
+
+fn without_absent_figures<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, f64>, D::Error> {
+    let figures = BTreeMap::<String, Option<f64>>::deserialize(deserializer)?;
+    Ok(figures.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
 }
 
 impl RunResult {
@@ -37,11 +53,20 @@ impl RunResult {
     pub fn new(text: &str, changed: Vec<(String, String)>, scenario: &Scenario, outcome: RunOutcome) -> Self {
         let RunOutcome { seed, hash, failures, figures, simulated_s, film, .. } = outcome;
         let (settings, zones) = (settings_of(scenario, seed), scenario.network().zones.into());
-        Self { about: about(text), changed, settings, zones, seed, hash, failures, figures, simulated_s, film }
+        let steps = scenario.timeline.iter().take(MEASURED_STEPS_MAX.into());
+        let steps = steps.map(|step| story::fault_name(step.get_ref())).collect();
+        Self { about: about(text), changed, settings, zones, steps, seed, hash, failures, figures, simulated_s, film }
     }
 
     fn figure(&self, metric: &str) -> String {
         self.figures.get(metric).map_or_else(|| "not measured".to_owned(), |value| with_unit(metric, *value))
+    }
+
+    /// The name and the figures of a fault, as the cells of a table.
+    fn fault_cells(&self, fault: FaultNumber) -> impl Iterator<Item = String> {
+        let step = self.steps.get(fault.step_index()).map_or("", String::as_str);
+        let cell = |name: String| self.figures.get(&name).map_or_else(|| "-".into(), |value| with_unit(&name, *value));
+        [format!("{fault}: {step}")].into_iter().chain(FaultFigure::ALL.map(|figure| cell(figure.name(fault))))
     }
 
     /// What a figure leaves out, if it would mislead without that.
@@ -80,10 +105,11 @@ impl RunResult {
 pub(super) struct RunComparison<'a>(pub(super) Vec<(&'a str, &'a RunResult)>);
 
 /// The metrics that say how fast the cluster reacted. The first one that a run has measured opens the report.
-const REACTIONS: [&str; 8] = [
+const REACTIONS: [&str; 9] = [
     "detect_last_max_ms",
     "drain_max_ms",
     "held_marked_after_max_ms",
+    "fault1_noticed_last_ms",
     "cut_avoided_after_max_ms",
     "heal_ms",
     "canary_took_p50_ms",
@@ -91,8 +117,8 @@ const REACTIONS: [&str; 8] = [
     "joined_ms",
 ];
 
-/// A longer list of differences is folded, because it would push the charts off the screen.
-const DIFFERENCES_SHOWN_MAX: usize = 6;
+/// A longer list of faults or differences is folded, because it would push the charts off the screen.
+const ROWS_SHOWN_MAX: usize = 6;
 
 impl RunComparison<'_> {
     pub(super) fn html(&self) -> String {
@@ -100,7 +126,15 @@ impl RunComparison<'_> {
             return String::new();
         }
         let results = each(&self.0, |(name, run)| run.pass_or_fail(name));
-        let parts = [self.descriptions(), self.cards(), results, self.differences(), self.charts(), self.details()];
+        let parts = [
+            self.descriptions(),
+            self.cards(),
+            results,
+            self.faults(),
+            self.differences(),
+            self.charts(),
+            self.details(),
+        ];
         parts.join("\n")
     }
 
@@ -137,13 +171,29 @@ impl RunComparison<'_> {
         if self.0.len() > 1 { format!("<small>{}</small>", escape(name)) } else { String::new() }
     }
 
+    fn faults(&self) -> String {
+        let faults = FaultNumber::all_in(self.0.iter().flat_map(|(_, run)| run.figures.keys()));
+        if faults.is_empty() {
+            return String::new();
+        }
+        let mut lines = Vec::new();
+        for &fault in &faults {
+            let line = |(name, run): &(&str, &RunResult)| run.fault_cells(fault).chain([(*name).to_owned()]).collect();
+            lines.extend(self.0.iter().map(line));
+        }
+        let heads = ["fault"].into_iter().chain(FaultFigure::ALL.map(FaultFigure::head)).chain(["run"]);
+        let table = table(&heads.map(str::to_owned).collect::<Vec<_>>(), &lines);
+        let open = if faults.len() <= ROWS_SHOWN_MAX { " open" } else { "" };
+        format!("<details{open}><summary>Each fault</summary>{table}{}</details>", fault_legend())
+    }
+
     fn differences(&self) -> String {
         let mut names = self.setting_names();
         names.retain(|name| self.0.iter().any(|(_, run)| run.setting(name) != self.0[0].1.setting(name)));
         if names.is_empty() {
             return String::new();
         }
-        self.table("Settings that differ", &self.setting_rows(&names), names.len() <= DIFFERENCES_SHOWN_MAX)
+        self.table("Settings that differ", &self.setting_rows(&names), names.len() <= ROWS_SHOWN_MAX)
     }
 
     fn charts(&self) -> String {

@@ -3,7 +3,7 @@
 
 use std::fmt::Write as _;
 
-use super::{escape, nice_step};
+use super::{escape, nice_step, table};
 use crate::tune::{AdviceRow, HOURS_PER_MONTH, ProbeTiming, TuneAdvice, Wish};
 use crate::units::Span;
 
@@ -77,18 +77,13 @@ pub(super) fn section(advice: &TuneAdvice) -> String {
 }
 
 fn tried(advice: &TuneAdvice) -> String {
-    let lines: Vec<_> = advice.candidates.iter().map(|row| advice.cells(row).to_vec()).collect();
-    let table = table(&TuneAdvice::COLUMNS.map(str::to_owned), &lines);
+    let lines: Vec<_> = advice.candidates.iter().map(|row| advice.cells(row)).collect();
+    let table = table(&advice.columns(), &lines);
     let (members, legend) = (advice.members, advice.legend());
     format!("<h3>All settings that were tried, with {members} members</h3>\n{table}<small>{legend}</small>\n")
 }
 
-fn table(heads: &[String], lines: &[Vec<String>]) -> String {
-    let rows: String = lines.iter().map(|cells| format!("<tr><td>{}</td></tr>\n", cells.join("</td><td>"))).collect();
-    format!("<section tabindex=\"0\"><table><tr><th>{}</th></tr>\n{rows}</table></section>", heads.join("</th><th>"))
-}
-
-/// The three plots against one setting.
+/// A plot for each wish against one setting.
 fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
     let (other, answer) = (setting.other(), advice.answer_row().timing);
     let pauses = advice.answer_row().pauses;
@@ -97,9 +92,11 @@ fn plots(advice: &TuneAdvice, setting: PlottedSetting) -> String {
     };
     let mut rows: Vec<&AdviceRow> = advice.candidates.iter().filter(is_in_line).collect();
     rows.sort_by_key(|row| setting.of(row.timing));
-    let plots = Wish::ALL
+    let plots: String = advice
+        .wishes
+        .stated()
         .map(|wish| TradeOffPlot::new(&rows, setting, wish, advice.wishes.limit(wish)).svg(advice.fits()))
-        .concat();
+        .collect();
     let (name, other_name, fixed) = (setting.name(), other.name(), other.of(answer));
     format!(
         "<h3>By {name}, with {other_name} {fixed} and machine_pause {}</h3>\n<div class=\"plots\">{plots}</div>\n",
@@ -221,7 +218,7 @@ impl<'a> TradeOffPlot<'a> {
 /// The factor from the unit of a wish to that of its plots, and the name of that unit.
 const fn unit(wish: Wish) -> (f64, &'static str) {
     match wish {
-        Wish::Detection => (1e-3, "seconds"),
+        Wish::Detection | Wish::Partition => (1e-3, "seconds"),
         Wish::Ejections => (1.0 / HOURS_PER_MONTH, "per hour"),
         Wish::Traffic => (8e-3, "kbit/s"),
     }

@@ -231,6 +231,8 @@ pub struct NetworkLinks {
     /// The side of the partition on which each host is. Hosts beyond the end of this list are on side 0.
     sides: Vec<usize>,
     cuts: BTreeSet<(usize, usize)>,
+    /// Incremented whenever links may have been cut or restored.
+    cut_changes: u64,
     /// How much longer datagrams take from one host to another since their route changed.
     extra_delays: BTreeMap<(usize, usize), Duration>,
     link_states: BTreeMap<(usize, usize), LinkState>,
@@ -268,6 +270,7 @@ impl NetworkLinks {
             host_faults: Vec::new(),
             sides: Vec::new(),
             cuts: BTreeSet::new(),
+            cut_changes: 0,
             extra_delays: BTreeMap::new(),
             link_states: BTreeMap::new(),
         })
@@ -313,6 +316,7 @@ impl NetworkLinks {
     /// # Panics
     /// If `loss` is not within 0 to 1.
     pub fn set_loss(&mut self, loss: f64) {
+        self.cut_changes += 1;
         assert_probability("loss", loss);
         self.loss = loss;
     }
@@ -322,6 +326,7 @@ impl NetworkLinks {
     /// # Panics
     /// If `loss` is not within 0 to 1.
     pub fn set_loss_at(&mut self, host: usize, loss: f64) {
+        self.cut_changes += 1;
         assert_probability("loss", loss);
         self.host_faults_mut(host).loss = loss;
     }
@@ -343,6 +348,7 @@ impl NetworkLinks {
 
     /// Cuts a host off from all others if `is_isolated` is true, and connects it again if not.
     pub fn set_isolated(&mut self, host: usize, is_isolated: bool) {
+        self.cut_changes += 1;
         self.host_faults_mut(host).is_isolated = is_isolated;
     }
 
@@ -355,6 +361,7 @@ impl NetworkLinks {
 
     /// Separates groups of hosts from each other. Hosts in no group form one more group. Replaces an earlier partition.
     pub fn partition(&mut self, groups: &[Vec<usize>]) {
+        self.cut_changes += 1;
         self.sides.clear();
         for (index, group) in groups.iter().enumerate() {
             for &host in group {
@@ -368,16 +375,19 @@ impl NetworkLinks {
 
     /// Ends the partition. Cuts from one host to another stay.
     pub fn end_partition(&mut self) {
+        self.cut_changes += 1;
         self.sides.clear();
     }
 
     /// Stops all traffic from one host to another; the other direction stays open.
     pub fn cut(&mut self, from: usize, to: usize) {
+        self.cut_changes += 1;
         self.cuts.insert((from, to));
     }
 
     /// Ends the cut from one host to another. A cut in the other direction stays.
     pub fn end_cut(&mut self, from: usize, to: usize) {
+        self.cut_changes += 1;
         self.cuts.remove(&(from, to));
     }
 
@@ -401,6 +411,7 @@ impl NetworkLinks {
 
     /// Ends the partition, and every cut, longer route and isolation. Loss stays.
     pub fn heal(&mut self) {
+        self.cut_changes += 1;
         self.sides.clear();
         self.cuts.clear();
         self.extra_delays.clear();
@@ -409,6 +420,7 @@ impl NetworkLinks {
 
     /// Ends all loss that was set as a fault. Each link's own loss stays.
     pub fn clear_loss(&mut self) {
+        self.cut_changes += 1;
         self.loss = 0.0;
         self.host_faults.iter_mut().for_each(|ailment| ailment.loss = 0.0);
     }
@@ -416,6 +428,10 @@ impl NetworkLinks {
     /// Whether there is no partition, cut or isolation.
     pub fn is_whole(&self) -> bool {
         self.sides.is_empty() && self.cuts.is_empty() && !self.host_faults.iter().any(|faults| faults.is_isolated)
+    }
+
+    pub(crate) const fn cut_changes(&self) -> u64 {
+        self.cut_changes
     }
 
     /// Whether datagrams can get from one host to the other: no partition, cut or isolation stops them.

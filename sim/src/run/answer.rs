@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::{RunOutcome, story};
+use crate::fault_figures::{FaultFigure, FaultNumber};
 use crate::glossary::{meaning, unlisted_members, with_unit};
 use crate::library::wrap;
 use crate::scenario::{Expect, Scenario};
@@ -11,22 +12,22 @@ use crate::scenario::{Expect, Scenario};
 const COLUMNS: usize = 78;
 
 /// The times that the answer gives, each with the beginning of its sentence.
-const TIMES: [(&str, &str); 6] = [
-    ("cut_avoided_after_max_ms", "Members stopped calling over a cut link"),
+const TIMES: [(&str, &str); 5] = [
     ("held_cleared_after_max_ms", "After its pause, a reported member was back"),
     ("arrival_max_ms", "A change of an instance reached all members"),
     ("arrival_everywhere_max_ms", "A change of an instance reached all regions"),
     ("drain_max_ms", "A drain was complete"),
-    ("heal_ms", "After the last fault, the cluster healed: all views were right"),
+    ("heal_ms", "After the last fault, the cluster healed: all views were right, suspicions aside,"),
 ];
 
 /// The counts that mean harm, each with what it counts.
-const HARMS: [(&str, &str); 6] = [
+const HARMS: [(&str, &str); 7] = [
     ("ejections", "Times that a member was taken out, although it ran and was not cut off"),
     ("members_called_down_wrongly", "Healthy members that were reported as unreachable"),
     ("gone_told_up", "Reports that a dead member had appeared"),
     ("drains_unconfirmed", "Confirmations of a drain that did not come in time"),
     ("imports_dropped", "Times that a running instance of another region lost its calls"),
+    ("imports_marked_stale", "Times that an instance of another region became stale; calls to it are not counted"),
     ("failover_gaps", "Times that a member found no healthy instance in any region"),
 ];
 
@@ -46,15 +47,55 @@ impl<'a> Answer<'a> {
         let mut lines = vec![format!("A cluster of {nodes} has a timeline of {lasts}.")];
         lines.extend(story::steps(self.scenario));
         if self.runs.len() > 1 {
-            lines.push(format!("It ran with {} seeds. The figures below cover all of them.", self.runs.len()));
+            let basis = "Counts are sums, times the worst, and each fault is from its costliest run.";
+            lines.push(format!("It ran with {} seeds. {basis}", self.runs.len()));
         }
         lines
     }
 
     fn how_soon(&self) -> Vec<String> {
         let times = TIMES.iter().filter_map(|(figure, what)| Some(format!("{what} within {}.", self.worst(figure)?)));
-        let lines = self.crashes().into_iter().chain(self.pauses()).chain(times).collect();
+        let lines = self.faults().into_iter().chain(self.crashes()).chain(self.pauses()).chain(times).collect();
         or_else(lines, "No time was measured.")
+    }
+
+    fn faults(&self) -> Vec<String> {
+        let faults = FaultNumber::all_in(self.runs.iter().flat_map(|run| run.figures.keys()));
+        let mut lines: Vec<_> = faults.iter().take(story::TOLD_STEPS).filter_map(|fault| self.fault(*fault)).collect();
+        if faults.len() > story::TOLD_STEPS {
+            lines.push("The figures below have further faults.".to_owned());
+        }
+        lines
+    }
+
+    fn fault(&self, fault: FaultNumber) -> Option<String> {
+        let name = story::fault_name(self.scenario.timeline.get(fault.step_index())?.get_ref());
+        let run = self.worst_run(&FaultFigure::CallsLost.name(fault))?;
+        let worst = |figure: FaultFigure| run.worst(&figure.name(fault));
+        let first = worst(FaultFigure::NoticedFirst);
+        let noticed = match (first, worst(FaultFigure::NoticedLast), worst(FaultFigure::Unnoticed)) {
+            (Some(first), _, Some(share)) => {
+                Some(format!("first noticed after {first}, but {share} of the separated pairs never noticed it"))
+            }
+            (Some(first), Some(last), None) => Some(format!("first noticed after {first}, and by all after {last}")),
+            (None, _, Some(_)) => Some("no member noticed it".to_owned()),
+            (_, _, None) => None,
+        };
+        let lost = worst(FaultFigure::CallsLost).map(|share| format!("it cost {share} of all calls"));
+        let healed = worst(FaultFigure::Healed).map(|after| format!("it healed {after} after its end"));
+        let parts: Vec<String> = [noticed, lost, healed].into_iter().flatten().collect();
+        (!parts.is_empty()).then(|| format!("Fault {fault}, the {name}: {}.", parts.join("; ")))
+    }
+
+    fn lost_calls(&self) -> Option<String> {
+        let run = self.worst_run("calls_lost_share")?;
+        let lost = run.worst("calls_lost_share")?;
+        let causes = match (run.worst("calls_avoidable_share"), run.worst("calls_no_instance_share")) {
+            (Some(avoidable), Some(rest)) => format!("{avoidable} for an outdated view, and {rest} because"),
+            (None, _) => "all because".to_owned(),
+            (_, None) => return Some(format!("{lost} of the calls were lost, all for an outdated view.")),
+        };
+        Some(format!("{lost} of the calls were lost, {causes} their caller could reach no instance."))
     }
 
     fn crashes(&self) -> Option<String> {
@@ -84,7 +125,7 @@ impl<'a> Answer<'a> {
         let unlisted_s = |run: &&RunOutcome| run.figures.get("unlisted_max_s").copied().unwrap_or_default();
         let worst = self.runs.iter().max_by(|one, other| unlisted_s(one).total_cmp(&unlisted_s(other)));
         lines.extend(worst.and_then(|run| unlisted_members(&run.figures)));
-        lines.extend(self.worst("calls_lost_share").map(|share| format!("Up to {share} of the calls were lost.")));
+        lines.extend(self.lost_calls());
         let unknown = self.detections_ms().filter(|ms| ms.is_infinite()).count();
         if unknown > 0 {
             lines.push(format!("Crashes that some member never reported: {unknown}."));
@@ -138,6 +179,13 @@ impl<'a> Answer<'a> {
 
     fn sum(&self, figure: &str) -> f64 {
         self.values(figure).sum()
+    }
+
+    /// The answer of only the run with the largest value, so that the figures of one sentence fit together.
+    fn worst_run(&self, figure: &str) -> Option<Self> {
+        let runs = self.runs.iter().filter_map(|run| Some((run.figures.get(figure)?, run)));
+        let (_, run) = runs.max_by(|one, other| one.0.total_cmp(other.0))?;
+        Some(Self::new(self.scenario, std::slice::from_ref(run)))
     }
 
     /// The largest value of all runs with its unit. `None` if it is zero or was not measured.

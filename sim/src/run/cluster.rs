@@ -1,6 +1,6 @@
 //! The cluster of a scenario, and what the scenario does to it: faults, programs, and hosts that start and stop.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rand::rngs::Xoshiro256PlusPlus;
@@ -31,8 +31,8 @@ pub(super) enum PlannedAction {
     End(usize),
     /// Starts the processes on these hosts again.
     Restart(Vec<HostIndex>, RestartWith),
-    /// Crashes a random process, and starts it again after this time.
-    Churn(Duration),
+    /// Crashes a random process for the step with this index, and starts it again after this time.
+    Churn(usize, Duration),
     /// The member on this host sends forged gossip, repeatedly until this time.
     Lie(HostIndex, Time),
     /// A random program does something.
@@ -59,6 +59,8 @@ pub(super) struct ScenarioCluster<'a> {
     pub(super) faults_until: Time,
     /// The faults that last, by their serial number.
     faults: BTreeMap<usize, ActiveFault>,
+    /// When each split, cut and isolation ends, with its serial number.
+    partition_ends: BTreeSet<(Time, usize)>,
     faults_begun: usize,
     ended_without_effect: usize,
     pub(super) cuts: OneWayCuts,
@@ -96,6 +98,7 @@ impl<'a> ScenarioCluster<'a> {
             end: Time::ZERO,
             faults_until: Time::ZERO,
             faults: BTreeMap::new(),
+            partition_ends: BTreeSet::new(),
             faults_begun: 0,
             ended_without_effect: 0,
             cuts: OneWayCuts::default(),
@@ -184,12 +187,18 @@ impl<'a> ScenarioCluster<'a> {
         self.agenda.push(at, action);
     }
 
+    /// The end of a partition that is due now, but comes later in the agenda.
+    pub(super) fn take_due_partition_end(&mut self) -> Option<PlannedAction> {
+        self.partition_ends.first().filter(|(at, _)| *at <= self.world.now())?;
+        self.partition_ends.pop_first().map(|(_, serial)| PlannedAction::End(serial))
+    }
+
     /// Whether the action begins, continues or ends a fault.
     pub(super) fn disturbs(&self, action: &PlannedAction) -> bool {
         match action {
             PlannedAction::Step(index, _) => self.scenario.timeline[*index].get_ref().disturbs(),
             PlannedAction::Program(_) | PlannedAction::Messaging(_) | PlannedAction::Sample => false,
-            PlannedAction::End(_) | PlannedAction::Restart(..) | PlannedAction::Churn(_) | PlannedAction::Lie(..) => {
+            PlannedAction::End(_) | PlannedAction::Restart(..) | PlannedAction::Churn(..) | PlannedAction::Lie(..) => {
                 true
             }
         }
@@ -283,6 +292,9 @@ impl<'a> ScenarioCluster<'a> {
                 self.faults.insert(self.faults_begun, lasting);
                 if let Some(ends) = ends {
                     self.plan(ends, PlannedAction::End(self.faults_begun));
+                    if matches!(fault, WorldFault::Split(_) | WorldFault::Cut(..) | WorldFault::Isolate(_)) {
+                        self.partition_ends.insert((ends, self.faults_begun));
+                    }
                 }
             }
         }
@@ -291,6 +303,7 @@ impl<'a> ScenarioCluster<'a> {
 
     fn end_fault(&mut self, serial: usize) {
         let Some(lasting) = self.faults.remove(&serial) else { return };
+        self.partition_ends.retain(|(_, other)| *other != serial);
         lasting.end(&mut self.world);
         self.ended_without_effect += usize::from(lasting.had_effect(&self.world).is_err());
     }
@@ -302,7 +315,7 @@ impl<'a> ScenarioCluster<'a> {
     }
 
     /// Runs a step of the timeline that is no fault.
-    pub(super) fn run_step(&mut self, step: &Step) -> Result<(), String> {
+    pub(super) fn run_step(&mut self, step: &Step, index: usize) -> Result<(), String> {
         let needs_hosts = step.take_address.is_some()
             || step.install.is_some()
             || step.register.is_some()
@@ -320,7 +333,7 @@ impl<'a> ScenarioCluster<'a> {
             let per_min = churn.per_min.0 * self.world.host_count() as f64;
             for _ in 0..(per_min * span.as_secs_f64() / 60.0).round() as u64 {
                 let at = self.world.now() + self.rng.random_range(Duration::ZERO..=span);
-                self.plan(at, PlannedAction::Churn(churn.down_for.0));
+                self.plan(at, PlannedAction::Churn(index, churn.down_for.0));
             }
         }
         if let Some(take) = &step.take_address {
@@ -370,7 +383,7 @@ impl<'a> ScenarioCluster<'a> {
                 Ok(())
             }
             PlannedAction::Restart(hosts, with) => self.restart(&hosts, with),
-            PlannedAction::Churn(down_for) => self.churn(down_for),
+            PlannedAction::Churn(_, down_for) => self.churn(down_for),
             PlannedAction::Lie(host, until) => {
                 self.send_forged_gossip(host, until);
                 Ok(())
@@ -431,8 +444,6 @@ impl<'a> ScenarioCluster<'a> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
     use super::*;
     use crate::run::{RunOptions, run};
 

@@ -9,10 +9,15 @@ use tidings_core::time::Time;
 use crate::glossary;
 use crate::report::quantile;
 use crate::world::check;
+use crate::world::reachability_log::DETECTION_IGNORED;
 use crate::world::report_log::{ProcessCrash, ReportAccuracy, ReportLog};
 use crate::world::{HostIndex, ShownImports, World};
 
-/// The metrics of a run by name. A name ends in its unit, if there is one.
+/// The metrics of mechanisms that plain foca lacks.
+const ONLY_OF_TIDINGS: [&str; 6] =
+    ["members_unlisted", "partition_node_s", "refused_versions", "renewals", "streams_per_min_mean", "well_out_max_s"];
+
+/// The metrics of a run by name. A name ends in its unit, if there is one. A metric that does not apply is absent.
 #[derive(Default)]
 pub(super) struct RunMetrics {
     figures: BTreeMap<String, f64>,
@@ -21,8 +26,23 @@ pub(super) struct RunMetrics {
 impl RunMetrics {
     pub(super) fn record(&mut self, name: impl Into<String>, value: f64) {
         let name = name.into();
-        debug_assert!(glossary::metrics().any(|known| known == name), "the glossary lacks the metric {name}");
+        debug_assert!(glossary::is_metric(&name), "the glossary lacks the metric {name}");
         self.figures.insert(name, value);
+    }
+
+    pub(super) fn record_some(&mut self, name: &str, value: Option<f64>) {
+        if let Some(value) = value {
+            self.record(name, value);
+        }
+    }
+
+    /// Records how many of `all` events had some outcome, or nothing if there were no events.
+    fn record_part(&mut self, name: &str, part: usize, all: usize) {
+        self.record_some(name, (all > 0).then_some(part as f64));
+    }
+
+    pub(super) fn remove_those_of_tidings(&mut self) {
+        self.figures.retain(|name, _| !ONLY_OF_TIDINGS.contains(&name.as_str()));
     }
 
     /// Records a time in milliseconds. `name` must end in `_ms`.
@@ -80,24 +100,25 @@ impl RunMetrics {
             ("ghosts_max", check::stopped_members_listed_max(world)),
             ("members_called_down_wrongly", wrongly_reported_members(log)),
             ("losses", log.losses().len()),
-            ("losses_noticed_by_all", last.len()),
-            ("changes_seen_by_all", arrivals.len()),
         ] {
             self.record(name, count as f64);
         }
+        self.record_part("losses_noticed_by_all", last.len(), log.losses().len());
+        self.record_part("changes_seen_by_all", arrivals.len(), log.followed() as usize);
         self.record_canaries(log);
     }
 
-    /// Records how long canaries (test rumors) took to arrive: as their receivers measured it, and in truth.
     pub(super) fn record_messaging(&mut self, world: &World) {
         let Some(figures) = world.messaging_figures() else { return };
         self.record_quantiles("message_arrival", figures.arrivals.iter().copied());
         self.record_quantiles("query", figures.queries.iter().copied());
-        self.record("messages_lost", figures.messages_lost as f64);
-        self.record("answers_timed_out", figures.answers_timed_out as f64);
+        let lost = figures.messages_lost as usize;
+        self.record_part("messages_lost", lost, lost + figures.arrivals.len());
+        self.record_part("answers_timed_out", figures.answers_timed_out as usize, figures.queries.len());
         self.record("messaging_refused", figures.refused as f64);
     }
 
+    /// Records how long canaries (test rumors) took to arrive: as their receivers measured it, and in truth.
     fn record_canaries(&mut self, log: &ReportLog) {
         if log.canaries().is_empty() {
             return;
@@ -108,12 +129,12 @@ impl RunMetrics {
             heard.extend(&canary.received);
         }
         self.record("canaries", log.canaries().len() as f64);
-        self.record("canaries_heard_share", heard.len() as f64 / due.max(1) as f64);
+        self.record_some("canaries_heard_share", (due > 0).then(|| heard.len() as f64 / due as f64));
         let took = self.record_quantiles("canary_took", heard.iter().map(|(took, _)| *took));
         let told = self.record_quantiles("canary_told", heard.iter().map(|(_, told)| *told));
         self.record_quantiles("canary_off", heard.iter().map(|(took, told)| took.abs_diff(*told)));
         for (name, q) in [("p50", 0.5), ("p99", 0.99)] {
-            if !took.is_empty() {
+            if !took.is_empty() && quantile(&took, q) > 0.0 {
                 self.record(format!("canary_told_to_took_{name}"), quantile(&told, q) / quantile(&took, q));
             }
         }
@@ -125,7 +146,7 @@ impl RunMetrics {
         let drains = world.drains();
         let silent = drains.iter().flat_map(|drain| &drain.confirmations.unconfirmed);
         self.record("drains", drains.len() as f64);
-        self.record("drains_unconfirmed", silent.count() as f64);
+        self.record_part("drains_unconfirmed", silent.count(), drains.len());
         self.record_quantiles("drain", drains.iter().map(|drain| drain.took));
         let sum = |count: fn(&Counters) -> u64| {
             let nodes = world.running().filter_map(|(_, node)| node.as_tidings());
@@ -142,28 +163,30 @@ impl RunMetrics {
         let marks = log.reachability_log();
         let is_healthy = |host: &HostIndex| !truth.is_anomalous(*host) && !deaf.contains(host);
         let healthy: BTreeSet<HostIndex> = world.running().map(|(host, _)| host).filter(is_healthy).collect();
+        let told: Vec<f64> = marks.report_moments().into_iter().map(|count| count as f64).collect();
+        self.record_some("told_in_moments_p95", (!told.is_empty()).then(|| quantile(&told, 0.95)));
+        if healthy.is_empty() {
+            return;
+        }
         self.record("state_changes_per_min_max", marks.changes_per_minute_max(&healthy) as f64);
         let by_cluster: Vec<BTreeSet<HostIndex>> = world
             .clusters()
             .map(|cluster| cluster.running().map(|(host, _)| host).filter(is_healthy).collect())
             .collect();
-        let beside = |host| &by_cluster[world.layout().of(host)];
-        let disagreements = by_cluster.iter().map(|healthy| marks.disagreement_max(healthy, now));
-        self.record_time("two_minds_max_ms", disagreements.max().unwrap_or_default());
-        let share = |(host, since)| Some(marks.unreachable_share(log.start_on(host)?, beside(host), since, end));
-        if let Some(least) = truth.anomalous().filter_map(share).min_by(f64::total_cmp) {
-            self.record("faulty_marked_share_min", least);
-        }
+        let beside = |host| Some(&by_cluster[world.layout().of(host)]).filter(|healthy| !healthy.is_empty());
+        let can_disagree = by_cluster.iter().filter(|healthy| healthy.len() > 1);
+        let disagreements = can_disagree.map(|healthy| marks.disagreement_max(healthy, now));
+        self.record_some("two_minds_max_ms", disagreements.max().map(ms));
+        let share = |(host, since)| Some(marks.unreachable_share(log.start_on(host)?, beside(host)?, since, end));
+        let faulty = truth.anomalous().filter(|(_, since)| *since + DETECTION_IGNORED < end);
+        self.record_some("faulty_marked_share_min", faulty.filter_map(share).min_by(f64::total_cmp));
         let turns = truth.holds().filter_map(|(host, from, to)| {
-            Some(marks.detection_and_recovery(log.start_on(host)?, beside(host), (from, to), end.max(to)))
+            Some(marks.detection_and_recovery(log.start_on(host)?, beside(host)?, (from, to), now))
         });
         let (out, back): (Vec<Duration>, Vec<Duration>) = turns.unzip();
         self.record_quantiles("held_marked_after", out);
-        self.record_quantiles("held_cleared_after", back);
-        let told: Vec<f64> = marks.report_moments().into_iter().map(|count| count as f64).collect();
-        if !told.is_empty() {
-            self.record("told_in_moments_p95", quantile(&told, 0.95));
-        }
+        // A member that was not reported does not have to return.
+        self.record_quantiles("held_cleared_after", back.into_iter().filter(|after| !after.is_zero()));
     }
 
     /// Records how many members avoided another one during the timeline or later, and when one last began to do so.
@@ -172,14 +195,14 @@ impl RunMetrics {
         let times = || world.report_log().reachability_log().last_avoided().filter(|at| *at >= begin);
         self.record("avoided_pairs", times().count() as f64);
         let all_at = world.report_log().reachability_log().all_avoided_at(begin);
-        self.record_time("avoided_all_ms", all_at.map_or(Duration::ZERO, |at| at.since(begin)));
-        self.record_time("avoided_last_ms", times().max().map_or(Duration::ZERO, |at| at.since(begin)));
+        self.record_some("avoided_all_ms", all_at.map(|at| ms(at.since(begin))));
+        self.record_some("avoided_last_ms", times().max().map(|at| ms(at.since(begin))));
     }
 
     /// Records when the last ejection began. `begin` is the beginning of the timeline.
     pub(super) fn record_last_ejection(&mut self, world: &World, begin: Time) {
         let last = world.report_log().last_ejection().filter(|at| *at >= begin);
-        self.record_time("ejected_last_ms", last.map_or(Duration::ZERO, |at| at.since(begin)));
+        self.record_some("ejected_last_ms", last.map(|at| ms(at.since(begin))));
     }
 
     /// Records how the answers in all regions have changed since the timeline began. Records nothing without regions.
@@ -194,10 +217,10 @@ impl RunMetrics {
             ("failovers", counts.failovers),
             ("failover_gaps", counts.failover_gaps),
             ("failover_returns", counts.returns.len() as u64),
-            ("changes_seen_everywhere", counts.arrivals.len() as u64),
         ] {
             self.record(name, count as f64);
         }
+        self.record_part("changes_seen_everywhere", counts.arrivals.len(), world.report_log().followed() as usize);
         self.record_quantiles("arrival_everywhere", counts.arrivals.iter().copied());
         self.record_quantiles("returned_after", counts.returns.iter().copied());
     }

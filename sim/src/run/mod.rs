@@ -2,6 +2,7 @@
 //! converges again, and records metrics.
 
 mod answer;
+mod calls;
 mod cluster;
 mod cuts;
 mod frames;
@@ -10,7 +11,7 @@ mod idle;
 mod metrics;
 mod programs;
 mod retries;
-mod story;
+pub(crate) mod story;
 mod summary;
 mod timer;
 mod traffic;
@@ -27,6 +28,8 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
+use crate::compat::figures::was_zero_if_absent;
+use crate::fault_figures::FaultNumber;
 use crate::glossary;
 use crate::report::panic_message;
 use crate::scenario::{ModeName, Scenario};
@@ -34,6 +37,7 @@ use crate::timeline::Step;
 use crate::units::Span;
 use crate::world::World;
 use crate::world::check;
+use calls::CallMeter;
 use cluster::{PlannedAction, ScenarioCluster};
 use healing::HealingWatch;
 use idle::IdleWindow;
@@ -133,6 +137,8 @@ struct Runner<'a> {
     sample_every: Duration,
     traffic: TrafficMeter,
     views: ViewSampler,
+    /// `None` outside the timeline and its healing, and in the trials of `tune`.
+    calls: Option<CallMeter>,
     /// `None` until the last fault has ended.
     healing: Option<HealingWatch>,
     metrics: RunMetrics,
@@ -153,6 +159,7 @@ impl<'a> Runner<'a> {
             sample_every: SAMPLE_EVERY.max(scenario.lasts.0 / SAMPLES_MAX),
             traffic: TrafficMeter::default(),
             views: ViewSampler::default(),
+            calls: None,
             healing: None,
             metrics: RunMetrics::default(),
             failures: Vec::new(),
@@ -164,6 +171,9 @@ impl<'a> Runner<'a> {
     fn run(mut self) -> RunOutcome {
         if let Err(failure) = self.run_phases() {
             self.failures.push(failure);
+        }
+        if self.scenario.mode == ModeName::Foca {
+            self.metrics.remove_those_of_tidings();
         }
         self.check_limits();
         RunOutcome {
@@ -181,7 +191,8 @@ impl<'a> Runner<'a> {
         self.start_cluster()?;
         self.end_phase(Phase::Joined);
         self.traffic = TrafficMeter::new(&self.cluster.world);
-        self.follow_agenda()?;
+        self.calls = Some(CallMeter::begin(&mut self.cluster.world, self.cluster.end));
+        self.follow_agenda_until(self.cluster.end)?;
         self.traffic.record(&self.cluster.world, self.scenario.lasts.0, &mut self.metrics);
         self.metrics.record_views(&self.cluster.world, self.scenario.workload.readers, "");
         self.metrics.record_imports(&self.cluster.world);
@@ -216,7 +227,9 @@ impl<'a> Runner<'a> {
                 .world
                 .run_until_settled(topology.join_within.0)
                 .ok_or_else(|| format!("did not join within {}: {}", topology.join_within, self.unsettled()))?;
-            self.metrics.record_time("joined_ms", joined.since(last));
+            if !topology.preloaded && topology.nodes > 1 {
+                self.metrics.record_time("joined_ms", joined.since(last));
+            }
         }
         self.cluster.world.run_until(self.cluster.world.now() + topology.rests.0);
         self.cluster.plan_timeline();
@@ -242,16 +255,16 @@ impl<'a> Runner<'a> {
         Ok(())
     }
 
-    fn follow_agenda(&mut self) -> Result<(), String> {
+    fn follow_agenda_until(&mut self, end: Time) -> Result<(), String> {
         // Later actions stay in the agenda: `settle_and_measure` restarts the hosts among them.
         while let Some((at, _)) = self.cluster.agenda.peek()
-            && at <= self.cluster.end
+            && at <= end
             && let Some((_, act)) = self.cluster.agenda.pop()
         {
             self.run_until(at);
             self.run_action(act)?;
         }
-        self.run_until(self.cluster.end);
+        self.run_until(end);
         Ok(())
     }
 
@@ -274,13 +287,33 @@ impl<'a> Runner<'a> {
     }
 
     fn run_action(&mut self, act: PlannedAction) -> Result<(), String> {
+        // Otherwise the end of one partition would also end the one that begins at the same time.
+        while matches!(act, PlannedAction::Step(..))
+            && let Some(end) = self.cluster.take_due_partition_end()
+        {
+            self.run_action(end)?;
+        }
         let disturbs = self.cluster.disturbs(&act);
+        let fault = match act {
+            PlannedAction::Step(index, _) | PlannedAction::Churn(index, _) => FaultNumber::of_step(index),
+            _ => None,
+        };
+        if disturbs {
+            self.update_calls(None);
+        }
         self.apply(act)?;
         if disturbs {
+            self.update_calls(fault);
             let is_last = self.cluster.world.now() >= self.cluster.faults_until;
             self.healing = is_last.then(|| HealingWatch::begin(&self.cluster.world, self.scenario.settle.stays.0));
         }
         Ok(())
+    }
+
+    fn update_calls(&mut self, fault: Option<FaultNumber>) {
+        if let Some(calls) = &mut self.calls {
+            calls.update(&mut self.cluster.world, fault);
+        }
     }
 
     fn apply(&mut self, act: PlannedAction) -> Result<(), String> {
@@ -322,11 +355,12 @@ impl<'a> Runner<'a> {
             let settled = settled.ok_or_else(|| format!("not settled within {within}: {}", self.unsettled()))?;
             self.metrics.record_time("settled_ms", settled.since(from));
         }
-        self.cluster.run_step(step)
+        self.cluster.run_step(step, index)
     }
 
     fn sample(&mut self) -> Result<(), String> {
         let until_next = self.sample_every.min(self.cluster.end.since(self.cluster.world.now()));
+        self.update_calls(None);
         self.views.sample(&self.cluster.world, until_next);
         self.traffic.sample(&self.cluster.world, self.sample_every);
         self.take_frame();
@@ -368,6 +402,7 @@ impl<'a> Runner<'a> {
         for act in restarts {
             self.cluster.run_action(act)?;
         }
+        self.update_calls(None);
         let ended = self.cluster.world.now();
         let earlier = self.healing.take().filter(|_| self.cluster.faults_until < self.cluster.end);
         let healing = earlier.unwrap_or_else(|| HealingWatch::begin(&self.cluster.world, self.scenario.settle.stays.0));
@@ -383,7 +418,10 @@ impl<'a> Runner<'a> {
     }
 
     fn record_healing(&mut self, took: Duration) -> Result<(), String> {
-        self.metrics.record_time("heal_ms", took);
+        // Views that were right all along do not heal.
+        if !took.is_zero() {
+            self.metrics.record_time("heal_ms", took);
+        }
         let within = self.scenario.settle.within;
         if took <= within.0 {
             return Ok(());
@@ -393,6 +431,9 @@ impl<'a> Runner<'a> {
     }
 
     fn record_metrics(&mut self) {
+        if let Some(calls) = self.calls.take() {
+            calls.record(&mut self.cluster.world, &mut self.metrics);
+        }
         let (world, metrics) = (&self.cluster.world, &mut self.metrics);
         metrics.record_reports(world);
         if !self.scenario.lasts.is_zero() {
@@ -483,19 +524,31 @@ impl<'a> Runner<'a> {
     fn check_limits(&mut self) {
         for expect in &self.scenario.expect {
             let Some(value) = self.metrics.get(&expect.figure) else {
-                if self.failures.is_empty() {
+                let holds = was_zero_if_absent(&expect.figure) && expect.at_least.is_none_or(|least| least <= 0.0);
+                if self.failures.is_empty() && !holds {
                     self.failures.push(format!("{} was never measured", expect.figure));
                 }
                 continue;
             };
             if let Some(at_most) = expect.at_most.filter(|at_most| value > *at_most) {
-                self.failures.push(format!("{} must be at most {at_most}, not {value:.2}", expect.figure));
+                self.failures.push(missed_limit(&expect.figure, "at most", at_most, value));
             }
             if let Some(at_least) = expect.at_least.filter(|at_least| value < *at_least) {
-                self.failures.push(format!("{} must be at least {at_least}, not {value:.2}", expect.figure));
+                self.failures.push(missed_limit(&expect.figure, "at least", at_least, value));
             }
         }
     }
+}
+
+fn missed_limit(figure: &str, bound: &str, limit: f64, value: f64) -> String {
+    if !figure.contains("_share") {
+        return format!("{figure} must be {bound} {limit}, not {value:.2}");
+    }
+    format!(
+        "{figure} must be {bound} {}, not {}",
+        glossary::with_unit(figure, limit),
+        glossary::with_unit(figure, value)
+    )
 }
 
 fn detections_ms(world: &World) -> Vec<f64> {
@@ -524,13 +577,30 @@ mod tests {
     }
 
     #[test]
+    fn an_import_that_goes_back_counts_in_each_view_of_the_other_region() {
+        let text = "lasts = '5s'\ntopology.nodes = 8\nregions = { names = ['eu', 'us'], rtt = ['100ms'] }";
+        let scenario = Scenario::parse(text, "regions").expect("it is valid");
+        let mut runner = Runner::new(&scenario, 1, RunOptions::default());
+        runner.start_cluster().expect("all join");
+        for version in ["~900", "~800"] {
+            let address = std::net::SocketAddr::from(([10, 1, 0, 1], 80));
+            let mut instance = tidings_core::records::Instance::new("s0", address).expect("valid").with_id("s0@n4");
+            instance.tags.insert(version.into());
+            runner.cluster.world.register(4, instance).expect("it runs");
+            runner.cluster.world.run_for(Duration::from_secs(2));
+        }
+        runner.record_metrics();
+        assert_eq!(runner.metrics.get("imports_reverted"), Some(4.0));
+    }
+
+    #[test]
     fn every_crashed_host_starts_again_after_the_timeline() {
         let text = "lasts = \"40s\"\n[topology]\nnodes = 12\n[[timeline]]\nat = \"1s\"\nlasts = \"38s\"\n\
             churn = { per_min = \"100%\", down_for = \"1m\" }\n";
         let scenario = Scenario::parse(text, "churn").expect("it is valid");
         let mut runner = Runner::new(&scenario, 1, RunOptions::default());
         runner.start_cluster().expect("all join");
-        runner.follow_agenda().expect("the timeline is valid");
+        runner.follow_agenda_until(runner.cluster.end).expect("the timeline is valid");
         assert!(runner.cluster.world.ground_truth().running().count() < 11, "several hosts are down");
         runner.settle_and_measure().expect("the cluster converges");
         assert_eq!(runner.cluster.world.ground_truth().running().count(), 12);

@@ -1,8 +1,7 @@
 //! The programs on the hosts of a scenario, which register, change, withdraw and look up instances.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use tidings_core::membership::MemberState;
 use tidings_core::records::{Endpoint, Instance, Key};
 
 use super::metrics::RunMetrics;
@@ -25,13 +24,11 @@ pub(super) struct ScenarioPrograms<'a> {
     serial: u64,
     lookups: u64,
     wrong_lookups: u64,
-    calls: usize,
-    lost_calls: usize,
 }
 
 impl<'a> ScenarioPrograms<'a> {
     pub(super) const fn new(workload: &'a Workload) -> Self {
-        Self { workload, serial: 0, lookups: 0, wrong_lookups: 0, calls: 0, lost_calls: 0 }
+        Self { workload, serial: 0, lookups: 0, wrong_lookups: 0 }
     }
 
     /// Registers the instances that each program registers at its start (`workload.instances`). A gateway has none.
@@ -54,7 +51,6 @@ impl<'a> ScenarioPrograms<'a> {
             ProgramAction::Withdraw => self.withdraw_first(host, world),
             ProgramAction::Lookup => {
                 self.look_up(host, world);
-                self.call_members(host, world);
                 Ok(())
             }
         }
@@ -92,26 +88,7 @@ impl<'a> ScenarioPrograms<'a> {
         self.wrong_lookups += u64::from(is_wrong);
     }
 
-    /// Counts a call to each member that is reachable in the view of `host`. It is lost if that member cannot answer
-    /// now. Only the calls of healthy members count.
-    fn call_members(&mut self, host: HostIndex, world: &World) {
-        let truth = world.ground_truth();
-        let Some(caller) = world.node(host).and_then(|node| node.as_tidings()).filter(|_| truth.is_healthy(host))
-        else {
-            return;
-        };
-        let hosts: BTreeMap<_, _> = world.running().map(|(host, node)| (node.peer().id, host)).collect();
-        let is_called = |id| caller.reachability(id).is_some_and(|known| known.state == MemberState::Reachable);
-        for peer in caller.live_members().into_iter().filter(|peer| is_called(peer.id)) {
-            self.calls += 1;
-            self.lost_calls += usize::from(!hosts.get(&peer.id).is_some_and(|callee| truth.answers(*callee, host)));
-        }
-    }
-
     pub(super) fn record(&self, metrics: &mut RunMetrics) {
-        if self.calls > 0 {
-            metrics.record("calls_lost_share", self.lost_calls as f64 / self.calls as f64);
-        }
         if self.lookups > 0 {
             metrics.record("lookups_wrong_share", self.wrong_lookups as f64 / self.lookups as f64);
         }

@@ -4,7 +4,7 @@ use crate::scenario::Scenario;
 use crate::timeline::Step;
 
 /// How many steps are told. A rolling restart has a hundred.
-const TOLD_STEPS: usize = 8;
+pub(super) const TOLD_STEPS: usize = 8;
 
 /// One sentence for each of the first steps.
 pub(super) fn steps(scenario: &Scenario) -> Vec<String> {
@@ -17,6 +17,20 @@ pub(super) fn steps(scenario: &Scenario) -> Vec<String> {
         _ => {}
     }
     told
+}
+
+/// A fault in a few words, such as "partition at 5s".
+pub(crate) fn fault_name(step: &Step) -> String {
+    let act = step.acts().concat();
+    let noun = match act.as_str() {
+        "split" => "partition",
+        "isolate" => "isolation",
+        "freeze" | "stop" | "block" => "pause",
+        "refuse" => "firewall",
+        "misadvertise" => "wrong address",
+        other => other,
+    };
+    if step.every.is_some() { format!("repeated {noun} from {}", step.at) } else { format!("{noun} at {}", step.at) }
 }
 
 fn sentence(step: &Step) -> String {

@@ -48,11 +48,12 @@ impl<'a> RunSummary<'a> {
         let line = |figure: &String| {
             let values: Vec<f64> = self.outcomes.iter().filter_map(|o| o.figures.get(figure).copied()).collect();
             let mean = sweep::mean(&values);
+            let interval = if mean.seeds > 1 { format!("{:.3}", mean.ci95) } else { "-".to_owned() };
             let least = values.iter().copied().fold(f64::MAX, f64::min);
             let most = values.iter().copied().fold(f64::MIN, f64::max);
             format!(
-                "  {figure:<28} {:>14.3} ±{:.3}, from {least:.3} to {most:.3} ({} seeds)\n",
-                mean.mean, mean.ci95, mean.seeds
+                "  {figure:<28} {:>14.3} ±{interval}, from {least:.3} to {most:.3} ({} seeds)\n",
+                mean.mean, mean.seeds
             )
         };
         names.into_iter().map(line).collect()

@@ -74,10 +74,10 @@ impl TrafficMeter {
             metrics.record(format!("{name}_p99"), quantile(values, 0.99));
             metrics.record(format!("{name}_max"), quantile(values, 1.0));
         }
-        metrics.record("packets_in_worst_s_mean", self.peak.0);
-        metrics.record("bytes_in_worst_s_mean", self.peak.1);
         let last = &self.last_packet_rates;
         if !last.is_empty() {
+            metrics.record("packets_in_worst_s_mean", self.peak.0);
+            metrics.record("bytes_in_worst_s_mean", self.peak.1);
             metrics.record("packets_at_end_mean", last.iter().sum::<f64>() / last.len() as f64);
         }
         let streams: u64 = sent.iter().map(|sent| sent.streams).sum();

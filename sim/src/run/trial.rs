@@ -1,19 +1,20 @@
-//! Short runs for `tune`: they follow the timeline of a scenario and add crashes. They do not compare views, and
-//! do not wait until the cluster has converged.
+//! Short runs for `tune`: they follow the timeline of a scenario and add crashes or a partition. They do not compare
+//! views, and do not wait until the cluster has converged.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use rand::RngExt;
-use rand::seq::IndexedRandom;
+use rand::seq::{IndexedRandom, SliceRandom};
 use tidings_core::time::Time;
 
 use super::cluster::PlannedAction;
 use super::{RunOptions, Runner};
-use crate::fault::WorldFault;
+use crate::fault::{WorldFault, pairs};
 use crate::report::panic_message;
 use crate::scenario::Scenario;
 use crate::world::report_log::ProcessCrash;
+use crate::world::{CallTier, HostIndex, World};
 
 /// The first crash comes this long after the beginning of the timeline, when the members have measured their links.
 pub(crate) const FIRST_CRASH_AFTER: Duration = Duration::from_secs(5);
@@ -30,6 +31,9 @@ pub(crate) const LEARNING_MAX: Duration = Duration::from_secs(120);
 
 /// How often a trial looks whether all members know of a crash or a stall.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// The precision of the time in which a partition is noticed.
+const PARTITION_STEP: Duration = Duration::from_millis(10);
 
 /// What happened during a timeline without added crashes.
 #[derive(Clone, Copy, Debug)]
@@ -74,6 +78,30 @@ pub(crate) fn run(scenario: &Scenario, seed: u64, parts: TrialParts) -> Result<T
         }
         Ok(TrialResult { life, detections })
     })
+}
+
+/// Splits the cluster into random halves, at a random moment `within` this time. Returns how soon all members had
+/// stopped calling the other half, or `None` if some never did.
+///
+/// # Errors
+/// As for [`run`].
+pub(crate) fn partition(
+    scenario: &Scenario,
+    seed: u64,
+    stall_to_learn: Duration,
+    within: Duration,
+) -> Result<Option<Duration>, String> {
+    with_joined_cluster(scenario, seed, |runner| {
+        runner.learn_stall(stall_to_learn)?;
+        let within = within.max(scenario.tuning.tuning().detector.probe_interval);
+        let wait = FIRST_CRASH_AFTER + runner.cluster.world.rng().random_range(Duration::ZERO..=within);
+        runner.advance(runner.cluster.world.now() + wait)?;
+        runner.split_in_half()
+    })
+}
+
+fn still_calls(world: &World, caller: HostIndex, callee: HostIndex) -> bool {
+    world.node(callee).is_some_and(|node| world.tier_of(node.peer(), caller) == Some(CallTier::Healthy))
 }
 
 fn with_joined_cluster<T>(
@@ -134,6 +162,28 @@ impl Runner<'_> {
             earliest = (earliest + apart).max(self.cluster.world.now() + CRASHES_APART_MIN);
         }
         Ok(detections)
+    }
+
+    fn split_in_half(&mut self) -> Result<Option<Duration>, String> {
+        let mut hosts: Vec<HostIndex> = self.cluster.world.running().map(|(host, _)| host).collect();
+        if hosts.len() < 2 {
+            return Err("no partition could be measured: two members must run during the timeline".to_owned());
+        }
+        hosts.shuffle(self.cluster.world.rng());
+        let (smaller, larger) = hosts.split_at(hosts.len() / 2);
+        let mut unnoticed: Vec<_> = pairs(larger, smaller).collect();
+        // An isolated member keeps its view.
+        if smaller.len() > 1 {
+            unnoticed.extend(pairs(smaller, larger));
+        }
+        let began = self.cluster.world.now();
+        while !unnoticed.is_empty() && self.cluster.world.now().since(began) < DETECTION_MAX {
+            // The timeline may have replaced or ended the partition.
+            self.cluster.world.partition(&[smaller.to_vec()]);
+            self.advance_past_errors(self.cluster.world.now() + PARTITION_STEP);
+            unnoticed.retain(|&(caller, callee)| still_calls(&self.cluster.world, caller, callee));
+        }
+        Ok(unnoticed.is_empty().then(|| self.cluster.world.now().since(began)))
     }
 
     /// Follows the timeline until `until`. All faults end with the timeline.

@@ -1,5 +1,6 @@
 //! Compares the views of all members with the members that really run, again and again during a run.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use tidings_core::time::Time;
@@ -10,7 +11,7 @@ use super::unlisted::UnlistedMembers;
 use crate::dead_members::DeadMembers;
 use crate::missing_members::Outages;
 use crate::world::check;
-use crate::world::{ClusterHosts, World};
+use crate::world::{ClusterHosts, HostIndex, World};
 
 /// Only its owner can correct a forged record. The owner has this time for it after the end of a cut.
 const FORGERY_CORRECTED_WITHIN: Duration = Duration::from_secs(60);
@@ -37,15 +38,8 @@ pub(super) struct ViewSampler {
 impl ViewSampler {
     /// Counts the wrong views, and the members that suspect a partition. The sample stands for the time `every`.
     pub(super) fn sample(&mut self, world: &World, every: Duration) {
-        let members: Vec<u64> = world.clusters().map(ClusterHosts::true_members).collect();
-        let mut running = 0_u32;
-        let mut wrong = 0_u64;
-        for (host, node) in world.running() {
-            running += 1;
-            wrong += u64::from(node.digest().reachable != members[world.layout().of(host)]);
-        }
-        self.node_s += f64::from(running) * every.as_secs_f64();
-        self.wrong_view_node_s += wrong as f64 * every.as_secs_f64();
+        self.node_s += world.running().count() as f64 * every.as_secs_f64();
+        self.wrong_view_node_s += wrong_views(world) as f64 * every.as_secs_f64();
         let suspecting = world.running().filter_map(|(_, node)| node.as_tidings()?.partition_since());
         self.partition_node_s += suspecting.count() as f64 * every.as_secs_f64();
     }
@@ -97,13 +91,29 @@ impl ViewSampler {
     }
 
     pub(super) fn record(&self, world: &World, metrics: &mut RunMetrics) {
-        metrics.record("wrong_view_node_s", self.wrong_view_node_s);
-        metrics.record("partition_node_s", self.partition_node_s);
-        metrics.record("well_out_max_s", self.outages.longest().as_secs_f64());
+        metrics.record_some("well_out_max_s", self.outages.measured().map(|span| span.as_secs_f64()));
         self.unlisted.record(metrics);
         let hours = self.node_s / 3_600.0;
         if hours > 0.0 {
+            metrics.record("wrong_view_node_s", self.wrong_view_node_s);
+            metrics.record("partition_node_s", self.partition_node_s);
             metrics.record("false_downs_per_node_hour", world.report_log().downs().wrong as f64 / hours);
         }
     }
+}
+
+/// The number of views that differ from the running members on their side of the network.
+fn wrong_views(world: &World) -> usize {
+    if world.ground_truth().has_cut() {
+        return world.ground_truth().sides().iter().map(|side| wrong_views_on(side, world)).sum();
+    }
+    let members: Vec<u64> = world.clusters().map(ClusterHosts::true_members).collect();
+    world.running().filter(|(host, node)| node.digest().reachable != members[world.layout().of(*host)]).count()
+}
+
+fn wrong_views_on(side: &[HostIndex], world: &World) -> usize {
+    let nodes = || side.iter().filter_map(|host| world.node(*host));
+    let members: BTreeSet<_> = nodes().map(|node| (node.peer().id, node.peer().generation)).collect();
+    let views = nodes().map(|node| node.live_members().into_iter().map(|peer| (peer.id, peer.generation)));
+    views.map(BTreeSet::from_iter).filter(|view| *view != members).count()
 }

@@ -11,7 +11,7 @@ use super::measure::{first_pauses, rare_pauses};
 use super::search::TuneQuestion;
 use super::settings::{PauseSettings, TunedSettings};
 use super::timing::ProbeTiming;
-use super::wishes::{TuneRequirements, Wish};
+use super::wishes::{Wish, WishLimits};
 use crate::link::Network;
 use crate::units::Span;
 
@@ -26,14 +26,14 @@ pub struct TuneAdvice {
     pub(crate) verdict: SearchResult,
     /// The settings of the answer, each with its name: the interval, the timeout, and others that are not the default.
     pub(crate) answer: Vec<(String, String)>,
-    pub(crate) wishes: TuneRequirements,
+    pub(crate) wishes: WishLimits,
     #[serde(default)]
     pub(crate) call_model: CallModel,
     /// What the user should know about the measurements and the answer.
     pub(crate) notes: Vec<String>,
     pub(crate) members: usize,
     scenario: String,
-    /// For each wish that could be given up, the settings that meet the other two.
+    /// For each wish that could be given up, the settings that meet the others.
     pub(crate) nearest: Vec<NearestSettings>,
     /// The settings that were tried, by interval and timeout.
     pub(crate) candidates: Vec<AdviceRow>,
@@ -59,17 +59,17 @@ pub(super) enum SearchLimit {
 pub(crate) enum SearchResult {
     /// The answer meets all wishes.
     Fits,
-    /// Settings meet all wishes, but callers would lose more with them. The answer is the settings in use.
+    /// Only in files until 0.1.4: settings meet all wishes, but cost calls. The answer is the settings in use.
     CostsCalls,
-    /// No settings meet all wishes. The answer meets the two that the ranking keeps, or is the settings in use.
+    /// No settings meet all wishes. The answer meets those that the ranking keeps, or is the settings in use.
     Conflict,
-    /// No safe settings meet even two wishes. The answer is the settings in use.
+    /// No safe settings miss only one wish. The answer is the settings in use.
     NothingFits,
     /// The search reached its limit before an answer was confirmed. The answer is the settings in use.
     CutShort,
 }
 
-/// Settings that meet two wishes.
+/// Settings that miss one wish.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct NearestSettings {
     pub(crate) given_up: Wish,
@@ -94,7 +94,7 @@ pub(crate) struct AdviceRow {
     pub(crate) unsafe_because: Option<String>,
     pub(crate) is_in_use: bool,
     pub(crate) is_answer: bool,
-    /// Whether these settings would be the answer, if callers did not lose more with them.
+    /// Only in files until 0.1.4: these settings would be the answer, if callers did not lose more with them.
     #[serde(default)]
     pub(crate) is_withheld: bool,
 }
@@ -136,7 +136,7 @@ impl TuneAdvice {
             format: Self::FORMAT,
             verdict,
             answer: named.map(|setting| (setting.name.to_owned(), setting.value(&tuning).to_string())).collect(),
-            wishes: question.wishes,
+            wishes: question.limits(),
             call_model: question.call_model(),
             notes,
             members: scenario.topology.nodes,
@@ -184,11 +184,9 @@ impl TuneAdvice {
         self.candidates.iter().any(|other| other.is_in_use && self.call_model.is_worse(&row.figures, &other.figures))
     }
 
-    /// Whether the answer is shown for pasting: it meets all wishes, or is the choice of a ranking. One that costs
-    /// calls, as one of 0.1.2 may, is not.
+    /// Whether the answer is shown for pasting: it meets all wishes, or is the choice of a ranking.
     pub(crate) fn is_offered(&self) -> bool {
-        let answer = self.answer_row();
-        (self.fits() || !answer.is_in_use) && !self.costs_calls(answer)
+        self.fits() || !self.answer_row().is_in_use
     }
 
     /// The measurements of the answer.

@@ -36,7 +36,7 @@ impl CallModel {
         Some((unknown_s + ejected_s) * CALLS_PER_S / DAYS_PER_MONTH)
     }
 
-    /// Whether callers lose more with `figures` than with those `in_use`. Such settings are never offered.
+    /// Whether callers lose more with `figures` than with those `in_use`.
     pub(super) fn is_worse(self, figures: &TimingFigures, in_use: &TimingFigures) -> bool {
         // It is not known which ejections come from the rare pauses, so both ends of the range count.
         [self, Self { ejection_weight: 1.0, ..self }].into_iter().any(|model| {

@@ -7,7 +7,7 @@ use super::wishes::Wish;
 const RELAXED_MARGIN: f64 = 1.2;
 
 impl TuneAdvice {
-    /// The lines of a table, with a column for the settings in use, and one for each pair of wishes that can be met.
+    /// The lines of a table, with a column for the settings in use, and one for each wish that can be given up.
     /// Empty if there is nothing to choose.
     pub(crate) fn choices(&self) -> Vec<Vec<String>> {
         if self.nearest.is_empty() {
@@ -15,7 +15,8 @@ impl TuneAdvice {
         }
         let in_use = self.candidates.iter().filter(|row| row.is_in_use).map(|row| (String::new(), row));
         let choices = in_use.chain(self.nearest.iter().filter_map(|nearest| self.choice(nearest)));
-        let mut lines: Vec<_> = ["--rank"].iter().chain(&Self::COLUMNS).map(|name| vec![(*name).to_owned()]).collect();
+        let heads = ["--rank".to_owned()].into_iter().chain(self.columns());
+        let mut lines: Vec<_> = heads.map(|head| vec![head]).collect();
         for (head, row) in choices {
             for (line, cell) in lines.iter_mut().zip([head].into_iter().chain(self.cells(row))) {
                 line.push(cell.trim_end().to_owned());
@@ -28,12 +29,10 @@ impl TuneAdvice {
     pub(super) fn about_choices(&self) -> Vec<String> {
         let rows: Vec<_> = self.nearest.iter().filter_map(|nearest| Some(self.choice(nearest)?.1)).collect();
         let (confirmed, open): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.figures.has_percentile());
-        // A choice that costs calls would not be offered, however far the wish is relaxed.
-        let relaxed: Vec<_> =
-            confirmed.iter().filter(|row| !self.costs_calls(row)).filter_map(|row| self.relaxed_for(row)).collect();
+        let relaxed: Vec<_> = confirmed.iter().filter_map(|row| self.relaxed_for(row)).collect();
         let mut lines = Vec::new();
         if !confirmed.is_empty() {
-            lines.push("Each confirmed choice below meets two wishes, and misses the third the least.".to_owned());
+            lines.push("Each confirmed choice below misses only one wish, and that by the least.".to_owned());
         }
         if !relaxed.is_empty() && !self.is_offered() {
             let pick =
@@ -48,7 +47,7 @@ impl TuneAdvice {
 
     /// The flags with which a row would meet the wishes that it misses. `None` if it misses none, or no value would do.
     pub(super) fn relaxed_for(&self, row: &AdviceRow) -> Option<String> {
-        let missed = Wish::ALL.into_iter().filter(|wish| row.figures.proven(*wish) > self.wishes.limit(*wish));
+        let missed = self.wishes.stated().filter(|wish| row.figures.proven(*wish) > self.wishes.limit(*wish));
         let measured =
             |wish| if wish == Wish::Ejections { row.figures.ejections_below() } else { row.figures.proven(wish) };
         let flags: Option<Vec<_>> = missed.map(|wish| wish.as_flag(measured(wish) * RELAXED_MARGIN)).collect();
@@ -57,7 +56,7 @@ impl TuneAdvice {
 
     /// The ranking that chooses these settings, and their figures.
     fn choice(&self, nearest: &NearestSettings) -> Option<(String, &AdviceRow)> {
-        let kept: Vec<_> = Wish::ALL.into_iter().filter(|wish| *wish != nearest.given_up).map(Wish::word).collect();
+        let kept: Vec<_> = self.wishes.stated().filter(|wish| *wish != nearest.given_up).map(Wish::word).collect();
         Some((kept.join(","), self.candidates.iter().find(|row| row.settings() == nearest.settings)?))
     }
 }

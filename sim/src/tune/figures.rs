@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::wishes::{HOURS_PER_MONTH, TuneRequirements, Wish};
+use super::wishes::{HOURS_PER_MONTH, Wish, WishLimits};
 
 /// Number of crashes from which the 99th percentile is stated. If more than one crash in a hundred were slower than the
 /// slowest of these, it would have shown with a probability of 95 % (1 - 0.99^300).
 pub(super) const CRASHES_FOR_P99: usize = 300;
+
+/// The same for the 95th percentile of partitions (1 - 0.95^60). Each needs a run of its own.
+pub(super) const PARTITIONS_FOR_P95: usize = 60;
 
 /// The slowest crash counts as an outlier, and a further one in this many.
 const CRASHES_PER_OUTLIER: usize = 50;
@@ -25,6 +28,9 @@ pub(crate) struct TimingFigures {
     pub(crate) detect_slowest_ms: Option<f64>,
     /// The time that the 99th percentile is below, with 95 % confidence, if there were enough crashes.
     pub(crate) detect_p99_below_ms: Option<f64>,
+    /// For each partition, the milliseconds until all members had noticed it, or `None` if some never did.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) partitions_ms: Vec<Option<f64>>,
     pub(crate) ejections: u64,
     /// The simulated time in which ejections were counted.
     pub(crate) hours: f64,
@@ -43,7 +49,16 @@ impl TimingFigures {
             Wish::Ejections if self.ejections == 0 => 0.0,
             Wish::Ejections => self.ejections as f64 / self.hours * HOURS_PER_MONTH,
             Wish::Traffic => self.bytes_per_s,
+            Wish::Partition => self.partition_times_ms().fold(0.0, f64::max),
         }
+    }
+
+    pub(super) fn partition_mean_ms(&self) -> f64 {
+        self.partition_times_ms().sum::<f64>() / self.partitions_ms.len() as f64
+    }
+
+    fn partition_times_ms(&self) -> impl Iterator<Item = f64> {
+        self.partitions_ms.iter().map(|ms| ms.unwrap_or(f64::INFINITY))
     }
 
     /// The detection time without the slowest crashes, in milliseconds. One unlucky crash counts against these
@@ -59,14 +74,15 @@ impl TimingFigures {
     }
 
     /// Whether `wishes` are met, or only so few crashes were late that further ones may prove the percentile.
-    pub(super) fn is_promising(&self, wishes: &TuneRequirements) -> bool {
+    pub(super) fn is_promising(&self, wishes: &WishLimits) -> bool {
         self.meets(&wishes.with_limit(Wish::Detection, f64::MAX))
-            && self.slowest_without(self.crashes.max(CRASHES_FOR_P99) / 100) <= wishes.detect_p99_ms
+            && self.slowest_without(self.crashes.max(CRASHES_FOR_P99) / 100) <= wishes.limit(Wish::Detection)
     }
 
-    /// Whether there were enough crashes to state the 99th percentile.
+    /// Whether there were enough crashes, and enough partitions if any, to state their percentiles.
     pub(crate) const fn has_percentile(&self) -> bool {
-        self.crashes >= CRASHES_FOR_P99
+        let partitions = self.partitions_ms.len();
+        self.crashes >= CRASHES_FOR_P99 && (partitions == 0 || partitions >= PARTITIONS_FOR_P95)
     }
 
     /// The rate of ejections per month that the true one is below, with 95 % confidence.
@@ -84,13 +100,14 @@ impl TimingFigures {
         }
     }
 
-    pub(crate) fn meets(&self, wishes: &TuneRequirements) -> bool {
-        self.broken.is_none() && Wish::ALL.iter().all(|wish| self.proven(*wish) <= wishes.limit(*wish))
+    pub(crate) fn meets(&self, wishes: &WishLimits) -> bool {
+        self.broken.is_none() && wishes.stated().all(|wish| self.proven(wish) <= wishes.limit(wish))
     }
 
     /// Adds the runs of another measurement of the same settings.
     pub(super) fn merge(&mut self, other: &Self) {
         self.add_detections_ms(other.detections_ms.iter().copied());
+        self.partitions_ms.extend(&other.partitions_ms);
         self.ejections += other.ejections;
         self.hours += other.hours;
         self.bytes_per_s = self.bytes_per_s.max(other.bytes_per_s);
@@ -123,6 +140,7 @@ fn mean_below(count: f64) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::tune::TuneRequirements;
 
     #[test]
     fn the_upper_limit_of_a_rate_is_that_of_the_tables() {
@@ -134,7 +152,8 @@ mod tests {
 
     #[test]
     fn confirmed_ejections_must_meet_the_wish_with_their_upper_limit() {
-        let wishes = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 3.0, bytes_per_s: 1e3 };
+        let required = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 3.0, bytes_per_s: 1e3 };
+        let wishes = WishLimits { required, partition_p95_ms: None };
         let mut figures = TimingFigures { ejections: 2, hours: HOURS_PER_MONTH, ..TimingFigures::default() };
         figures.add_detections(vec![Some(Duration::from_millis(500)); CRASHES_FOR_P99 - 1]);
         assert!(figures.meets(&wishes) && !figures.has_percentile());
@@ -158,7 +177,8 @@ mod tests {
 
     #[test]
     fn one_late_crash_needs_further_crashes_to_prove_the_percentile() {
-        let wishes = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 0.0, bytes_per_s: 1e3 };
+        let required = TuneRequirements { detect_p99_ms: 1e3, false_per_month: 0.0, bytes_per_s: 1e3 };
+        let wishes = WishLimits { required, partition_p95_ms: None };
         let mut figures = TimingFigures::default();
         figures.add_detections_ms([500.0; 460].into_iter().chain([2e3]));
         assert!(figures.is_promising(&wishes) && !figures.meets(&wishes));

@@ -9,8 +9,8 @@ use rayon::prelude::*;
 use tidings_core::detector::{DetectorMechanism, STALL_FIGURE_MAX};
 use toml::Spanned;
 
-use super::figures::{CRASHES_FOR_P99, TimingFigures};
-use super::wishes::TuneRequirements;
+use super::figures::{CRASHES_FOR_P99, PARTITIONS_FOR_P95, TimingFigures};
+use super::wishes::WishLimits;
 use super::world::{PauseKind, is_steady};
 use crate::run::trial::{self, FIRST_CRASH_AFTER, LEARNING_MAX, TrialParts, TrialResult};
 use crate::scenario::Scenario;
@@ -19,6 +19,8 @@ use crate::units::Span;
 
 /// Number of crashes in the first measurement of each setting.
 const SURVEY_CRASHES: usize = 30;
+/// The same for partitions.
+const SURVEY_PARTITIONS: usize = 6;
 
 /// At most one member in this many crashes in a run, so that the cluster keeps about its size.
 const MEMBERS_PER_CRASH: usize = 4;
@@ -111,11 +113,7 @@ impl TrialPlan {
     }
 
     /// Makes the runs, on all cores. Stops early once `wishes` are not met. `None` if the time was up before the end.
-    pub(super) fn measure(
-        &self,
-        wishes: Option<&TuneRequirements>,
-        observer: &dyn TrialObserver,
-    ) -> Option<TimingFigures> {
+    pub(super) fn measure(&self, wishes: Option<&WishLimits>, observer: &dyn TrialObserver) -> Option<TimingFigures> {
         let mut figures = TimingFigures::default();
         let mut seeds = (0..).map(|index| self.effort.first_seed.wrapping_add(index));
         let mut lives_left = self.life_runs;
@@ -138,35 +136,60 @@ impl TrialPlan {
         Some(figures)
     }
 
+    /// Adds partitions to `figures`: enough for a percentile if the crashes have one. `None` if the time was up.
+    pub(super) fn measure_partitions(&self, figures: &mut TimingFigures, observer: &dyn TrialObserver) -> Option<()> {
+        let count = if figures.has_percentile() { PARTITIONS_FOR_P95 } else { SURVEY_PARTITIONS };
+        let stall = stall_to_learn(&self.crashes).unwrap_or_default();
+        let run = |index: usize| {
+            let seed = self.effort.first_seed.wrapping_add(index as u64);
+            let scenario = self.for_run(&self.crashes, seed);
+            (!observer.is_over()).then(|| trial::partition(&scenario, seed, stall, self.faults_spread_over()))
+        };
+        for result in (0..count).into_par_iter().map(run).collect::<Option<Vec<_>>>()? {
+            match result {
+                Ok(took) => figures.partitions_ms.push(took.map(|took| took.as_secs_f64() * 1e3)),
+                Err(what) => _ = figures.broken.get_or_insert(what),
+            }
+        }
+        Some(())
+    }
+
+    /// The added faults are spread over a timeline that is not the same at all times.
+    fn faults_spread_over(&self) -> Duration {
+        if self.is_steady { Duration::ZERO } else { self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER) }
+    }
+
     /// The next runs: `lives` that measure ejections, and some of the crashes that are still `wanted`.
     fn batch(&self, lives: usize, wanted: usize) -> impl Iterator<Item = TrialParts> {
         let (in_batch, each) = (wanted.min(CRASHES_FOR_P99 / BATCHES), self.crashes_per_run);
         let mut crashes = vec![0; if self.shares_runs { 0 } else { lives }];
         crashes.extend((0..in_batch).step_by(each).map(|planned| (wanted - planned).min(each)));
         crashes.resize(crashes.len().max(lives), 0);
-        // The crashes are spread over a timeline that is not the same at all times.
-        let spread_over =
-            if self.is_steady { Duration::ZERO } else { self.crashes.lasts.0.saturating_sub(FIRST_CRASH_AFTER) };
         crashes.into_iter().enumerate().map(move |(index, crashes)| TrialParts {
             // Ejections count from the start of a run.
             stall_to_learn: stall_to_learn(&self.crashes).filter(|_| index >= lives).unwrap_or_default(),
             life: (index < lives).then_some(self.life.lasts.0),
             crashes,
-            crashes_apart: spread_over.div_f64(crashes.max(1) as f64),
+            crashes_apart: self.faults_spread_over().div_f64(crashes.max(1) as f64),
         })
     }
 
     fn run(&self, parts: TrialParts, seed: u64, observer: &dyn TrialObserver) -> Result<TrialResult, String> {
-        let mut scenario = if parts.life.is_some() { &self.life } else { &self.crashes }.clone();
-        if self.is_steady {
-            scenario.lasts = Span(self.life.lasts.0 + CRASH_RUN_LASTS.0);
-            shift_pauses(&mut scenario, seed);
-        }
+        let scenario = self.for_run(if parts.life.is_some() { &self.life } else { &self.crashes }, seed);
         let result = trial::run(&scenario, seed, parts);
         // Ejections and crashes each count as half of the work.
         let of_lives = f64::from(parts.life.is_some()) / self.life_runs as f64;
         observer.note_run(of_lives.midpoint(parts.crashes as f64 / self.effort.crashes as f64));
         result
+    }
+
+    fn for_run(&self, scenario: &Scenario, seed: u64) -> Scenario {
+        let mut scenario = scenario.clone();
+        if self.is_steady {
+            scenario.lasts = Span(self.life.lasts.0 + CRASH_RUN_LASTS.0);
+            shift_pauses(&mut scenario, seed);
+        }
+        scenario
     }
 
     fn add(&self, result: Result<TrialResult, String>, figures: &mut TimingFigures) {

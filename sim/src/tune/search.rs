@@ -17,8 +17,9 @@ use super::measure::{TrialEffort, TrialObserver as _, TrialPlan, true_share_of_p
 use super::progress::SearchProgress;
 use super::safety;
 use super::settings::TunedSettings;
-use super::wishes::{TuneRequirements, Wish, WishRanking};
+use super::wishes::{TuneRequirements, Wish, WishLimits, WishRanking};
 use crate::scenario::Scenario;
+use crate::units::Span;
 
 /// Each confirmation begins this many seeds after the one before, and the first as many after the search.
 const SEEDS_APART: u64 = 1_000_000;
@@ -43,6 +44,8 @@ pub struct TuneQuestion {
     pub scenario: Scenario,
     /// The wishes.
     pub wishes: TuneRequirements,
+    /// A further wish: the time within which all members must notice 95 of 100 partitions into two halves.
+    pub partition_p95: Option<Span>,
     /// Maximum number of settings to try, including those in use.
     pub candidates: usize,
     /// Number of measurements of ejections and traffic that confirm an answer.
@@ -66,11 +69,19 @@ impl TuneQuestion {
         Self {
             scenario,
             wishes,
+            partition_p95: None,
             candidates: Self::CANDIDATES.into(),
             seeds: Self::SEEDS.into(),
             from: 1,
             ranking: None,
             crashes_per_month: CallModel::default().crashes_per_month,
+        }
+    }
+
+    pub(super) fn limits(&self) -> WishLimits {
+        WishLimits {
+            required: self.wishes,
+            partition_p95_ms: self.partition_p95.map(|time| time.0.as_secs_f64() * 1e3),
         }
     }
 
@@ -83,8 +94,12 @@ impl TuneQuestion {
 /// progress bar on standard error.
 ///
 /// # Errors
-/// If the scenario cannot be run with the settings in use, or the time was up before they were measured.
+/// If the ranking names a wish that is not stated, the scenario cannot be run with the settings in use, or the time was
+/// up before they were measured.
 pub fn advise(question: &TuneQuestion, shows: bool, is_over: &(dyn Fn() -> bool + Sync)) -> Result<TuneAdvice, String> {
+    if question.partition_p95.is_none() && question.ranking.is_some_and(|ranking| ranking.names_partition) {
+        return Err("--rank names partition, but there is no such wish; add --partition-p95 TIME".to_owned());
+    }
     let mut search = TimingSearch::new(question, SearchProgress::new(shows, is_over));
     let in_use = search.candidates[0];
     let advice = match search.survey(&[in_use]) {
@@ -117,7 +132,7 @@ impl TriedTiming {
         Self { usual_detection_ms: figures.detection_without_outliers(), figures, confirmed_from, safety: None }
     }
 
-    fn may_meet(&self, wishes: &TuneRequirements) -> bool {
+    fn may_meet(&self, wishes: &WishLimits) -> bool {
         self.figures.meets(wishes) && !matches!(self.safety, Some(Err(_)))
     }
 }
@@ -154,10 +169,9 @@ impl<'a> TimingSearch<'a> {
     }
 
     fn advice(&mut self) -> TuneAdvice {
-        let (in_use, wishes) = (self.candidates[0], self.question.wishes);
+        let (in_use, wishes) = (self.candidates[0], self.question.limits());
         let mut nearest = Vec::new();
-        let (mut verdict, found) = match self.fitting() {
-            Ok(Some(settings)) if self.costs_calls(settings) => (SearchResult::CostsCalls, settings),
+        let (mut verdict, answer) = match self.fitting() {
             Ok(Some(settings)) => (SearchResult::Fits, settings),
             Ok(None) => {
                 let ranked = self.ranked();
@@ -170,7 +184,6 @@ impl<'a> TimingSearch<'a> {
             }
             Err(SearchCutShort) => (SearchResult::CutShort, in_use),
         };
-        let answer = if self.costs_calls(found) { in_use } else { found };
         // The answer stands even if there is no time left to show its neighbours.
         let _ = self.survey(&answer.neighbours(&self.candidates));
         // Settings that were only tried for comparison may turn out to meet all wishes. They are confirmed next.
@@ -195,7 +208,7 @@ impl<'a> TimingSearch<'a> {
             unsafe_because: tried.safety.clone().and_then(Result::err),
             is_in_use: *other == in_use,
             is_answer: *other == answer,
-            is_withheld: *other == found && found != answer,
+            is_withheld: false,
         };
         let rows = self.tried.iter().map(row).collect();
         TuneAdvice::new(self.question, answer, verdict, rows, nearest).with_limit(self.reached_limit())
@@ -209,7 +222,7 @@ impl<'a> TimingSearch<'a> {
     /// This choice if it is confirmed, or else the next one that gives up the same wish. If the time is up, the one
     /// that was next in line.
     fn confirmed_choice(&mut self, mut choice: NearestSettings) -> Option<NearestSettings> {
-        let kept = self.question.wishes.with_limit(choice.given_up, f64::MAX);
+        let kept = self.question.limits().with_limit(choice.given_up, f64::MAX);
         while matches!(self.confirm(choice.settings, &kept), Ok(false)) {
             choice = self.nearest(choice.given_up)?;
         }
@@ -223,7 +236,7 @@ impl<'a> TimingSearch<'a> {
     /// Confirmed and safe settings that meet all wishes. If they cost calls by further ejections, settings without
     /// these are preferred.
     fn fitting(&mut self) -> Result<Option<TunedSettings>, SearchCutShort> {
-        let wishes = self.question.wishes;
+        let wishes = self.question.limits();
         let Some(found) = self.confirmed(&wishes)? else { return Ok(None) };
         let [ejections, today] = [found, self.candidates[0]].map(|one| self.tried[&one].figures.seen(Wish::Ejections));
         if self.costs_calls(found)
@@ -235,7 +248,7 @@ impl<'a> TimingSearch<'a> {
         Ok(Some(found))
     }
 
-    fn confirmed(&mut self, wishes: &TuneRequirements) -> Result<Option<TunedSettings>, SearchCutShort> {
+    fn confirmed(&mut self, wishes: &WishLimits) -> Result<Option<TunedSettings>, SearchCutShort> {
         while let Some(settings) = self.first_that_meets(wishes)? {
             if self.confirm(settings, wishes)? {
                 return Ok(Some(settings));
@@ -246,9 +259,10 @@ impl<'a> TimingSearch<'a> {
 
     /// Confirmed and safe settings that give up the least important wish that they can, if the wishes are ranked.
     fn ranked(&mut self) -> Result<Option<NearestSettings>, SearchCutShort> {
-        for given_up in self.question.ranking.into_iter().flat_map(WishRanking::dispensable) {
+        let wishes = self.question.limits();
+        for given_up in self.question.ranking.into_iter().flat_map(|ranking| ranking.dispensable(&wishes)) {
             while let Some(nearest) = self.nearest(given_up) {
-                if self.confirm(nearest.settings, &self.question.wishes.with_limit(given_up, f64::MAX))? {
+                if self.confirm(nearest.settings, &wishes.with_limit(given_up, f64::MAX))? {
                     return Ok(Some(nearest));
                 }
             }
@@ -258,14 +272,15 @@ impl<'a> TimingSearch<'a> {
 
     /// The nearest settings for each wish that could be given up. One of them may be `known`.
     fn ways_out(&mut self, known: Option<NearestSettings>) -> Vec<NearestSettings> {
+        let wishes = self.question.limits().stated();
         let way_out = |wish| known.filter(|known| known.given_up == wish).or_else(|| self.nearest(wish));
-        Wish::ALL.into_iter().filter_map(way_out).collect()
+        wishes.filter_map(way_out).collect()
     }
 
-    /// The settings that miss one wish by the smallest factor, and meet the other two. At the limit of the search, only
+    /// The settings that miss one wish by the smallest factor, and meet the others. At the limit of the search, only
     /// those that were tried count.
     fn nearest(&mut self, given_up: Wish) -> Option<NearestSettings> {
-        let wishes = self.question.wishes;
+        let wishes = self.question.limits();
         (1..=RELAXED_TIMES_MAX).find_map(|times| {
             let relaxed = wishes.with_limit(given_up, wishes.limit(given_up).max(1.0) * RELAXED_BY.powi(times));
             let settings = self.first_that_meets(&relaxed).unwrap_or_else(|SearchCutShort| {
@@ -276,7 +291,7 @@ impl<'a> TimingSearch<'a> {
     }
 
     /// The first candidate that meets `wishes` by what is measured so far, or by a quick measurement.
-    fn first_that_meets(&mut self, wishes: &TuneRequirements) -> Result<Option<TunedSettings>, SearchCutShort> {
+    fn first_that_meets(&mut self, wishes: &WishLimits) -> Result<Option<TunedSettings>, SearchCutShort> {
         while let Some(settings) = self.candidates.iter().copied().find(|settings| self.may_meet(*settings, wishes)) {
             if self.tried.contains_key(&settings) {
                 return Ok(Some(settings));
@@ -286,10 +301,10 @@ impl<'a> TimingSearch<'a> {
         Ok(None)
     }
 
-    fn may_meet(&self, settings: TunedSettings, wishes: &TuneRequirements) -> bool {
+    fn may_meet(&self, settings: TunedSettings, wishes: &WishLimits) -> bool {
         match self.tried.get(&settings) {
             Some(tried) => tried.may_meet(wishes),
-            None => Wish::ALL.into_iter().all(|wish| self.may_reach(settings, wish, wishes.limit(wish))),
+            None => wishes.stated().all(|wish| self.may_reach(settings, wish, wishes.limit(wish))),
         }
     }
 
@@ -300,7 +315,7 @@ impl<'a> TimingSearch<'a> {
                 let unnoticed = settings.timing.probe_interval.0.mul_f64(DETECTION_PER_INTERVAL_MIN);
                 (unnoticed + settings.pauses.machine_pause.0).as_secs_f64() * 1e3
             }
-            Wish::Ejections => 0.0,
+            Wish::Ejections | Wish::Partition => 0.0,
             Wish::Traffic => self.estimates[&settings].bytes_per_s * TRAFFIC_PER_ESTIMATE_MIN,
         };
         let mut whole = self.tried.iter().filter(|(_, tried)| tried.figures.broken.is_none());
@@ -314,16 +329,14 @@ impl<'a> TimingSearch<'a> {
         let heartbeats_left = other.timing.probe_interval.0.div_duration_f64(settings.timing.probe_interval.0).min(1.0);
         match wish {
             // More patience finds no crash sooner. Otherwise the time changes as its estimate does.
-            Wish::Detection => {
+            Wish::Detection | Wish::Partition => {
+                let is_crash = wish == Wish::Detection;
+                let usual_ms = if is_crash { tried.usual_detection_ms } else { tried.figures.partition_mean_ms() };
                 let (new, old) = (&self.estimates[&as_patient], &self.estimates[&other]);
                 let share = new.detect_p50.div_duration_f64(old.detect_p50);
                 let share = share.min(new.detect_p99.div_duration_f64(old.detect_p99));
                 // Faster settings may find a crash that these never found.
-                if tried.usual_detection_ms.is_infinite() && share < 1.0 {
-                    0.0
-                } else {
-                    tried.usual_detection_ms * share
-                }
+                if usual_ms.is_infinite() && share < 1.0 { 0.0 } else { usual_ms * share }
             }
             // More patience may end all ejections, and the traffic that they cause.
             Wish::Ejections | Wish::Traffic if is_more_patient && tried.figures.ejections > 0 => 0.0,
@@ -354,7 +367,7 @@ impl<'a> TimingSearch<'a> {
     }
 
     /// Whether settings meet `wishes` with seeds that were not used yet, and pass the checks of correctness.
-    fn confirm(&mut self, settings: TunedSettings, wishes: &TuneRequirements) -> Result<bool, SearchCutShort> {
+    fn confirm(&mut self, settings: TunedSettings, wishes: &WishLimits) -> Result<bool, SearchCutShort> {
         // A measurement ends early if it misses a wish. Together with earlier runs, it may then meet that wish again.
         while !self.tried[&settings].figures.has_percentile() {
             self.confirmations += 1;
@@ -364,7 +377,7 @@ impl<'a> TimingSearch<'a> {
             let mut figures = self.measure(settings, effort, Some(wishes))?;
             // Runs that missed a wish are never dropped. Otherwise settings could be tried until they are lucky.
             let earlier = &self.tried[&settings];
-            if earlier.confirmed_from.is_some() || !earlier.figures.meets(&self.question.wishes) {
+            if earlier.confirmed_from.is_some() || !earlier.figures.meets(&self.question.limits()) {
                 figures.merge(&earlier.figures);
             }
             let is_ruled_out = !figures.meets(wishes);
@@ -392,9 +405,13 @@ impl<'a> TimingSearch<'a> {
         &self,
         settings: TunedSettings,
         effort: TrialEffort,
-        wishes: Option<&TuneRequirements>,
+        wishes: Option<&WishLimits>,
     ) -> Result<TimingFigures, SearchCutShort> {
         let plan = TrialPlan::new(&settings.scenario(&self.question.scenario), effort);
-        plan.measure(wishes, &self.progress).ok_or(SearchCutShort)
+        let mut figures = plan.measure(wishes, &self.progress).ok_or(SearchCutShort)?;
+        if self.question.partition_p95.is_some() && figures.broken.is_none() {
+            plan.measure_partitions(&mut figures, &self.progress).ok_or(SearchCutShort)?;
+        }
+        Ok(figures)
     }
 }

@@ -8,24 +8,22 @@ use crate::units::Span;
 
 impl TuneAdvice {
     /// The heads of the table's columns.
-    pub(crate) const COLUMNS: [&str; 12] = [
-        "interval",
-        "timeout",
-        "machine",
-        "process",
-        "mean",
-        "slowest",
-        "crashes",
-        "confirmed",
-        "ejections",
-        "traffic",
-        "failed calls",
-        "",
-    ];
+    pub(crate) fn columns(&self) -> Vec<String> {
+        let mut heads = vec!["interval", "timeout", "machine", "process", "mean", "slowest", "crashes", "confirmed"];
+        heads.extend(self.wishes_after_detection().map(Wish::word));
+        heads.extend(["failed calls", ""]);
+        heads.into_iter().map(str::to_owned).collect()
+    }
+
+    /// The wishes that have one column each.
+    fn wishes_after_detection(&self) -> impl Iterator<Item = Wish> {
+        self.wishes.stated().filter(|wish| *wish != Wish::Detection)
+    }
 
     /// What the columns mean.
     pub(crate) fn legend(&self) -> String {
-        [
+        let partition = "partition: the longest time until all members had noticed a split into halves.\n";
+        let lines = [
             "machine, process: the settings machine_pause and process_pause.",
             "mean, slowest: the time until all members knew of a silent crash.",
             "confirmed: measured again with new seeds, and with enough crashes for a percentile.",
@@ -33,8 +31,8 @@ impl TuneAdvice {
             "ejections: running members taken out. *: the wish is not met.",
             &self.call_model.legend(),
             "worse: more calls fail than with the settings in use.",
-        ]
-        .join("\n")
+        ];
+        self.wishes.partition_p95_ms.map_or("", |_| partition).to_owned() + &lines.join("\n")
     }
 
     /// What the search found, in one sentence.
@@ -50,16 +48,17 @@ impl TuneAdvice {
             }
             SearchResult::Conflict => format!("No settings were found that meet all wishes. The nearest: {timing}."),
             SearchResult::NothingFits => {
-                format!("No safe settings were found that meet even two wishes. In use: {timing}.")
+                format!("No safe settings were found that miss only one wish. In use: {timing}.")
             }
             SearchResult::CutShort => format!("The search ended before an answer was confirmed. In use: {timing}."),
         }
     }
 
     /// What the answer gives and costs: for each wish, its name and some lines.
-    pub(crate) fn figures(&self) -> [(&'static str, Vec<String>); 3] {
+    pub(crate) fn figures(&self) -> Vec<(&'static str, Vec<String>)> {
         let figures = &self.answer_row().figures;
-        Wish::ALL.map(|wish| {
+        let enough = if figures.has_percentile() { "95 % confidence" } else { "too few for a percentile" };
+        let lines = self.wishes.stated().map(|wish| {
             let limit = wish.written(self.wishes.limit(wish));
             let missed = if figures.proven(wish) > self.wishes.limit(wish) { "NOT MET, " } else { "" };
             let seen = wish.written(figures.seen(wish));
@@ -73,7 +72,6 @@ impl TuneAdvice {
                         Some(_) => format!("the slowest crash {seen}"),
                         None => "a crash was never known to all".to_owned(),
                     };
-                    let enough = if figures.has_percentile() { "95 % confidence" } else { "too few for a percentile" };
                     (value, format!("mean {mean}; {} crashes, {enough}", figures.crashes))
                 }
                 Wish::Ejections => {
@@ -81,10 +79,20 @@ impl TuneAdvice {
                     let count = figures.ejections;
                     (seen, format!("{count} in {minutes:.0} minutes, so below {below} with 95 % confidence"))
                 }
+                Wish::Partition => {
+                    let value = match figures.seen(wish) {
+                        f64::INFINITY => "a partition was never noticed by all".to_owned(),
+                        _ if figures.has_percentile() => format!("95 of 100 partitions within {seen}"),
+                        _ => format!("the slowest partition {seen}"),
+                    };
+                    let mean = wish.written(figures.partition_mean_ms());
+                    (value, format!("mean {mean}; {} partitions, {enough}", figures.partitions_ms.len()))
+                }
                 Wish::Traffic => (seen, "UDP payload, without encryption".to_owned()),
             };
             (wish.name(), vec![format!("{value} ({missed}wish: {limit})"), basis])
-        })
+        });
+        lines.collect()
     }
 
     /// Why the answer is not better, and what the user can do.
@@ -92,7 +100,7 @@ impl TuneAdvice {
         let mut lines: Vec<String> = self.candidates.iter().filter_map(|row| self.cost(row)).collect();
         lines.extend(self.about_choices());
         if self.verdict == SearchResult::NothingFits {
-            lines.extend(Wish::ALL.into_iter().filter_map(|wish| self.unmet(wish)));
+            lines.extend(self.wishes.stated().filter_map(|wish| self.unmet(wish)));
         }
         if !self.is_offered() {
             lines.extend(self.ways_on());
@@ -123,12 +131,17 @@ impl TuneAdvice {
         limit.map(str::to_owned).into_iter().chain(in_use)
     }
 
-    /// Compares the failed calls of the settings that the search found with those of the settings in use.
+    /// The price of the settings that the search found, against the settings in use.
     fn cost(&self, row: &AdviceRow) -> Option<String> {
         let is_found = row.is_withheld || (row.is_answer && !row.is_in_use);
         let in_use = self.candidates.iter().find(|other| other.is_in_use).filter(|_| is_found)?;
         let cost = format!("Failed calls: {}, against {} in use.", row.failed_calls(), in_use.failed_calls());
-        Some(if self.costs_calls(row) { format!("Not offered: {}. {cost}", row.settings()) } else { cost })
+        if row.is_withheld {
+            return Some(format!("Not offered: {}. {cost}", row.settings()));
+        }
+        let later_ms = row.figures.detect_mean_ms.zip(in_use.figures.detect_mean_ms).map(|(new, old)| new - old);
+        let Some(later_ms) = later_ms.filter(|ms| *ms > 0.0) else { return Some(cost) };
+        Some(format!("The price: a crash is known {} later, on average. {cost}", Wish::Detection.written(later_ms)))
     }
 
     /// Says so if no tried settings meet this wish.
@@ -158,8 +171,8 @@ impl TuneAdvice {
         ]
     }
 
-    /// The row of the table, as in [`TuneAdvice::COLUMNS`].
-    pub(crate) fn cells(&self, row: &AdviceRow) -> [String; 12] {
+    /// The row of the table, as in [`TuneAdvice::columns`].
+    pub(crate) fn cells(&self, row: &AdviceRow) -> Vec<String> {
         let figures = &row.figures;
         let whole = |text: String| if figures.broken.is_some() { "-".to_owned() } else { text };
         let cell = |wish: Wish| {
@@ -172,7 +185,7 @@ impl TuneAdvice {
             (row.unsafe_because.is_some() || figures.broken.is_some(), "unsafe"),
             (self.costs_calls(row), "worse"),
         ];
-        [
+        let mut cells = vec![
             row.timing.probe_interval.to_string(),
             row.timing.probe_timeout.to_string(),
             row.pauses.machine_pause.to_string(),
@@ -181,11 +194,11 @@ impl TuneAdvice {
             cell(Wish::Detection),
             figures.crashes.to_string(),
             if figures.has_percentile() { "yes" } else { "no" }.to_owned(),
-            cell(Wish::Ejections),
-            cell(Wish::Traffic),
-            whole(row.failed_calls()),
-            notes.iter().find(|(is_so, _)| *is_so).map_or("", |(_, note)| note).to_owned(),
-        ]
+        ];
+        cells.extend(self.wishes_after_detection().map(cell));
+        cells.push(whole(row.failed_calls()));
+        cells.push(notes.iter().find(|(is_so, _)| *is_so).map_or("", |(_, note)| note).to_owned());
+        cells
     }
 }
 
@@ -215,8 +228,8 @@ impl AdviceRow {
 /// Writes the table first and the answer last, where a terminal shows it.
 impl fmt::Display for TuneAdvice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut lines = vec![Self::COLUMNS.map(str::to_owned).to_vec()];
-        lines.extend(self.candidates.iter().map(|row| self.cells(row).to_vec()));
+        let mut lines = vec![self.columns()];
+        lines.extend(self.candidates.iter().map(|row| self.cells(row)));
         write_table(f, &lines)?;
         writeln!(f, "{}\n\n{}", self.legend(), self.headline().replace(". ", ".\n"))?;
         for (name, lines) in self.figures() {

@@ -27,7 +27,17 @@ pub fn requirements(detect_p99: Span, false_per_month: f64, budget: Rate) -> Tun
     TuneRequirements { detect_p99_ms: detect_p99.0.as_secs_f64() * 1e3, false_per_month, bytes_per_s: budget.0 / 8.0 }
 }
 
-/// One of the three things that [`TuneRequirements`] limit.
+/// All wishes of a question.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct WishLimits {
+    #[serde(flatten)]
+    pub(crate) required: TuneRequirements,
+    /// Time within which all members must notice 95 of 100 partitions. Without it, none is simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) partition_p95_ms: Option<f64>,
+}
+
+/// One of the things that [`WishLimits`] limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Wish {
@@ -37,16 +47,19 @@ pub(crate) enum Wish {
     Ejections,
     /// In bytes per second.
     Traffic,
+    /// In milliseconds.
+    Partition,
 }
 
 impl Wish {
-    pub(crate) const ALL: [Self; 3] = [Self::Detection, Self::Ejections, Self::Traffic];
+    const ALL: [Self; 4] = [Self::Detection, Self::Ejections, Self::Traffic, Self::Partition];
 
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Detection => "detection time",
             Self::Ejections => "needless ejections",
             Self::Traffic => "traffic of a member",
+            Self::Partition => "partition detection",
         }
     }
 
@@ -56,6 +69,7 @@ impl Wish {
             Self::Detection => "detection",
             Self::Ejections => "ejections",
             Self::Traffic => "traffic",
+            Self::Partition => "partition",
         }
     }
 
@@ -63,6 +77,7 @@ impl Wish {
     pub(super) fn as_flag(self, limit: f64) -> Option<String> {
         limit.is_finite().then(|| match self {
             Self::Detection => format!("--detect-p99 {}s", (limit / 100.0).ceil() / 10.0),
+            Self::Partition => format!("--partition-p95 {}s", (limit / 100.0).ceil() / 10.0),
             Self::Ejections => format!("--ejections {}/hour", (limit / HOURS_PER_MONTH).ceil()),
             Self::Traffic => format!("--budget {}kbit/s", (limit * 8.0 / 100.0).ceil() / 10.0),
         })
@@ -71,8 +86,8 @@ impl Wish {
     /// A value in the unit that a person uses.
     pub(crate) fn written(self, value: f64) -> String {
         match self {
-            Self::Detection if value.is_infinite() => "never".to_owned(),
-            Self::Detection => format!("{:.2} s", value / 1e3),
+            Self::Detection | Self::Partition if value.is_infinite() => "never".to_owned(),
+            Self::Detection | Self::Partition => format!("{:.2} s", value / 1e3),
             Self::Ejections if value == 0.0 => "none".to_owned(),
             Self::Ejections => {
                 let per = |(period, hours): (&'static str, f64)| (value / HOURS_PER_MONTH * hours, period);
@@ -85,35 +100,47 @@ impl Wish {
     }
 }
 
-impl TuneRequirements {
-    pub(crate) const fn limit(&self, wish: Wish) -> f64 {
+impl WishLimits {
+    pub(crate) fn stated(self) -> impl Iterator<Item = Wish> {
+        Wish::ALL.into_iter().filter(move |wish| *wish != Wish::Partition || self.partition_p95_ms.is_some())
+    }
+
+    pub(crate) fn limit(&self, wish: Wish) -> f64 {
         match wish {
-            Wish::Detection => self.detect_p99_ms,
-            Wish::Ejections => self.false_per_month,
-            Wish::Traffic => self.bytes_per_s,
+            Wish::Detection => self.required.detect_p99_ms,
+            Wish::Ejections => self.required.false_per_month,
+            Wish::Traffic => self.required.bytes_per_s,
+            Wish::Partition => self.partition_p95_ms.unwrap_or(f64::INFINITY),
         }
     }
 
-    /// These requirements with another limit for one wish.
+    /// These wishes with another limit for one of them.
     pub(super) const fn with_limit(mut self, wish: Wish, limit: f64) -> Self {
         match wish {
-            Wish::Detection => self.detect_p99_ms = limit,
-            Wish::Ejections => self.false_per_month = limit,
-            Wish::Traffic => self.bytes_per_s = limit,
+            Wish::Detection => self.required.detect_p99_ms = limit,
+            Wish::Ejections => self.required.false_per_month = limit,
+            Wish::Traffic => self.required.bytes_per_s = limit,
+            Wish::Partition => self.partition_p95_ms = Some(limit),
         }
         self
     }
 }
 
-/// The wishes, the most important first. As text: `detection,ejections,traffic`. Wishes that are left out follow in
-/// that order.
+/// The wishes, the most important first. As text: `detection,ejections,traffic,partition`. Wishes that are left out
+/// follow in that order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct WishRanking([Wish; 3]);
+pub struct WishRanking {
+    order: [Wish; 4],
+    pub(super) names_partition: bool,
+}
 
 impl WishRanking {
     /// The wishes that may be given up, the least important first. The most important one is never given up.
-    pub(super) const fn dispensable(self) -> [Wish; 2] {
-        [self.0[2], self.0[1]]
+    pub(super) fn dispensable(self, wishes: &WishLimits) -> Vec<Wish> {
+        let ranked = self.order.into_iter().filter(|wish| wishes.stated().any(|stated| stated == *wish));
+        let mut dispensable: Vec<Wish> = ranked.skip(1).collect();
+        dispensable.reverse();
+        dispensable
     }
 }
 
@@ -124,11 +151,12 @@ impl FromStr for WishRanking {
         let words: Vec<&str> = text.split(',').map(str::trim).collect();
         let place = |wish: &Wish| words.iter().position(|word| *word == wish.word());
         if Wish::ALL.iter().filter_map(place).count() < words.len() {
-            return Err("name each wish at most once, the most important first: detection,ejections,traffic".to_owned());
+            let all = Wish::ALL.map(Wish::word).join(",");
+            return Err(format!("name each wish at most once, the most important first: {all}"));
         }
         let mut wishes = Wish::ALL;
         wishes.sort_by_key(|wish| place(wish).unwrap_or(usize::MAX));
-        Ok(Self(wishes))
+        Ok(Self { order: wishes, names_partition: place(&Wish::Partition).is_some() })
     }
 }
 

@@ -21,7 +21,7 @@ const SLOW_MAX: Duration = Duration::from_millis(250);
 const LOSSY_MIN: f64 = 0.3;
 
 /// Maximum time from the moment at which a node observes something until it reports that.
-const REPORT_DELAY_MAX: Duration = Duration::from_secs(2);
+pub(crate) const REPORT_DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// The true state of all hosts and links at one moment.
 #[derive(Clone, Copy, Debug)]
@@ -59,6 +59,52 @@ impl<'a> GroundTruth<'a> {
     /// Whether `host` would answer a call from `caller` now, if no packet were lost by chance.
     pub(crate) fn answers(self, host: HostIndex, caller: HostIndex) -> bool {
         self.runs_normally(host) && !self.hosts[host].misadvertises && self.link.is_open_both_ways(caller, host)
+    }
+
+    /// Whether a program runs on `host` that is neither paused nor leaving.
+    pub(crate) fn makes_calls(self, host: HostIndex) -> bool {
+        let host = &self.hosts[host];
+        let is_paused = matches!(host.hold, ProcessPause::Frozen(_) | ProcessPause::Stopped(_));
+        host.node.is_some() && !host.is_leaving && !is_paused
+    }
+
+    /// Whether `host` answers the calls that reach it. A leaving process does so until it ends.
+    pub(crate) fn takes_calls(self, host: HostIndex) -> bool {
+        let host = &self.hosts[host];
+        host.node.is_some() && !host.refuses && !host.misadvertises && matches!(host.hold, ProcessPause::Running)
+    }
+
+    pub(crate) fn is_blocked(self, host: HostIndex) -> bool {
+        matches!(self.hosts[host].hold, ProcessPause::Blocked { .. })
+    }
+
+    /// Whether no partition, cut, isolation or total loss separates two hosts, in either direction.
+    pub(crate) fn is_link_open(self, one: HostIndex, other: HostIndex) -> bool {
+        let loss = self.link.mean_loss(one, other).max(self.link.mean_loss(other, one));
+        self.link.is_open_both_ways(one, other) && loss < 1.0
+    }
+
+    /// Incremented whenever links may have been cut or restored.
+    pub(crate) const fn cut_changes(self) -> u64 {
+        self.link.cut_changes()
+    }
+
+    /// The running hosts of each cluster, in groups that reach each other directly or through others.
+    pub(crate) fn sides(self) -> Vec<Vec<HostIndex>> {
+        let mut rest: Vec<HostIndex> = self.running().map(|(host, _)| host).collect();
+        let mut sides = Vec::new();
+        while let Some(first) = rest.pop() {
+            let mut side = vec![first];
+            let mut visited = 0;
+            while let Some(&host) = side.get(visited) {
+                let is_near =
+                    |other: &mut HostIndex| self.layout.joins(host, *other) && self.is_link_open(host, *other);
+                side.extend(rest.extract_if(.., is_near));
+                visited += 1;
+            }
+            sides.push(side);
+        }
+        sides
     }
 
     /// Whether datagrams pass between two hosts in both directions, without heavy loss.

@@ -25,6 +25,7 @@
 mod addresses;
 mod attached;
 pub(crate) mod authority;
+mod call_tiers;
 pub mod check;
 mod cluster;
 mod config;
@@ -67,8 +68,10 @@ use crate::process::Process;
 use crate::trace::{DisplayTime, Trace};
 use crate::world::event_view::EventView;
 use crate::world::report_log::ReportLog;
+pub(crate) use call_tiers::{CallTier, TierChange};
 use event::WorldEvent;
 use ground_truth::ANOMALOUS_AFTER_FAULT;
+pub(crate) use ground_truth::REPORT_DELAY_MAX;
 use host_table::HostTable;
 use identities::HostIdentities;
 use invariants::InvariantChecker;
@@ -127,6 +130,8 @@ pub struct World {
     invariants: InvariantChecker,
     trace: Trace,
     report_log: ReportLog,
+    /// `None` unless a run counts calls.
+    tier_changes: Option<Vec<TierChange>>,
     out: Outbox,
     /// The events of each input that the programs have yet to get. `None` unless programs are attached.
     for_programs: Option<VecDeque<(HostIndex, Vec<Event>)>>,
@@ -160,6 +165,7 @@ impl World {
             invariants: InvariantChecker::default(),
             trace: Trace::new(),
             report_log: ReportLog::new(),
+            tier_changes: None,
             out: Outbox::default(),
             for_programs: None,
             interner: Interner::sharing(),
@@ -643,6 +649,7 @@ impl World {
     fn handle_node_event(&mut self, index: HostIndex, event: Event) {
         let truth = GroundTruth { hosts: &self.hosts, link: &self.net.link, layout: self.layout, now: self.net.now };
         self.report_log.log_event(self.net.now, index, &event, truth);
+        self.log_tier_change(index, &event);
         match event {
             Event::Ready => self.hosts[index].ready_at = Some(self.net.now),
             // A node that has forgotten a member may receive older versions of its records again, from a node that

@@ -17,7 +17,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 
 /// Time after the beginning of a fault that `ReachabilityLog::unreachable_share` ignores: the members need this time to
 /// notice the fault.
-const DETECTION_IGNORED: Duration = Duration::from_secs(5);
+pub(crate) const DETECTION_IGNORED: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug)]
 struct ReachabilityChange {

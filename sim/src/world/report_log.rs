@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use tidings_core::effect::Event;
-use tidings_core::membership::{Epoch, Member, MemberState, NodeId};
+use tidings_core::membership::{Epoch, Member, MemberState, NodeId, Peer};
 use tidings_core::records::{Instance, Key};
 use tidings_core::time::Time;
 
@@ -147,6 +147,11 @@ impl ReportLog {
     /// The start of the member that runs on `host`. `None` if no process runs there.
     pub fn start_on(&self, host: HostIndex) -> Option<StartKey> {
         self.running.get(&host).copied()
+    }
+
+    /// The host on which this start of a member runs, or ran.
+    pub(super) fn host_of(&self, peer: Peer) -> Option<HostIndex> {
+        self.hosts.get(&(peer.id, peer.epoch())).copied()
     }
 
     /// All processes that have ended without a leave message so far.

@@ -258,3 +258,19 @@ fn an_endless_file_is_refused() {
     }
     sim("", "replay /dev/zero").must_be(2, "/dev/zero");
 }
+
+#[test]
+fn the_answer_comes_before_the_figures() {
+    for line in ["run s.toml", "run s.toml --seeds 2"] {
+        let text = sim(ISOLATED, line).text;
+        let (answer, _) = text.split_once("\n  avoided_all_ms ").expect("the figures follow");
+        assert!(answer.starts_with("What happened\n") && answer.contains("Fault 1, the isolation at 5s"), "{text}");
+    }
+}
+
+#[test]
+fn the_help_lists_the_commands_for_maintainers_apart() {
+    let text = sim("", "--help").text;
+    let (for_users, rest) = text.split_once("Commands to maintain").expect("there are two groups");
+    assert!(for_users.contains("\n  tune ") && !for_users.contains("fuzz") && rest.contains("\n  fuzz "), "{text}");
+}

@@ -91,7 +91,7 @@ fn wishes_that_conflict_stand_side_by_side_with_nothing_to_paste() {
     assert!(text.contains("ejections,traffic  detection,ejections\n") && !text.contains("[tuning]"), "{text}");
     let confirmed = text.lines().rfind(|line| line.trim_start().starts_with("confirmed ")).expect("a line of choices");
     assert!(confirmed.split_whitespace().rev().take(2).eq(["yes", "yes"]), "{text}");
-    assert!(!text.contains("Pick one"), "both choices cost calls: {text}");
+    assert!(text.contains("Pick one"), "{text}");
     let relaxed =
         text.split_once("relax the wishes to about ").and_then(|(_, rest)| rest.split_once(',')).expect("a way out").0;
     let (code, text) = sim(Path::new("."), &format!("tune --nodes 8 --seeds 1 --detect-p99 1s {relaxed}"));
@@ -107,22 +107,35 @@ fn a_choice_that_there_was_no_time_to_confirm_says_so() {
     let advice = advise(&TuneQuestion::new(scenario, wishes), false, &|| asked.fetch_add(1, Ordering::Relaxed) > 60);
     let text = advice.expect("the settings in use were measured").to_string();
     assert!(text.contains("not confirmed may owe its figures to luck") && text.contains("raise --time-max"), "{text}");
-    assert!(!text.contains("meets two wishes") && !text.contains("[tuning]"), "{text}");
+    assert!(!text.contains("misses only one wish") && !text.contains("[tuning]"), "{text}");
 }
 
 #[test]
-fn ranked_settings_that_cost_calls_are_offered_in_no_form() {
+fn ranked_settings_that_cost_calls_are_offered_with_their_price() {
     let dir = tempfile::tempdir().expect("a directory");
     let question = "tune --nodes 8 --seeds 1 --detect-p99 1s --budget 0.5kbit/s --rank traffic,ejections";
     let (code, text) = sim(dir.path(), &format!("{question} --out a.json --html a.html"));
     let page = fs::read_to_string(dir.path().join("a.html")).expect("it was written");
     for shown in [&text, &page] {
-        assert!(code == 1 && shown.contains("Not offered: ") && !shown.contains("--tuning"), "{shown}");
+        assert!(code == 1 && shown.contains("The price: ") && shown.contains("--tuning"), "{shown}");
     }
     let result = json(&dir.path().join("a.json"));
-    assert!(row(&result, "is_withheld")["bytes_per_s"].as_f64() <= Some(62.5), "{text}");
-    assert!(row(&result, "is_answer")["is_in_use"] == true && result["answer"][0][1] == "450ms", "{result}");
+    assert!(row(&result, "is_answer")["bytes_per_s"].as_f64() <= Some(62.5), "{text}");
     assert!(!page.contains("class=\"chosen\""));
+}
+
+#[test]
+fn settings_that_meet_all_wishes_are_offered_although_they_detect_later() {
+    let question = "tune --nodes 12 --rtt 1ms --detect-p99 5s --budget 1kbit/s --partition-p95 5s --seeds 1";
+    let (code, text) = sim(Path::new("."), question);
+    assert!(code == 0 && text.contains("--tuning probe_interval=800ms"), "{text}");
+    assert!(text.contains("The price: a crash is known") && text.contains("95 of 100 partitions within"), "{text}");
+}
+
+#[test]
+fn a_partition_that_is_noticed_too_late_misses_its_wish() {
+    let (code, text) = sim(Path::new("."), "tune --nodes 8 --partition-p95 200ms --candidates 1");
+    assert!(code == 1 && text.contains("NOT MET, wish: 0.20 s") && text.contains("about --partition-p95"), "{text}");
 }
 
 #[test]
@@ -177,6 +190,8 @@ fn a_wrong_question_ends_with_2_and_the_right_form() {
         ("--rank traffic,traffic", "at most once"),
         ("--ejections 3", "2/hour"),
         ("--false-per-month nan", "0 or more"),
+        ("--partition-p95 soon", "--partition-p95"),
+        ("--rank partition", "add --partition-p95"),
         ("--rtt 2", "a time such as 2ms"),
         ("--nodes 1", "members, not 1"),
         ("--detect-within 1ms", "detect_within must be"),

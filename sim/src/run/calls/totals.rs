@@ -1,0 +1,121 @@
+//! Sums up the calls and the reaction times of all callers, in all and for each fault.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tidings_core::time::Time;
+
+use crate::fault_figures::{FaultFigure, FaultNumber};
+use crate::run::metrics::{RunMetrics, ms};
+
+/// Calls are counted in seconds of one caller.
+pub(super) struct CallTotals {
+    end: Time,
+    calls_s: f64,
+    lost: LostCalls,
+    faults: BTreeMap<FaultNumber, FaultTotals>,
+}
+
+#[derive(Default)]
+struct LostCalls {
+    /// Another member would have answered.
+    avoidable_s: f64,
+    no_instance_s: f64,
+}
+
+#[derive(Default)]
+struct FaultTotals {
+    lost: LostCalls,
+    noticed: ReactionTimes,
+    healed: ReactionTimes,
+}
+
+/// How soon views followed the beginning or the end of a fault, over all pairs of a caller and a callee.
+#[derive(Default)]
+struct ReactionTimes {
+    pairs: usize,
+    missed: usize,
+    fastest: Option<Duration>,
+    slowest: Option<Duration>,
+}
+
+impl CallTotals {
+    pub(super) fn until(end: Time) -> Self {
+        Self { end, calls_s: 0.0, lost: LostCalls::default(), faults: BTreeMap::new() }
+    }
+
+    /// No call counts after this time.
+    pub(super) const fn end(&self) -> Time {
+        self.end
+    }
+
+    pub(super) fn add_calls(&mut self, seconds: f64) {
+        self.calls_s += seconds;
+    }
+
+    pub(super) fn add_lost(&mut self, fault: Option<FaultNumber>, seconds: f64, is_avoidable: bool) {
+        self.lost.add(seconds, is_avoidable);
+        if let Some(fault) = fault {
+            self.faults.entry(fault).or_default().lost.add(seconds, is_avoidable);
+        }
+    }
+
+    pub(super) fn add_notice(&mut self, fault: FaultNumber, after: Option<Duration>) {
+        self.faults.entry(fault).or_default().noticed.add(after);
+    }
+
+    pub(super) fn add_healing(&mut self, fault: FaultNumber, after: Option<Duration>) {
+        self.faults.entry(fault).or_default().healed.add(after);
+    }
+
+    pub(super) fn record(&self, metrics: &mut RunMetrics) {
+        let share = |seconds: f64| (self.calls_s > 0.0).then(|| seconds / self.calls_s);
+        metrics.record_some("calls_lost_share", share(self.lost.all_s()));
+        metrics.record_some("calls_avoidable_share", share(self.lost.avoidable_s));
+        metrics.record_some("calls_no_instance_share", share(self.lost.no_instance_s));
+        for (number, fault) in &self.faults {
+            for (figure, value) in [
+                (FaultFigure::NoticedFirst, fault.noticed.fastest.map(ms)),
+                (FaultFigure::NoticedLast, fault.noticed.of_all().map(ms)),
+                (FaultFigure::Unnoticed, fault.noticed.missed_share()),
+                (FaultFigure::CallsLost, share(fault.lost.all_s())),
+                (FaultFigure::CallsAvoidable, share(fault.lost.avoidable_s)),
+                (FaultFigure::Healed, fault.healed.of_all().map(ms)),
+            ] {
+                metrics.record_some(&figure.name(*number), value);
+            }
+        }
+    }
+}
+
+impl LostCalls {
+    fn add(&mut self, seconds: f64, is_avoidable: bool) {
+        if is_avoidable {
+            self.avoidable_s += seconds;
+        } else {
+            self.no_instance_s += seconds;
+        }
+    }
+
+    fn all_s(&self) -> f64 {
+        self.avoidable_s + self.no_instance_s
+    }
+}
+
+impl ReactionTimes {
+    fn add(&mut self, after: Option<Duration>) {
+        self.pairs += 1;
+        self.missed += usize::from(after.is_none());
+        self.fastest = self.fastest.into_iter().chain(after).min();
+        self.slowest = self.slowest.max(after);
+    }
+
+    /// The time by which all had followed. `None` if some never did.
+    fn of_all(&self) -> Option<Duration> {
+        self.slowest.filter(|_| self.missed == 0)
+    }
+
+    fn missed_share(&self) -> Option<f64> {
+        (self.pairs > 0).then(|| self.missed as f64 / self.pairs as f64)
+    }
+}
