@@ -242,6 +242,7 @@ TABLES = [
         f" && benches/pauses.py compare $TIDINGS_SIM target/{name}.json"
         for name in ("process", "machine")
     ]),
+    Table("real partitions", printed, ["benches/partitions.py $TIDINGS $TIDINGS_SIM"]),
     Table("measured", measured, [".ci/full measure -rP"]),
     Table("sizes", sizes, ["contrib/release.sh", "tar -tvf dist/*.tar.xz"]),
 ]

@@ -55,6 +55,7 @@ pub mod link;
 #[cfg(test)]
 mod mechanisms;
 pub mod missing_members;
+mod nullable_figures;
 pub mod oracle;
 pub mod playground;
 pub mod process;

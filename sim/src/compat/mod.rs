@@ -1,6 +1,5 @@
 //! Keeps the names of the releases working.
 
-pub(crate) mod figures;
 mod methods;
 pub mod names;
 #[allow(deprecated)]

@@ -153,6 +153,7 @@ fn sweep_section(name: &str, rows: &[SweepRow]) -> String {
         text += &format!("<h3>Each fault</h3>{}{}", table(heads, lines), fault_legend());
     }
     let plots = [
+        ("fault1_noticed_last_ms", "bytes_per_s_mean"),
         ("ejections_per_hour", "detect_last_p50_ms"),
         ("detect_first_p99_ms", "bytes_per_s_mean"),
         ("arrival_p99_ms", "bytes_per_s_mean"),

@@ -19,6 +19,7 @@ const TUNE_MIB_MAX: u64 = 2 * TEXT_MIB_MAX;
 /// The contents of a file with results.
 #[derive(Debug, Deserialize)]
 #[serde(untagged, expecting = "this is no result of `run --result`, `sweep --format json` or `tune --out`")]
+#[expect(clippy::large_enum_variant, reason = "a box would change a released type")]
 pub enum ResultFile {
     /// One run, written by `run --result`.
     Run(RunResult),

@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use tidings_core::settings::SETTINGS;
 
 use super::{escape, explanation, fault_legend, table, timeline, title};
-use crate::compat::figures::was_zero_if_absent;
 use crate::fault_figures::{FaultFigure, FaultNumber, MEASURED_STEPS_MAX};
 use crate::glossary::{metrics, unlisted_members, with_unit};
+use crate::nullable_figures::is_nullable;
 use crate::run::{RunFrames, RunOutcome, story};
 use crate::scenario::{Scenario, about, first_sentence};
 
@@ -39,7 +39,7 @@ pub struct RunResult {
 }
 
 fn with_absent_figures<S: Serializer>(figures: &BTreeMap<String, f64>, serializer: S) -> Result<S::Ok, S::Error> {
-    let names: BTreeSet<_> = metrics().filter(|name| was_zero_if_absent(name)).chain(figures.keys().cloned()).collect();
+    let names: BTreeSet<_> = metrics().filter(|name| is_nullable(name)).chain(figures.keys().cloned()).collect();
     serializer.collect_map(names.iter().map(|name| (name, figures.get(name))))
 }
 

@@ -81,7 +81,7 @@ impl<'a> Answer<'a> {
             (None, _, Some(_)) => Some("no member noticed it".to_owned()),
             (_, _, None) => None,
         };
-        let lost = worst(FaultFigure::CallsLost).map(|share| format!("it cost {share} of all calls"));
+        let lost = worst(FaultFigure::CallsLost).map(|share| format!("it cost {share} of the run's calls"));
         let healed = worst(FaultFigure::Healed).map(|after| format!("it healed {after} after its end"));
         let parts: Vec<String> = [noticed, lost, healed].into_iter().flatten().collect();
         (!parts.is_empty()).then(|| format!("Fault {fault}, the {name}: {}.", parts.join("; ")))
@@ -91,11 +91,11 @@ impl<'a> Answer<'a> {
         let run = self.worst_run("calls_lost_share")?;
         let lost = run.worst("calls_lost_share")?;
         let causes = match (run.worst("calls_avoidable_share"), run.worst("calls_no_instance_share")) {
-            (Some(avoidable), Some(rest)) => format!("{avoidable} for an outdated view, and {rest} because"),
+            (Some(avoidable), Some(rest)) => format!("{avoidable} because a view was outdated, and {rest} because"),
             (None, _) => "all because".to_owned(),
-            (_, None) => return Some(format!("{lost} of the calls were lost, all for an outdated view.")),
+            (_, None) => return Some(format!("{lost} of the calls were lost, all because a view was outdated.")),
         };
-        Some(format!("{lost} of the calls were lost, {causes} their caller could reach no instance."))
+        Some(format!("{lost} of the calls were lost: {causes} their caller could reach no instance."))
     }
 
     fn crashes(&self) -> Option<String> {

@@ -28,9 +28,9 @@ use serde::Serialize;
 use tidings_core::node::Tuning;
 use tidings_core::time::Time;
 
-use crate::compat::figures::was_zero_if_absent;
 use crate::fault_figures::FaultNumber;
 use crate::glossary;
+use crate::nullable_figures::is_nullable;
 use crate::report::panic_message;
 use crate::scenario::{ModeName, Scenario};
 use crate::timeline::Step;
@@ -524,7 +524,7 @@ impl<'a> Runner<'a> {
     fn check_limits(&mut self) {
         for expect in &self.scenario.expect {
             let Some(value) = self.metrics.get(&expect.figure) else {
-                let holds = was_zero_if_absent(&expect.figure) && expect.at_least.is_none_or(|least| least <= 0.0);
+                let holds = is_nullable(&expect.figure) && expect.at_least.is_none_or(|least| least <= 0.0);
                 if self.failures.is_empty() && !holds {
                     self.failures.push(format!("{} was never measured", expect.figure));
                 }
@@ -557,6 +557,10 @@ fn detections_ms(world: &World) -> Vec<f64> {
 
 #[cfg(test)]
 mod tests {
+    use tidings_core::effect::Input;
+    use tidings_core::records::{Instance, Key};
+    use tidings_core::wire::forge;
+
     use super::*;
 
     #[test]
@@ -584,13 +588,28 @@ mod tests {
         runner.start_cluster().expect("all join");
         for version in ["~900", "~800"] {
             let address = std::net::SocketAddr::from(([10, 1, 0, 1], 80));
-            let mut instance = tidings_core::records::Instance::new("s0", address).expect("valid").with_id("s0@n4");
+            let mut instance = Instance::new("s0", address).expect("valid").with_id("s0@n4");
             instance.tags.insert(version.into());
             runner.cluster.world.register(4, instance).expect("it runs");
             runner.cluster.world.run_for(Duration::from_secs(2));
         }
         runner.record_metrics();
         assert_eq!(runner.metrics.get("imports_reverted"), Some(4.0));
+    }
+
+    #[test]
+    fn a_datagram_of_an_unknown_wire_version_counts_as_refused() {
+        const VERSION_AT: usize = 1;
+        let scenario = Scenario::parse("lasts = '5s'\ntopology.nodes = 2", "two").expect("it is valid");
+        let mut runner = Runner::new(&scenario, 1, RunOptions::default());
+        runner.start_cluster().expect("all join");
+        let world = &mut runner.cluster.world;
+        let sender = world.node(0).expect("it runs").peer();
+        let mut bytes = forge(0, &world.cluster_name(0), &sender, (&sender, &Key::member()), sender.addr, 1);
+        bytes[VERSION_AT] = u8::MAX;
+        assert!(world.give_input(1, Input::Datagram { from: sender.addr, bytes: &bytes }).is_err());
+        runner.record_metrics();
+        assert_eq!(runner.metrics.get("refused_versions"), Some(1.0));
     }
 
     #[test]

@@ -17,8 +17,8 @@ fn scenario(name: &str) -> (String, Scenario) {
     (text, scenario)
 }
 
-/// Only a bug makes an import go back. A unit test of the runner forges one.
-const ZERO_IN_EVERY_SCENARIO: &str = "imports_reverted";
+/// In a scenario, only a bug raises these. Unit tests of the runner forge their causes.
+const ZERO_IN_EVERY_SCENARIO: [&str; 2] = ["imports_reverted", "refused_versions"];
 
 /// The statistics of one measurement have the same explanation and the same first word.
 fn measurement(figure: &str) -> (&'static str, Option<&str>) {
@@ -39,7 +39,7 @@ fn every_figure_has_a_scenario_with_a_known_answer_above_zero() {
             let Some(limit) = related.min_by_key(|limit| limit.figure != *figure) else { continue };
             let range = limit.at_least.expect("a lower limit") - 1e-6..=limit.at_most.expect("an upper limit") + 1e-6;
             wrong.extend((!range.contains(value)).then(|| format!("{name}: {figure} is {value}, not in {range:?}")));
-            if limit.at_least > Some(0.0) || figure == ZERO_IN_EVERY_SCENARIO {
+            if limit.at_least > Some(0.0) || ZERO_IN_EVERY_SCENARIO.contains(&figure.as_str()) {
                 checked.insert(figure.clone());
             }
         }
@@ -124,7 +124,7 @@ fn a_longer_interval_notices_an_even_partition_later_and_loses_more_calls() {
     }
     let report = page(&[("x".to_owned(), serde_json::from_value(serde_json::json!(rows)).expect("a result"))]);
     for shown in [sweep::table(&rows), report] {
-        assert!(shown.contains("noticed by all") && shown.matches("fault1").count() == 3, "{shown}");
+        assert!(shown.contains("noticed by all") && shown.matches("fault1").count() >= 3, "{shown}");
     }
 }
 

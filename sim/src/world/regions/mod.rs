@@ -64,7 +64,7 @@ impl World {
     }
 
     /// The name of the cluster of `host`. Members of different regions would refuse each other.
-    pub(super) fn cluster_name(&self, host: HostIndex) -> Arc<str> {
+    pub(crate) fn cluster_name(&self, host: HostIndex) -> Arc<str> {
         self.regions.as_ref().map_or_else(|| self.config.cluster.clone(), |_| self.zone(host).into())
     }
 

@@ -1,7 +1,7 @@
-//! The figures that 0.1.4 gave as 0 where they do not apply.
+//! The figures that scripts and scenarios expect in every run, because 0.1.4 gave 0 where they do not apply.
 
 /// The beginnings of their names. A result file keeps their keys, with `null`, and an upper limit for them still holds.
-const ONCE_ZERO: &[&str] = &[
+const NULLABLE: &[&str] = &[
     "answers_timed_out",
     "avoided_all_ms",
     "avoided_last_ms",
@@ -28,6 +28,6 @@ const ONCE_ZERO: &[&str] = &[
     "wrong_view_node_s",
 ];
 
-pub(crate) fn was_zero_if_absent(figure: &str) -> bool {
-    ONCE_ZERO.iter().any(|beginning| figure.starts_with(beginning))
+pub(crate) fn is_nullable(figure: &str) -> bool {
+    NULLABLE.iter().any(|beginning| figure.starts_with(beginning))
 }
