@@ -17,7 +17,7 @@ const TIMES: [(&str, &str); 5] = [
     ("arrival_max_ms", "A change of an instance reached all members"),
     ("arrival_everywhere_max_ms", "A change of an instance reached all regions"),
     ("drain_max_ms", "A drain was complete"),
-    ("heal_ms", "After the last fault, the cluster healed: all views were right, suspicions aside,"),
+    ("heal_ms", "After the last fault, the cluster healed: all views had the right members"),
 ];
 
 /// The counts that mean harm, each with what it counts.

@@ -269,16 +269,23 @@ impl<'a> Runner<'a> {
     }
 
     fn run_until(&mut self, end: Time) {
-        let world = &mut self.cluster.world;
-        match &mut self.healing {
-            Some(healing) if end >= world.now() => {
-                world.run_until_cond(end.since(world.now()), |world| {
-                    healing.observe(world);
-                    false
-                });
-            }
-            _ => world.run_until(end),
+        while self.run_until_departure(end) {
+            self.update_calls(None);
         }
+    }
+
+    /// Returns early, with `true`, if a process leaves or ends by itself.
+    fn run_until_departure(&mut self, end: Time) -> bool {
+        let world = &mut self.cluster.world;
+        let departures = world.departures();
+        if end < world.now() {
+            return false;
+        }
+        let departed_at = world.run_until_cond(end.since(world.now()), |world| {
+            self.healing.iter_mut().for_each(|healing| healing.observe(world));
+            world.departures() != departures
+        });
+        departed_at.is_some()
     }
 
     fn run_until_settled(&mut self, limit: Duration) -> Option<Time> {

@@ -1,6 +1,7 @@
 //! Short runs for `tune`: they follow the timeline of a scenario and add crashes or a partition. They do not compare
 //! views, and do not wait until the cluster has converged.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
@@ -100,7 +101,7 @@ pub(crate) fn partition(
     })
 }
 
-fn still_calls(world: &World, caller: HostIndex, callee: HostIndex) -> bool {
+fn is_calling(world: &World, caller: HostIndex, callee: HostIndex) -> bool {
     world.node(callee).is_some_and(|node| world.tier_of(node.peer(), caller) == Some(CallTier::Healthy))
 }
 
@@ -171,17 +172,23 @@ impl Runner<'_> {
         }
         hosts.shuffle(self.cluster.world.rng());
         let (smaller, larger) = hosts.split_at(hosts.len() / 2);
-        let mut unnoticed: Vec<_> = pairs(larger, smaller).collect();
+        let mut unnoticed: BTreeSet<_> = pairs(larger, smaller).collect();
         // An isolated member keeps its view.
         if smaller.len() > 1 {
             unnoticed.extend(pairs(smaller, larger));
         }
+        unnoticed.retain(|&(caller, callee)| is_calling(&self.cluster.world, caller, callee));
+        self.cluster.world.take_tier_changes();
         let began = self.cluster.world.now();
         while !unnoticed.is_empty() && self.cluster.world.now().since(began) < DETECTION_MAX {
             // The timeline may have replaced or ended the partition.
             self.cluster.world.partition(&[smaller.to_vec()]);
             self.advance_past_errors(self.cluster.world.now() + PARTITION_STEP);
-            unnoticed.retain(|&(caller, callee)| still_calls(&self.cluster.world, caller, callee));
+            let world = &mut self.cluster.world;
+            for change in world.take_tier_changes().iter().filter(|change| change.tier != Some(CallTier::Healthy)) {
+                unnoticed.remove(&(change.caller, change.callee));
+            }
+            unnoticed.retain(|(caller, _)| world.node(*caller).is_some());
         }
         Ok(unnoticed.is_empty().then(|| self.cluster.world.now().since(began)))
     }

@@ -45,7 +45,7 @@ impl World {
     pub(crate) fn call_tiers(&self, caller: HostIndex) -> Vec<(HostIndex, CallTier)> {
         let Some(process) = self.node(caller) else { return Vec::new() };
         let tier = |peer: Peer| match process {
-            Process::Tidings(node) => CallTier::of(node.reachability(peer.id)?.state),
+            Process::Tidings(_) => self.tier_of(peer, caller),
             Process::Foca(_) => Some(CallTier::Healthy),
         };
         let peers = process.present_members().into_iter();
@@ -72,7 +72,11 @@ impl World {
     /// The tier of a member in the view of `caller`.
     pub(crate) fn tier_of(&self, peer: Peer, caller: HostIndex) -> Option<CallTier> {
         match self.node(caller)? {
-            Process::Tidings(node) => CallTier::of(node.reachability(peer.id)?.state),
+            // A node reports changed states in batches, so its program may know less than the node does.
+            Process::Tidings(node) => CallTier::of(match self.event_view(caller) {
+                Some(reported) => reported.member(peer.id)?.1,
+                None => node.reachability(peer.id)?.state,
+            }),
             Process::Foca(node) => node.live_members().contains(&peer).then_some(CallTier::Healthy),
         }
     }

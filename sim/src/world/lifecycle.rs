@@ -63,6 +63,7 @@ impl World {
     }
 
     pub(super) fn stop(&mut self, index: HostIndex) {
+        self.departures += 1;
         self.stop_gateway(index);
         self.end_instances(index);
         self.answers.log_stop(self.net.now, index);

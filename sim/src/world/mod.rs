@@ -118,6 +118,7 @@ pub struct World {
     net: Transport,
     events_processed_at: Time,
     drains: Vec<FinishedDrain>,
+    departures: u64,
     hosts: HostTable,
     layout: ClusterLayout,
     /// `None` if all hosts form one cluster.
@@ -155,6 +156,7 @@ impl World {
             net: Transport::new(&config),
             events_processed_at: Time::ZERO,
             drains: Vec::new(),
+            departures: 0,
             hosts: HostTable::default(),
             layout: ClusterLayout::default(),
             regions: None,
@@ -235,6 +237,7 @@ impl World {
     /// If the node rejects the input.
     pub fn leave(&mut self, host: HostIndex) -> Result<(), InputError> {
         self.hosts[host].is_leaving = true;
+        self.departures += 1;
         self.end_instances(host);
         self.hosts[host].registered.clear();
         let start = self.hosts[host].start;
@@ -309,6 +312,11 @@ impl World {
     /// From now on, every process that starts keeps a view.
     pub(crate) const fn keep_all_views(&mut self) {
         self.config.views = HOSTS_MAX;
+    }
+
+    /// How often a process has begun to leave, or has ended.
+    pub(crate) const fn departures(&self) -> u64 {
+        self.departures
     }
 
     /// The drains that have ended.

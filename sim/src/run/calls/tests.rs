@@ -19,7 +19,9 @@ struct SampledCalls {
 }
 
 impl SampledCalls {
-    fn sample(&mut self, host: HostIndex, world: &World, wait: Duration) {
+    fn sample(&mut self, host: HostIndex, world: &World, is_first: bool) {
+        let has_joined = is_first && !world.call_tiers(host).is_empty();
+        let wait = if has_joined { Duration::ZERO } else { FIRST_CALL_AFTER };
         let truth = world.ground_truth();
         let process = (host, world.report_log().start_on(host));
         if world.now() < *self.first_call_at.entry(process).or_insert(world.now() + wait) || !truth.makes_calls(host) {
@@ -46,11 +48,10 @@ fn the_lost_calls_of_random_histories_are_those_of_sampled_views() {
         let end = runner.cluster.end;
         runner.calls = Some(CallMeter::begin(&mut runner.cluster.world, end));
         let mut model = SampledCalls::default();
-        let mut wait = Duration::ZERO;
+        let began = runner.cluster.world.now();
         while runner.cluster.world.now() < end {
             let world = &runner.cluster.world;
-            (0..world.host_count()).for_each(|host| model.sample(host, world, wait));
-            wait = FIRST_CALL_AFTER;
+            (0..world.host_count()).for_each(|host| model.sample(host, world, world.now() == began));
             runner.follow_agenda_until(world.now() + SAMPLE_EVERY).expect("the timeline is valid");
         }
         runner.record_metrics();
