@@ -62,6 +62,7 @@ Start with:
 
 const MORE_HELP: &str = "\
 tidings help COMMAND explains a command.
+
 To simulate faults or to tune the heartbeat interval, see tidings-sim --help.";
 
 /// A service registry without a central server: members gossip their service instances, and each member knows all of
