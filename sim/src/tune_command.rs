@@ -63,7 +63,7 @@ pub(crate) struct TuneArgs {
     /// Maximum mean traffic that each member may send
     #[arg(long, default_value = "20kbit/s", value_name = "RATE", help_heading = WISHES)]
     budget: Rate,
-    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic,partition
+    /// Which wishes to keep if they conflict, the most important first, such as detection,ejections,traffic
     #[arg(long, value_name = "WISHES", help_heading = WISHES)]
     rank: Option<WishRanking>,
     /// The profile that the members use today: lan, wan or local [default: lan]

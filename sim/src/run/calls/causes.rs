@@ -14,7 +14,7 @@ pub(super) struct OutageCauses {
     hosts: Vec<Option<OutageCause>>,
     /// The closed links, with the lower host first.
     links: BTreeMap<(HostIndex, HostIndex), OutageCause>,
-    /// It also explains the closed links of a host that is added later.
+    /// The last fault that closed a link. The closed links of a host that is added later count for it.
     last_link_fault: OutageCause,
     cut_changes: u64,
 }
