@@ -1,6 +1,6 @@
-//! The figures that scripts and scenarios expect in every run, because 0.1.4 gave 0 where they do not apply.
+//! The figures that scripts expect in a result file, because 0.1.4 gave 0 where they do not apply.
 
-/// The beginnings of their names. A result file keeps their keys, with `null`, and an upper limit for them still holds.
+/// The beginnings of their names. A result file keeps their keys, with `null`.
 const NULLABLE: &[&str] = &[
     "answers_timed_out",
     "avoided_all_ms",

@@ -17,10 +17,14 @@ use crate::world::{HostIndex, ShownImports, World};
 const ONLY_OF_TIDINGS: [&str; 6] =
     ["members_unlisted", "partition_node_s", "refused_versions", "renewals", "streams_per_min_mean", "well_out_max_s"];
 
+const QUANTILES: [(&str, f64); 4] = [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)];
+
 /// The metrics of a run by name. A name ends in its unit, if there is one. A metric that does not apply is absent.
 #[derive(Default)]
 pub(super) struct RunMetrics {
     figures: BTreeMap<String, f64>,
+    /// The absent metrics that the run has watched, and that had nothing to count. An upper limit holds for these only.
+    empty: BTreeSet<String>,
 }
 
 impl RunMetrics {
@@ -38,11 +42,24 @@ impl RunMetrics {
 
     /// Records how many of `all` events had some outcome, or nothing if there were no events.
     fn record_part(&mut self, name: &str, part: usize, all: usize) {
-        self.record_some(name, (all > 0).then_some(part as f64));
+        self.record_watched(name, (all > 0).then_some(part as f64));
+    }
+
+    /// Records a metric that the run has watched. `None` means that there was nothing to count.
+    pub(super) fn record_watched(&mut self, name: &str, value: Option<f64>) {
+        match value {
+            Some(value) => self.record(name, value),
+            None => drop(self.empty.insert(name.to_owned())),
+        }
+    }
+
+    pub(super) fn had_nothing_to_count(&self, name: &str) -> bool {
+        self.empty.contains(name)
     }
 
     pub(super) fn remove_those_of_tidings(&mut self) {
-        self.figures.retain(|name, _| !ONLY_OF_TIDINGS.contains(&name.as_str()));
+        let removed = ONLY_OF_TIDINGS.iter().filter_map(|name| self.figures.remove_entry(*name));
+        self.empty.extend(removed.map(|(name, _)| name));
     }
 
     /// Records a time in milliseconds. `name` must end in `_ms`.
@@ -55,7 +72,7 @@ impl RunMetrics {
         let mut sorted: Vec<f64> = times.into_iter().map(ms).collect();
         sorted.sort_unstable_by(f64::total_cmp);
         if !sorted.is_empty() {
-            for (suffix, q) in [("p50", 0.5), ("p99", 0.99), ("p99.9", 0.999), ("max", 1.0)] {
+            for (suffix, q) in QUANTILES {
                 self.record(format!("{name}_{suffix}_ms"), quantile(&sorted, q));
             }
         }
@@ -129,7 +146,7 @@ impl RunMetrics {
             heard.extend(&canary.received);
         }
         self.record("canaries", log.canaries().len() as f64);
-        self.record_some("canaries_heard_share", (due > 0).then(|| heard.len() as f64 / due as f64));
+        self.record_watched("canaries_heard_share", (due > 0).then(|| heard.len() as f64 / due as f64));
         let took = self.record_quantiles("canary_took", heard.iter().map(|(took, _)| *took));
         let told = self.record_quantiles("canary_told", heard.iter().map(|(_, told)| *told));
         self.record_quantiles("canary_off", heard.iter().map(|(took, told)| took.abs_diff(*told)));
@@ -165,7 +182,18 @@ impl RunMetrics {
         let healthy: BTreeSet<HostIndex> = world.running().map(|(host, _)| host).filter(is_healthy).collect();
         let told: Vec<f64> = marks.report_moments().into_iter().map(|count| count as f64).collect();
         self.record_some("told_in_moments_p95", (!told.is_empty()).then(|| quantile(&told, 0.95)));
+        if truth.anomalous().any(|(host, _)| log.start_on(host).is_some()) {
+            self.record_watched("faulty_marked_share_min", None);
+        }
+        if truth.holds().any(|(host, ..)| log.start_on(host).is_some()) {
+            for (suffix, _) in QUANTILES {
+                self.record_watched(&format!("held_marked_after_{suffix}_ms"), None);
+                self.record_watched(&format!("held_cleared_after_{suffix}_ms"), None);
+            }
+        }
         if healthy.is_empty() {
+            self.record_watched("state_changes_per_min_max", None);
+            self.record_watched("two_minds_max_ms", None);
             return;
         }
         self.record("state_changes_per_min_max", marks.changes_per_minute_max(&healthy) as f64);
@@ -176,7 +204,7 @@ impl RunMetrics {
         let beside = |host| Some(&by_cluster[world.layout().of(host)]).filter(|healthy| !healthy.is_empty());
         let can_disagree = by_cluster.iter().filter(|healthy| healthy.len() > 1);
         let disagreements = can_disagree.map(|healthy| marks.disagreement_max(healthy, now));
-        self.record_some("two_minds_max_ms", disagreements.max().map(ms));
+        self.record_watched("two_minds_max_ms", disagreements.max().map(ms));
         let share = |(host, since)| Some(marks.unreachable_share(log.start_on(host)?, beside(host)?, since, end));
         let faulty = truth.anomalous().filter(|(_, since)| *since + DETECTION_IGNORED < end);
         self.record_some("faulty_marked_share_min", faulty.filter_map(share).min_by(f64::total_cmp));
@@ -195,14 +223,14 @@ impl RunMetrics {
         let times = || world.report_log().reachability_log().last_avoided().filter(|at| *at >= begin);
         self.record("avoided_pairs", times().count() as f64);
         let all_at = world.report_log().reachability_log().all_avoided_at(begin);
-        self.record_some("avoided_all_ms", all_at.map(|at| ms(at.since(begin))));
-        self.record_some("avoided_last_ms", times().max().map(|at| ms(at.since(begin))));
+        self.record_watched("avoided_all_ms", all_at.map(|at| ms(at.since(begin))));
+        self.record_watched("avoided_last_ms", times().max().map(|at| ms(at.since(begin))));
     }
 
     /// Records when the last ejection began. `begin` is the beginning of the timeline.
     pub(super) fn record_last_ejection(&mut self, world: &World, begin: Time) {
         let last = world.report_log().last_ejection().filter(|at| *at >= begin);
-        self.record_some("ejected_last_ms", last.map(|at| ms(at.since(begin))));
+        self.record_watched("ejected_last_ms", last.map(|at| ms(at.since(begin))));
     }
 
     /// Records how the answers in all regions have changed since the timeline began. Records nothing without regions.

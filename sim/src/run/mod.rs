@@ -30,7 +30,6 @@ use tidings_core::time::Time;
 
 use crate::fault_figures::FaultNumber;
 use crate::glossary;
-use crate::nullable_figures::is_nullable;
 use crate::report::panic_message;
 use crate::scenario::{ModeName, Scenario};
 use crate::timeline::Step;
@@ -227,9 +226,8 @@ impl<'a> Runner<'a> {
                 .world
                 .run_until_settled(topology.join_within.0)
                 .ok_or_else(|| format!("did not join within {}: {}", topology.join_within, self.unsettled()))?;
-            if !topology.preloaded && topology.nodes > 1 {
-                self.metrics.record_time("joined_ms", joined.since(last));
-            }
+            let had_to_join = !topology.preloaded && topology.nodes > 1;
+            self.metrics.record_watched("joined_ms", had_to_join.then(|| ms(joined.since(last))));
         }
         self.cluster.world.run_until(self.cluster.world.now() + topology.rests.0);
         self.cluster.plan_timeline();
@@ -426,9 +424,7 @@ impl<'a> Runner<'a> {
 
     fn record_healing(&mut self, took: Duration) -> Result<(), String> {
         // Views that were right all along do not heal.
-        if !took.is_zero() {
-            self.metrics.record_time("heal_ms", took);
-        }
+        self.metrics.record_watched("heal_ms", (!took.is_zero()).then(|| ms(took)));
         let within = self.scenario.settle.within;
         if took <= within.0 {
             return Ok(());
@@ -531,7 +527,8 @@ impl<'a> Runner<'a> {
     fn check_limits(&mut self) {
         for expect in &self.scenario.expect {
             let Some(value) = self.metrics.get(&expect.figure) else {
-                let holds = is_nullable(&expect.figure) && expect.at_least.is_none_or(|least| least <= 0.0);
+                let holds = self.metrics.had_nothing_to_count(&expect.figure)
+                    && expect.at_least.is_none_or(|least| least <= 0.0);
                 if self.failures.is_empty() && !holds {
                     self.failures.push(format!("{} was never measured", expect.figure));
                 }

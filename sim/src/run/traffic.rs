@@ -75,9 +75,9 @@ impl TrafficMeter {
             metrics.record(format!("{name}_max"), quantile(values, 1.0));
         }
         let last = &self.last_packet_rates;
+        metrics.record_watched("packets_in_worst_s_mean", (!last.is_empty()).then_some(self.peak.0));
+        metrics.record_watched("bytes_in_worst_s_mean", (!last.is_empty()).then_some(self.peak.1));
         if !last.is_empty() {
-            metrics.record("packets_in_worst_s_mean", self.peak.0);
-            metrics.record("bytes_in_worst_s_mean", self.peak.1);
             metrics.record("packets_at_end_mean", last.iter().sum::<f64>() / last.len() as f64);
         }
         let streams: u64 = sent.iter().map(|sent| sent.streams).sum();

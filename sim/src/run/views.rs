@@ -91,12 +91,12 @@ impl ViewSampler {
     }
 
     pub(super) fn record(&self, world: &World, metrics: &mut RunMetrics) {
-        metrics.record_some("well_out_max_s", self.outages.measured().map(|span| span.as_secs_f64()));
+        metrics.record_watched("well_out_max_s", self.outages.measured().map(|span| span.as_secs_f64()));
         self.unlisted.record(metrics);
         let hours = self.node_s / 3_600.0;
+        metrics.record_watched("wrong_view_node_s", (hours > 0.0).then_some(self.wrong_view_node_s));
+        metrics.record_watched("partition_node_s", (hours > 0.0).then_some(self.partition_node_s));
         if hours > 0.0 {
-            metrics.record("wrong_view_node_s", self.wrong_view_node_s);
-            metrics.record("partition_node_s", self.partition_node_s);
             metrics.record("false_downs_per_node_hour", world.report_log().downs().wrong as f64 / hours);
         }
     }

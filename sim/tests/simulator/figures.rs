@@ -96,6 +96,9 @@ fn an_upper_limit_still_holds_for_a_figure_that_was_zero() {
     assert!(passes("figure = 'ejected_last_ms', at_most = 5"));
     assert!(!passes("figure = 'ejected_last_ms', at_least = 5"));
     assert!(!passes("figure = 'fault2_healed_ms', at_most = 5"));
+    assert!(!passes("figure = 'held_marked_after_max_ms', at_most = 5"), "no host is paused");
+    assert!(!passes("figure = 'messages_lost', at_most = 0"), "the scenario has no messaging");
+    assert!(!passes("figure = 'changes_seen_everywhere', at_most = 0"), "it has no regions");
 }
 
 #[test]
