@@ -3,7 +3,7 @@
 //!
 //! Rumors spread the same records, but they do not show which members have received them. So this member also sends the
 //! records to each member directly, in notices. A member answers each notice with a receipt once it has stored the
-//! records. Unreachable members are not waited for.
+//! records. Its driver may delay that receipt while calls are open. Unreachable members are not waited for.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use super::Node;
 use crate::effect::{DeliveryResult, Event, InputError, Outbox, UnconfirmedMember, UnconfirmedReason};
 use crate::membership::{MemberState, NodeId, Peer};
 use crate::records::batch::BULK_MIN;
-use crate::records::{Instance, InstanceStatus, Key, PackedInstance};
+use crate::records::{Instance, InstanceStatus, Key, PackedInstance, RecordContent};
 use crate::time::Time;
 use crate::wire::{NOTICE_RECORDS_BYTES_MAX, Record, RecordBody, WireError, encode_instance};
 
@@ -88,9 +88,27 @@ pub(super) struct Notices {
     current: Vec<DirectNotice>,
     /// The number of the next datagram with a notice.
     next_number: u32,
+    /// The receipts of the present input.
+    receipts: Vec<OutgoingReceipt>,
+}
+
+/// A datagram in the outbox that confirms another member's notice.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct OutgoingReceipt {
+    /// Its index among the datagrams of the outbox.
+    pub index: usize,
+    /// The member that drains.
+    pub to: NodeId,
+    /// The number of the notice, which a repeated notice keeps.
+    pub number: u32,
 }
 
 impl Notices {
+    /// Call this whenever the outbox is emptied.
+    pub(super) fn forget_receipts(&mut self) {
+        self.receipts.clear();
+    }
+
     /// When [`Node::repeat_notices`] must be called next.
     pub(super) fn next_wake(&self) -> Option<Time> {
         self.current.iter().map(|notice| notice.next_at.min(notice.until)).min()
@@ -126,6 +144,25 @@ impl Node {
     /// The number of members that have yet to confirm what this node sent them in notices.
     pub fn unconfirmed_len(&self) -> usize {
         self.notices.current.iter().map(|notice| notice.waiting.len()).sum()
+    }
+
+    /// The receipts that the last input has put into the outbox.
+    pub fn outgoing_receipts(&self) -> &[OutgoingReceipt] {
+        &self.notices.receipts
+    }
+
+    /// An instance of any member, as that member has published it.
+    pub fn published_instance(&self, owner: NodeId, id: &Key) -> Option<Arc<Instance>> {
+        match self.table.content(owner, id)? {
+            RecordContent::Instance(instance) => Some(instance),
+            _ => None,
+        }
+    }
+
+    /// The instances that this member has published.
+    pub fn own_instances(&self) -> Vec<Arc<Instance>> {
+        let packed: Vec<_> = self.table.live(self.config.id).filter_map(|(_, _, held)| held.instance()).collect();
+        packed.iter().map(PackedInstance::unpack).collect()
     }
 
     pub(super) fn drain(&mut self, now: Time, within: Duration, out: &mut Outbox) -> Result<(), InputError> {
@@ -182,8 +219,7 @@ impl Node {
     /// Gives the status "draining" to every own instance that takes work, or soon would.
     fn mark_instances_draining(&mut self, now: Time, out: &mut Outbox) {
         let serves = |instance: &Instance| instance.status.is_serving() || instance.status == InstanceStatus::Starting;
-        let all: Vec<_> = self.table.live(self.config.id).filter_map(|(_, _, held)| held.instance()).collect();
-        for instance in all.iter().map(PackedInstance::unpack).filter(|instance| serves(instance)) {
+        for instance in self.own_instances().into_iter().filter(|instance| serves(instance)) {
             let key = instance.id.clone();
             let draining = Instance::clone(&instance).with_status(InstanceStatus::Draining);
             // The new status takes more bytes, so a very large record may exceed the size limit. Then the instance is
@@ -357,7 +393,10 @@ impl Node {
             is_known &= is_over || self.table.version(owner, &key) >= version;
         }
         if is_known {
+            let before = out.datagrams.len();
             self.send(&sender, out, |builder| builder.receipt(number));
+            let sent = before..out.datagrams.len();
+            self.notices.receipts.extend(sent.map(|index| OutgoingReceipt { index, to: sender.id, number }));
         } else {
             self.counters.notices_unconfirmed += 1;
         }

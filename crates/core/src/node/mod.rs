@@ -107,7 +107,7 @@ use canary::Canaries;
 use clock::NodeClock;
 pub use config::{Config, Tuning};
 use drain::Notices;
-pub use drain::{NOTICE_REPEAT_MAX, NOTICES_AT_ONCE};
+pub use drain::{NOTICE_REPEAT_MAX, NOTICES_AT_ONCE, OutgoingReceipt};
 use forget::Forgetting;
 pub use forget::{DOWN_KEPT, FORGETS_MAX};
 use gossip::Gossip;
@@ -380,6 +380,7 @@ impl Node {
     ) -> Result<(), InputError> {
         let first_report = reports.len();
         self.hosts_to_probe.clear();
+        self.notices.forget_receipts();
         self.messaging.begin_input();
         self.measure_stall(now);
         let now = self.clock.advance(now);

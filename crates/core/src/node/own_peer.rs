@@ -218,6 +218,7 @@ impl Node {
         // The datagrams in the outbox name the old id as their sender, and can no longer be sealed. To drop them is
         // harmless, because datagrams may be lost anyway.
         out.datagrams.clear();
+        self.notices.forget_receipts();
         out.events.push(Event::Warning(Warning::IdReplaced { id: before, addr: rival.addr, taken: id }));
         let records: Vec<_> = self.table.live_bodies(before).filter(|(key, _)| !key.introduces_owner()).collect();
         self.drop_records(before, GoneReason::OwnerRestarted, out);

@@ -354,6 +354,12 @@ impl ViewReader {
         self.shared.choosers.selections()
     }
 
+    /// The instances of this member to which any chooser has open calls; `None` if one cannot tell just now.
+    #[doc(hidden)]
+    pub fn instances_with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
+        self.shared.choosers.with_open_calls(owner)
+    }
+
     /// The retries and ejections of all choosers that use this view.
     #[doc(hidden)]
     pub fn call_counters(&self) -> &CallCounters {

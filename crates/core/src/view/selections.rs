@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
+use crate::membership::NodeId;
 use crate::name_counters::NameCounters;
 use crate::records::Key;
 
@@ -26,6 +27,12 @@ pub trait Chooser: std::fmt::Debug + Send + Sync {
     /// Adds the choices so far to `selections`. Must not register or retire a chooser, because the caller holds the
     /// lock of the list of choosers.
     fn add_to(&self, selections: &mut SelectionCounts);
+
+    /// The instances of this member that were chosen for calls which are not over. It must not wait: `None` means that
+    /// it cannot tell just now.
+    fn with_open_calls(&self, _owner: NodeId) -> Option<Vec<Key>> {
+        Some(Vec::new())
+    }
 }
 
 /// Limit on the entries that count the choices of retired choosers. Beyond it, their choices of further instances are
@@ -55,6 +62,14 @@ impl Choosers {
         let mut selections = choosers.retired.clone();
         choosers.live.iter().filter_map(Weak::upgrade).for_each(|chooser| chooser.add_to(&mut selections));
         selections
+    }
+
+    pub(super) fn with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
+        let mut ids = Vec::new();
+        for chooser in self.lock().live.iter().filter_map(Weak::upgrade) {
+            ids.extend(chooser.with_open_calls(owner)?);
+        }
+        Some(ids)
     }
 
     pub(super) fn register<C: Chooser + 'static>(&self, chooser: &Arc<C>) {

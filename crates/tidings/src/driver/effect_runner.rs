@@ -11,6 +11,7 @@ use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
 use super::event_publisher::EventPublisher;
+use super::held_receipts::HeldReceipts;
 use super::host_connects::HostConnects;
 use super::identity_keeper::IdentityKeeper;
 use super::key_exchange::KeyExchange;
@@ -39,8 +40,8 @@ use crate::trust::seal::{OpenError, Opened, Seal};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::detector::Rtt;
 use tidings_core::effect::{
-    DeliveryResult, Event, IdentityInput, Input, InputError, KeyProblem, Outbox, Report, StreamFailure, StreamReply,
-    StreamRequest, Warning,
+    Datagram, DeliveryResult, Event, IdentityInput, Input, InputError, KeyProblem, Outbox, Report, StreamFailure,
+    StreamReply, StreamRequest, Warning,
 };
 use tidings_core::identity::{Certified, RuleBook, RulesError, SignedRules};
 use tidings_core::membership::{Member, NodeId, Peer};
@@ -101,6 +102,7 @@ pub(super) struct EffectRunner {
     identity: Option<IdentityKeeper>,
     seal: Seal,
     sent: SentDatagrams,
+    receipts: HeldReceipts,
     rationing: SendRationing,
     hosts: Option<HostConnects>,
     answers: mpsc::UnboundedSender<StreamResponse>,
@@ -134,6 +136,7 @@ impl EffectRunner {
             shared,
             seal,
             sent: SentDatagrams::default(),
+            receipts: HeldReceipts::default(),
             rationing: SendRationing::default(),
             hosts,
             answers,
@@ -376,26 +379,14 @@ impl EffectRunner {
         let me = self.node.peer();
         if me.id != self.shared.peer().id {
             self.seal.set_peer(&me, self.keys.ring());
+            // They name the old id as their sender.
+            self.receipts = HeldReceipts::default();
         }
         self.probe_hosts();
-        // One salt serves all datagrams of an input: their counters differ, and their content is already fixed.
-        let salt = std::cell::LazyCell::new(salt);
-        for datagram in &mut outbox.datagrams {
-            let now = self.shared.clock.now();
-            if !self.rationing.allows(now, datagram.to, || self.socket.is_send_buffer_half_full()) {
-                self.stats.sends_rationed += 1;
-                continue;
-            }
-            if let Err(error) = self.seal.seal(datagram.nonce, *salt, &mut datagram.bytes) {
-                tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
-                continue;
-            }
-            self.sent.note(now, datagram.to, datagram.nonce, &datagram.bytes);
-            if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
-                self.stats.sends_failed += 1;
-                tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");
-            }
+        for receipt in self.node.outgoing_receipts().iter().rev() {
+            self.receipts.hold(self.shared.clock.now(), *receipt, outbox.datagrams.remove(receipt.index));
         }
+        self.send_datagrams(&mut outbox.datagrams);
         for request in outbox.requests.drain(..) {
             self.ask(request);
         }
@@ -413,6 +404,45 @@ impl EffectRunner {
         if std::mem::replace(&mut self.survey_answers_seen, heard) < heard {
             self.shared.survey_answered.notify_waiters();
         }
+    }
+
+    fn send_datagrams(&mut self, datagrams: &mut [Datagram]) {
+        // One salt serves all these datagrams: their counters differ, and their content is already fixed.
+        let salt = std::cell::LazyCell::new(salt);
+        for datagram in datagrams {
+            let now = self.shared.clock.now();
+            if !self.rationing.allows(now, datagram.to, || self.socket.is_send_buffer_half_full()) {
+                self.stats.sends_rationed += 1;
+                continue;
+            }
+            if let Err(error) = self.seal.seal(datagram.nonce, *salt, &mut datagram.bytes) {
+                tracing::error!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent: sealing failed");
+                continue;
+            }
+            self.sent.note(now, datagram.to, datagram.nonce, &datagram.bytes);
+            if let Err(error) = self.socket.send(datagram.to, &datagram.bytes) {
+                self.stats.sends_failed += 1;
+                tracing::trace!(target: NODE_LOG, to = %datagram.to, %error, "a datagram was not sent");
+            }
+        }
+    }
+
+    /// Confirms the drains of other members to which no calls are open. The view must show those drains already, so
+    /// that no further call begins.
+    pub(super) fn send_due_receipts(&mut self) {
+        let called = |owner| {
+            let mut ids = self.shared.reader.instances_with_open_calls(owner)?;
+            let instance = |id: &_| self.node.published_instance(owner, id);
+            ids.retain(|id| instance(id).is_none_or(|instance| !instance.status.is_serving()));
+            Some(ids)
+        };
+        let mut due = self.receipts.take_due(self.shared.clock.now(), called);
+        self.send_datagrams(&mut due);
+    }
+
+    /// When [`send_due_receipts`](Self::send_due_receipts) must be called.
+    pub(super) const fn receipts_wake(&self) -> Option<Time> {
+        self.receipts.next_wake()
     }
 
     fn probe_hosts(&mut self) {
@@ -563,14 +593,16 @@ impl EffectRunner {
         let _ = self.handle_input(Input::StartAlone);
     }
 
-    /// Passes on an input that all members must confirm, such as a drain. `done` gets the members that confirmed it,
-    /// and is dropped if the node refuses the input.
-    pub(super) fn handle_until_confirmed(&mut self, input: Input, done: oneshot::Sender<Arc<DeliveryResult>>) {
+    /// Passes on an input that all members must confirm, such as a drain. The receiver gets the members that confirmed
+    /// it, or nothing if the node refuses the input.
+    pub(super) fn handle_until_confirmed(&mut self, input: Input) -> oneshot::Receiver<Arc<DeliveryResult>> {
+        let (done, heard) = oneshot::channel();
         let instance = if let Input::Confirm(key, _) = &input { Some(key.clone()) } else { None };
         if self.handle_unpublished(input).is_ok() {
             self.events.add_confirm_waiter(instance, done);
         }
         self.publish_events();
+        heard
     }
 
     pub(super) fn seeds(&mut self, ResolvedSeeds { addrs, are_all }: ResolvedSeeds) {

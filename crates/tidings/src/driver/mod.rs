@@ -11,12 +11,14 @@ mod event_publisher;
 pub(crate) mod explanation;
 pub mod gate;
 mod handle;
+mod held_receipts;
 mod host_connects;
 pub(crate) mod hub;
 mod identity_keeper;
 pub(crate) mod join_diagnosis;
 mod join_progress;
 mod key_exchange;
+mod last_requests;
 mod measurer;
 mod member_troubles;
 pub(crate) mod message_router;
@@ -52,8 +54,10 @@ pub(crate) use self::command::{DriverCommand, RegistrationRefusal};
 use self::data_dir_writer::DataDirWriter;
 use self::effect_runner::{EffectRunner, EffectRunnerParts, StreamResponse};
 pub(crate) use self::handle::{DriverHandle, WeakDriverHandle};
+pub use self::held_receipts::OPEN_CALLS_WAIT_MAX;
 use self::host_connects::HostConnects;
 use self::join_progress::JoinProgress;
+use self::last_requests::LastRequests;
 pub(crate) use self::measurer::MeasureRequest;
 use self::measurer::Measurer;
 pub use self::measurer::{LAST_ANSWERS_WAIT, Measured};
@@ -73,7 +77,7 @@ pub(crate) use self::watchdog::WatchedLoop;
 pub use self::watchdog::{LoopProbe, STALLED_META};
 use crate::NODE_LOG;
 use crate::driver::explanation::Stories;
-use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Gate};
+use crate::driver::gate::Gate;
 use crate::driver::hub::Hub;
 use crate::driver::join_diagnosis::diagnose_while_joining;
 use crate::driver::name_counters::ServiceCounters;
@@ -91,12 +95,13 @@ use crate::net::seeds::{self, ResolvedSeeds};
 use crate::net::socket::{BindError, Socket};
 use crate::net::streams::{InboundRequest, StreamLimits, Streams, StreamsStartError};
 use crate::net::target::Target;
+use crate::registry::CONFIRM_WAIT_MAX;
 use crate::store::copy_check;
 use crate::store::data_dir::DataDirError;
 use crate::store::recorder::{RecordError, RecordPlan, Recorder};
 use crate::trust::expiry::warn_of_expiry;
 use crate::trust::rotate::{Rotation, Trust, TrustError};
-use tidings_core::effect::{DeliveryResult, Input};
+use tidings_core::effect::Input;
 use tidings_core::member_writes::ProgramWrites;
 use tidings_core::membership::{NodeId, Peer};
 use tidings_core::node::{Config, Node, PARTIAL_SET_BYTES_MAX, Tuning};
@@ -349,6 +354,7 @@ impl Driver {
             desk: Arc::new(OperatorDesk::new(&config, plan.remote_changes, plan.is_agent)),
             gate: Gate::new(),
             drain_delay: drain_delay::DrainDelay::new(plan.drain_delay, clock),
+            backlog_reading: tokio::sync::Mutex::new(()),
             has_drain_begun: AtomicBool::new(false),
             has_drain_timed_out: AtomicBool::new(false),
             survey_answered: Notify::new(),
@@ -534,8 +540,13 @@ impl Driver {
 
     fn next_due(&self) -> Option<Time> {
         let measuring = [self.measurer.ends_at(), self.stalls.next_wake()];
-        let working =
-            [self.effects.next_wake(), self.effects.writes_wake(), self.seed_list.next_wake(), self.leaves_at];
+        let working = [
+            self.effects.next_wake(),
+            self.effects.writes_wake(),
+            self.effects.receipts_wake(),
+            self.seed_list.next_wake(),
+            self.leaves_at,
+        ];
         working.into_iter().chain(measuring).flatten().chain(self.ticks.next_due()).min()
     }
 
@@ -601,6 +612,7 @@ impl Driver {
             self.stalls.warn_if_due(now, late);
             let _ = self.effects.handle_input(Input::Wake);
         }
+        self.effects.send_due_receipts();
         self.follow_join(now);
         self.ticks.tick(now);
         if self.effects.writes_wake().is_some_and(|at| at <= self.shared.clock.now()) {
@@ -695,13 +707,16 @@ impl Driver {
             }
             DriverCommand::Canary => drop(self.effects.handle_input(Input::Canary)),
             DriverCommand::StartAlone => self.effects.start_alone(),
-            DriverCommand::Drain { within, confirm_within, done } => {
-                let (tell, heard) = oneshot::channel();
-                self.effects.handle_until_confirmed(Input::Drain(confirm_within), tell);
-                tokio::spawn(close_gate(Arc::clone(&self.shared), within, heard, done));
+            DriverCommand::Drain { within, done } => {
+                let last = LastRequests::new(&self.shared, &self.effects.node().own_instances(), within);
+                let heard = self.effects.handle_until_confirmed(Input::Drain(within.min(CONFIRM_WAIT_MAX)));
+                tokio::spawn(last.close_gate(heard, done));
             }
             DriverCommand::Confirm { key, within, done } => {
-                self.effects.handle_until_confirmed(Input::Confirm(key, within), done);
+                let instance = self.effects.node().published_instance(self.shared.peer().id, &key);
+                let last = LastRequests::new(&self.shared, instance.as_slice(), within);
+                let heard = self.effects.handle_until_confirmed(Input::Confirm(key, within.min(CONFIRM_WAIT_MAX)));
+                tokio::spawn(last.report(heard, done));
             }
             DriverCommand::Join(seeds) => {
                 self.seed_list.add(seeds);
@@ -796,28 +811,6 @@ async fn reply_after(span: Duration, mut done: oneshot::Sender<()>) {
     }
     // Sending fails only if the receiver was dropped just now.
     let _ = done.send(());
-}
-
-/// Closes the gate shortly after all members know that this one drains, so that calls that were already sent are still
-/// accepted, and not before the delay is over. The wait for members and calls ends after `within`.
-async fn close_gate(
-    shared: Arc<SharedDriverState>,
-    within: Duration,
-    heard: oneshot::Receiver<Arc<DeliveryResult>>,
-    done: oneshot::Sender<Arc<DeliveryResult>>,
-) {
-    let began = shared.clock.now();
-    let until = began + within;
-    // There is no result if the member leaves or stops. Then the gate is closed elsewhere, when the member has stopped.
-    let Ok(heard) = heard.await else { return };
-    let others = heard.confirmed + heard.unconfirmed.len();
-    // The caller need not wait until the gate is closed.
-    let _ = done.send(heard);
-    if others > 0 {
-        tokio::time::sleep(CALL_IN_FLIGHT_MAX.min(until.since(shared.clock.now()))).await;
-    }
-    shared.drain_delay.wait(began, within, tokio::time::sleep).await;
-    shared.gate.close();
 }
 
 #[cfg(test)]

@@ -61,6 +61,8 @@ pub(crate) struct SharedDriverState {
     pub(crate) has_drain_timed_out: AtomicBool,
     pub(crate) has_drain_begun: AtomicBool,
     pub(crate) drain_delay: DrainDelay,
+    /// Held while a drain reads the listen queues, so that many drains need only one thread.
+    pub(super) backlog_reading: tokio::sync::Mutex<()>,
     /// Notifies waiters when a member has answered a survey.
     pub(crate) survey_answered: Notify,
     /// Counters by service.

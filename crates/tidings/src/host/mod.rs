@@ -1,5 +1,5 @@
-//! What a member takes from its process and its machine: clocks, timers, descriptors, random bytes, signals, commands
-//! and panics.
+//! What a member takes from its process and its machine: clocks, timers, descriptors, random bytes, signals, commands,
+//! panics and listen queues.
 
 pub(crate) mod clock;
 pub mod command;
@@ -8,5 +8,6 @@ pub mod machine;
 pub mod panics;
 pub(crate) mod random;
 pub mod signals;
+pub(crate) mod tcp_backlog;
 pub(crate) mod ticks;
 pub(crate) mod timer;

@@ -8,7 +8,6 @@ use tokio::sync::oneshot;
 
 use super::{AgentSeam, TagEdit};
 use crate::LIFECYCLE_LOG;
-use crate::driver::gate::CALL_IN_FLIGHT_MAX;
 use crate::driver::{DriverCommand, DriverHandle};
 use tidings_core::effect::{DeliveryResult, UnconfirmedMember, UnconfirmedReason};
 use tidings_core::records::{Key, MemberTags};
@@ -125,7 +124,7 @@ pub(super) fn announce_drain(
 ) -> Result<oneshot::Receiver<Arc<DeliveryResult>>, StopReason> {
     let had_begun = driver.shared().has_drain_begun.swap(true, Ordering::Relaxed);
     let (done, heard) = oneshot::channel();
-    driver.send(DriverCommand::Drain { within: timeout, confirm_within: timeout.min(CONFIRM_WAIT_MAX), done })?;
+    driver.send(DriverCommand::Drain { within: timeout, done })?;
     if !had_begun {
         tracing::info!(target: LIFECYCLE_LOG, member = %driver.shared().name, ?timeout, "draining");
     }
@@ -150,14 +149,10 @@ pub(super) async fn wait_until_confirmed(
 ) -> Result<DrainedInstance, StopReason> {
     let clock = driver.shared().clock;
     let began = clock.now();
-    let confirm = |done| DriverCommand::Confirm { key: id.clone(), within: timeout.min(CONFIRM_WAIT_MAX), done };
+    let confirm = |done| DriverCommand::Confirm { key: id.clone(), within: timeout, done };
     let heard = driver.request(confirm).await?;
     let confirmed = heard.confirmed + 1;
     let members = confirmed + heard.unconfirmed.len();
-    if members > 1 {
-        driver.sleep(CALL_IN_FLIGHT_MAX.min(timeout.saturating_sub(clock.now().since(began)))).await?;
-    }
-    driver.shared().drain_delay.wait(began, timeout, |span| driver.sleep(span)).await;
     Ok(DrainedInstance { members, confirmed, took: clock.now().since(began) })
 }
 

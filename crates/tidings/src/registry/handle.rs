@@ -67,7 +67,7 @@ impl Registry {
 
     /// Registers an instance of the service at the address of a listening socket, of `std` or of tokio. A socket that
     /// listens on `0.0.0.0` or `::` is published at the present address of this member. To say more about the instance,
-    /// [`register`](Self::register) it.
+    /// use [`register_listening`](Self::register_listening).
     ///
     /// # Errors
     /// See [`RegisterError`]; nothing is registered.
@@ -81,7 +81,23 @@ impl Registry {
         let bound = bound.filter(|bound| bound.port() != 0);
         let address = bound.ok_or_else(|| InstanceError::Address { value: "a socket without an IP port".to_owned() });
         let instance = address.and_then(|address| Instance::new(service, address));
-        self.register(instance.map_err(RegisterError::Invalid)?).await
+        self.register_listening(instance.map_err(RegisterError::Invalid)?).await
+    }
+
+    /// Like [`register`](Self::register), for an instance whose address was taken from a listener. It warns if that is
+    /// on loopback while this member is not.
+    ///
+    /// # Errors
+    /// See [`RegisterError`]; nothing is registered.
+    pub async fn register_listening(&self, instance: Instance) -> Result<Registration, RegisterError> {
+        let is_loopback = |addr: SocketAddr| addr.ip().to_canonical().is_loopback();
+        let member = self.peer().addr;
+        if instance.address.socket_addr().is_some_and(is_loopback) && !is_loopback(member) {
+            tracing::warn!(target: crate::NODE_LOG, "the server of {:?} listens only on loopback, at {}, so callers on \
+                other machines would call their own machine: let it listen on 0.0.0.0 or {}; if only this machine \
+                calls it, state the host of the instance yourself", instance.service, instance.address, member.ip());
+        }
+        self.register(instance).await
     }
 }
 
@@ -266,10 +282,11 @@ impl Registry {
     /// Leaves the cluster without losing a call:
     ///
     /// 1. Marks all instances as draining, and waits until the reachable members have confirmed that they know this,
-    ///    but no longer than [`CONFIRM_WAIT_MAX`](super::CONFIRM_WAIT_MAX). Calls are still accepted, because other
-    ///    members may still send them.
-    /// 2. Waits [`CALL_IN_FLIGHT_MAX`](super::CALL_IN_FLIGHT_MAX) longer, for calls that were already sent, and closes
-    ///    the [`gate`](Self::gate), but not before the [delay](super::Builder::drain_delay) is over.
+    ///    but no longer than [`CONFIRM_WAIT_MAX`](super::CONFIRM_WAIT_MAX). Each confirms when its open calls to them
+    ///    are over, or after [`OPEN_CALLS_WAIT_MAX`](super::OPEN_CALLS_WAIT_MAX).
+    /// 2. Waits [`CALL_IN_FLIGHT_MAX`](super::CALL_IN_FLIGHT_MAX) longer, until the
+    ///    [delay](super::Builder::drain_delay) is over, and on Linux until the server has taken the requests in its
+    ///    listen queue. Then it closes the [`gate`](Self::gate). The server must accept calls up to here.
     /// 3. Waits until all work that passed the gate has ended, and [leaves](Self::leave).
     ///
     /// All of this except the delay and the leave message takes `timeout` at most. Work that is not done by then is

@@ -54,7 +54,7 @@ pub use crate::driver::gate::{CALL_IN_FLIGHT_MAX, Draining, Gate, Pass};
 #[doc(hidden)]
 pub use crate::driver::name_counters::COUNTED_NAMES_MAX;
 pub use crate::driver::stats::{DriverStats, HealthStats, Stats};
-pub use crate::driver::{DriverStartError, LoopProbe, STALLED_META};
+pub use crate::driver::{DriverStartError, LoopProbe, OPEN_CALLS_WAIT_MAX, STALLED_META};
 #[cfg(unix)]
 pub use crate::host::descriptors::take_inherited_descriptors;
 pub use crate::net::advertise::{Advertise, AdvertiseError};

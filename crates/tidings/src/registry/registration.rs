@@ -111,8 +111,8 @@ impl Registration {
 
     /// Takes the instance out of service without losing a call, while the member and its other instances continue.
     /// Marks the instance as draining, and waits until all members have confirmed that they know this, but no longer
-    /// than `timeout` or [`CONFIRM_WAIT_MAX`](super::CONFIRM_WAIT_MAX). Then waits a little longer for calls that were
-    /// already sent. Afterwards, finish the instance's work and [withdraw](Self::withdraw) it.
+    /// than `timeout` or [`CONFIRM_WAIT_MAX`](super::CONFIRM_WAIT_MAX). Then waits for the calls that are on their way
+    /// or in the listen queue. Afterwards, finish the instance's work and [withdraw](Self::withdraw) it.
     ///
     /// If this future is dropped early, the instance stays draining. To undo a drain, [update](Self::update) the
     /// status, for example to [`Passing`](InstanceStatus::Passing).
@@ -122,6 +122,18 @@ impl Registration {
     pub async fn drain(&self, timeout: Duration) -> Result<DrainedInstance, UpdateError> {
         self.update(|instance| instance.status = InstanceStatus::Draining).await?;
         self.registry.seam().wait_until_confirmed(&self.id, timeout).await.map_err(UpdateError::Stopped)
+    }
+
+    /// Whether another member lists an instance of this service at the same address, as processes do that share a port.
+    /// Callers then keep using their connections to this process after its drain, so it must not close idle ones
+    /// unannounced.
+    pub fn is_address_shared(&self) -> bool {
+        let me = self.registry.peer();
+        let instance = self.instance();
+        let address = instance.address.published_at(me.addr.ip());
+        let service = self.registry.reader().scoped(super::LookupScope::all()).service(&instance.service);
+        let mut listed = service.iter().flat_map(|service| service.all());
+        listed.any(|one| one.member.peer.id != me.id && one.instance.address == address)
     }
 
     /// Withdraws the instance. When this returns, the withdrawal is being sent to the other members.

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, TryLockError};
 
 use super::balance::Balancer;
 use super::candidate::{CallStats, InstanceRef};
+use tidings_core::membership::NodeId;
 use tidings_core::records::{Instance, Key};
 use tidings_core::view::{Chooser, SelectionCounts};
 
@@ -78,6 +79,18 @@ impl Chooser for PickCounter {
             let key = (Arc::clone(&self.service), Arc::clone(algorithm), id.clone());
             *selections.entry(key).or_default() += picked;
         }
+    }
+
+    fn with_open_calls(&self, owner: NodeId) -> Option<Vec<Key>> {
+        let instances = match self.instances.try_lock() {
+            Ok(instances) => instances,
+            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
+            Err(TryLockError::WouldBlock) => return None,
+        };
+        let first = InstanceRef { owner, epoch: 0, id: Key::member() };
+        let of_owner = instances.known.range(first..).take_while(|(instance, _)| instance.owner == owner);
+        let open = of_owner.filter(|(_, known)| known.call_stats.pending() > 0);
+        Some(open.map(|(instance, _)| instance.id.clone()).collect())
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod blocking;
 mod clients;
+mod drains;
 mod identities;
 mod keys;
 mod messaging;

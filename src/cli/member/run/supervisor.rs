@@ -107,7 +107,8 @@ impl Supervisor<'_> {
     /// Drains the member. The program gets its signal when no new calls come.
     async fn drain_and_stop(&mut self, arrived: Signal, pass: impl Sized) -> Result<ExitStatus, CliFailure> {
         let (registry, delay, limit) = (&self.agent.registry, self.args.node.drain_delay, self.args.node.drain_timeout);
-        self.notify.stopping(delay + limit + KILL_AFTER + LEAVE_WAIT_MAX);
+        // The limit applies to the listen queue, and again to the program.
+        self.notify.stopping(delay + 2 * limit + KILL_AFTER + LEAVE_WAIT_MAX);
         if !delay.is_zero() && !limit.is_zero() {
             self.tell(&format!("draining for {delay:?} (--drain-delay); a second signal ends the wait"));
         }
