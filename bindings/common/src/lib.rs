@@ -14,6 +14,7 @@ mod object;
 mod process;
 mod records;
 mod registration;
+mod server;
 mod service;
 mod settings;
 mod stream;

@@ -13,7 +13,7 @@ use crate::object::Methods;
 use crate::process::lock;
 use crate::settings::{Variables, for_worker, variables_of};
 use crate::stream::stream;
-use crate::{Error, Object, Task, Value, messaging, records, registration, service};
+use crate::{Error, Object, Task, Value, messaging, records, registration, server, service};
 
 struct RunningMember {
     registry: Registry,
@@ -71,6 +71,7 @@ impl Methods for RunningMember {
             "worker_variables" => Value::map(for_worker(registry, &self.given)),
             "watch_loop" => self.watch_loop().into(),
             "register" => registration::register(registry, arguments)?,
+            "server" => server::open(registry).into(),
             "service" => {
                 let name = arguments.take("service")?;
                 let namespace: Option<String> = arguments.take("namespace")?;

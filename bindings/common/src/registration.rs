@@ -38,8 +38,16 @@ struct CheckRun(Mutex<Option<CheckResult>>);
 pub(crate) fn register(registry: &Registry, arguments: &mut Arguments) -> Result<Value, Error> {
     let mut instance = Instance::on_port(arguments.take::<String>("service")?, arguments.take("port")?)?;
     read_changes(arguments)?(&mut instance);
+    // A package gives it for a server, unless the user has stated a host.
+    let listens_on = arguments.take("the host of the server")?;
     Ok(task_of(registry, async |registry| {
-        let registration = registry.register(instance).await?;
+        let registration = match listens_on {
+            Some(host) => {
+                instance.address.host = host;
+                registry.register_listening(instance).await?
+            }
+            None => registry.register(instance).await?,
+        };
         let id = registration.id().to_string();
         Ok(Object::new(RegisteredInstance { id, guard: Arc::new(Guard(RwLock::new(Some(registration)))) }))
     }))
@@ -136,6 +144,10 @@ impl Methods for RegisteredInstance {
         let guard = Arc::clone(&self.guard);
         let task = match method {
             "id" => return Ok(self.id.as_str().into()),
+            "is_address_shared" => {
+                let registration = self.guard.0.try_read();
+                return Ok(registration.is_ok_and(|one| one.iter().any(Registration::is_address_shared)).into());
+            }
             "set_check" => return self.set_check(arguments).map(Value::from),
             "update" => {
                 let change = read_changes(arguments)?;

@@ -4,8 +4,9 @@ import { Member, serve } from "tidings";
 
 const member = await Member.start();
 if (cluster.isPrimary) {
-  for (let worker = 0; worker < 2; worker++) cluster.fork(member.workerEnvironment());
-  await serve(member, "payments", cluster);
+  const workers = [1, 2].map(() => cluster.fork(member.workerEnvironment()));
+  for (const name of ["SIGTERM", "SIGINT"]) process.on(name, () => workers.forEach((worker) => worker.process.kill()));
 } else {
-  http.createServer((request, response) => response.end(JSON.stringify({ "answered by": member.name }))).listen(0);
+  const server = http.createServer((request, response) => response.end(JSON.stringify({ "answered by": member.name })));
+  await serve(member, "payments", server.listen(0));
 }

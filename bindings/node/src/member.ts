@@ -72,6 +72,11 @@ export class Member {
     return new Member(await run(root, "start", [settings, true], { signal }));
   }
 
+  /** @internal */
+  get native(): NativeObject {
+    return this.#native;
+  }
+
   /** Whether the member has neither left nor stopped by itself. */
   get isRunning(): boolean {
     return call(this.#native, "is_running");
@@ -140,7 +145,7 @@ export class Member {
   async query(topic: string, data: types.Data = "", options: QueryOptions = {}): Promise<Stream<types.Answer>> {
     const { service, tags, members, timeout, signal } = options;
     const values = [topic, data, service, tags, members, seconds(timeout)];
-    return new Stream(await run(this.#native, "query", values, { signal }), { signal });
+    return new Stream(await run(this.#native, "query", values, { signal }), { signal, isFinite: true });
   }
 
   /** Answers the queries of a topic, up to 64 at a time. The asker gets the text of an error. */
@@ -163,7 +168,7 @@ export class Member {
   /**
    * Takes all instances out of service, and resolves when callers send no more calls.
    *
-   * Then stop the server, and leave. Until then, the member can still call other services.
+   * The server must accept calls until then. Afterwards close it, wait for its open requests, and leave.
    */
   async drain({ timeout = DRAIN_TIMEOUT, signal }: { timeout?: number } & types.Abortable = {}): Promise<void> {
     await run(this.#native, "drain", [seconds(timeout)], { signal });

@@ -1,24 +1,20 @@
 // Registers a server when it listens, and drains it before it stops accepting.
 
-import type { Cluster } from "node:cluster";
-import { on, once } from "node:events";
-import type { Server as HttpServer } from "node:http";
+import cluster, { type Cluster } from "node:cluster";
 import { Server } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 
 import { TidingsError } from "./errors.js";
 import { log } from "./log.js";
 import type { Member } from "./member.js";
-import { DRAIN_TIMEOUT, type Registration } from "./registration.js";
+import { call, type NativeObject } from "./native.js";
+import { DRAIN_TIMEOUT, Registration } from "./registration.js";
+import { ServedServer } from "./served-server.js";
+import { ServedWorkers } from "./served-workers.js";
 import type { Abortable, InstanceFields } from "./types.js";
+import { endsWithin, run } from "./waiting.js";
 
-/** How often a server that closes ends the connections that have become idle. */
-const IDLE_CONNECTIONS_EVERY = 50;
-
-interface Address {
-  host?: string;
-  port: number;
-}
+/** The longest time that a timer of Node.js can wait. */
+const TIMEOUT_MAX = 2 ** 31 - 1;
 
 export interface ServeOptions extends InstanceFields, Abortable {
   /** The port to register; by default the first on which the server or a worker listens. */
@@ -29,11 +25,27 @@ export interface ServeOptions extends InstanceFields, Abortable {
   endsAt?: readonly NodeJS.Signals[];
   /** Gets the instance once it is registered, for example to give it a health check. */
   onRegistered?: (registration: Registration) => void;
+  /** Runs when the server stops accepting. End WebSockets and other long connections here. It may be async. */
+  onDraining?: () => unknown;
+}
+
+/** @internal What `serve` needs of a server, or of the workers of a primary process. */
+export interface Served {
+  /** Aborts when the program has closed the server itself. */
+  readonly closedByProgram: AbortSignal;
+  listening(port?: number, signal?: AbortSignal): Promise<{ address?: string | null; port?: number } | string | null>;
+  /** From now on, each response says that its connection ends. */
+  announceEnd(): void;
+  /** Stops accepting, and closes what is still open after the timeout. Resolves to whether all had ended before. */
+  close(timeout: number, isAddressShared: boolean): Promise<boolean>;
 }
 
 /**
- * Offers a server as an instance of a service until a signal comes, or an operator drains the member. Then the server
- * goes on until no caller sends it calls, and closes. This resolves when the member has left.
+ * Offers a server as an instance of a service until a signal comes, or the member is drained. Then the server goes on
+ * until no request is on its way, finishes the open ones, and closes. This resolves when the member has left, which it
+ * does after its last server.
+ *
+ * If the program closes the server itself, the instance is withdrawn, and the member stays.
  *
  * With the `cluster` of a primary process, call it right after forking. It registers the port that the workers share,
  * is critical while there is no worker, and disconnects them at the end.
@@ -46,64 +58,93 @@ export async function serve(
   server: Server | Cluster,
   options: ServeOptions = {},
 ): Promise<void> {
-  const { timeout = DRAIN_TIMEOUT, endsAt = ["SIGTERM", "SIGINT"], signal, onRegistered, port, ...fields } = options;
-  const address = await listening(server, port, signal);
+  checkArguments(member, server, options);
+  const { timeout = DRAIN_TIMEOUT, endsAt = ["SIGTERM", "SIGINT"], signal, port, ...rest } = options;
+  const { onRegistered, onDraining, ...fields } = rest;
+  signal?.throwIfAborted();
+  const served: Served = server instanceof Server ? new ServedServer(server) : new ServedWorkers(server);
+  const bound = await served.listening(port, signal);
+  const open = call<NativeObject>(member.native, "server");
   const ending = new AbortController();
   const end = (): void => ending.abort();
   const ends = AbortSignal.any(signal ? [ending.signal, signal] : [ending.signal]);
-  endsAt.forEach((name) => process.on(name, end));
+  let isAddressShared = false;
   try {
-    const registration = await member.register(service, port ?? address.port, { host: address.host, ...fields });
-    if (!(server instanceof Server)) registration.setCheck(() => ends.aborted || hasWorker(server));
+    if (typeof bound === "string" || !bound?.port || bound.port < 0) {
+      throw new TidingsError("invalid", "the server listens on no TCP port; give it one, so that members can call it");
+    }
+    endsAt.forEach((name) => process.on(name, end));
+    const values = [service, port ?? bound.port, fields, "host" in fields ? null : bound.address];
+    const instance = await run<NativeObject>(member.native, "register", values);
+    const registration = new Registration(instance);
+    if (served instanceof ServedWorkers) registration.setCheck(() => ends.aborted || served.hasWorker());
     onRegistered?.(registration);
-    await member.waitUntilDrained({ signal: ends }).catch((error: unknown) => {
-      if (!ends.aborted) throw error;
-    });
-    if (member.isRunning) await member.drain({ timeout });
+    const isDrained = await drainedBefore(member, AbortSignal.any([ends, served.closedByProgram]));
+    served.announceEnd();
+    if (!isDrained && !ends.aborted) await registration.withdraw();
+    else if (member.isRunning) await member.drain({ timeout });
+    isAddressShared = call(instance, "is_address_shared");
   } finally {
     end();
     // From here on, a further signal ends the process at once.
     endsAt.forEach((name) => process.off(name, end));
-    await close(server, timeout);
+    await finishOpenWork(served.close(timeout, isAddressShared), onDraining, timeout);
+    await run(open, "closed");
   }
+  if (member.isRunning) return;
   await member.leave();
+  // The channel to the primary process would keep a worker running.
+  if (cluster.isWorker) process.channel?.unref();
 }
 
-/** The workers of a cluster may listen on several ports, and then `port` says which is meant. */
-async function listening(server: Server | Cluster, port?: number, signal?: AbortSignal): Promise<Address> {
-  signal?.throwIfAborted();
-  if (server instanceof Server) {
-    if (!server.listening) await once(server, "listening", { signal });
-    return tcpAddress(server.address());
+function checkArguments(member: Member, server: unknown, options: ServeOptions): void {
+  if (!member?.native) throw new TypeError('serve needs a member first: pass the result of "await Member.start()"');
+  if (!(server instanceof Server) && !(isCluster(server) && cluster.isPrimary)) {
+    throw new TypeError(`serve needs a server of node:http, node:https, node:http2 or node:net; ${adviceFor(server)}`);
   }
-  for await (const [, address] of on(server, "listening", { signal })) {
-    if (port === undefined || address.port === port) return tcpAddress(address);
+  const { timeout = DRAIN_TIMEOUT, endsAt = [] } = options;
+  if (typeof timeout !== "number") throw new TypeError("timeout must be a number of milliseconds, such as 20000");
+  if (!(timeout >= 0 && timeout <= TIMEOUT_MAX)) {
+    throw new TidingsError("invalid", `timeout must be from 0 to ${TIMEOUT_MAX} ms, not ${timeout}`);
   }
-  return tcpAddress(null);
+  if (!Array.isArray(endsAt)) throw new TypeError('endsAt must be a list of signals, such as ["SIGTERM"]');
+  for (const hook of ["onRegistered", "onDraining"] as const) {
+    if (options[hook] && typeof options[hook] !== "function") throw new TypeError(`${hook} must be a function`);
+  }
 }
 
-function tcpAddress(address: { address?: string | null; port?: number } | string | null): Address {
-  if (typeof address === "string" || !address?.port || address.port < 0) {
-    throw new TidingsError("invalid", "the server listens on no TCP port; give it one, so that members can call it");
-  }
-  return { host: address.address ?? undefined, port: address.port };
+function isCluster(server: unknown): boolean {
+  return "isPrimary" in Object(server) && "on" in Object(server);
 }
 
-function hasWorker(cluster: Cluster): boolean {
-  return Object.values(cluster.workers ?? {}).some((worker) => worker?.isConnected());
+function adviceFor(wrong: unknown): string {
+  const has = (name: string): boolean => name in Object(wrong);
+  if (isCluster(wrong)) return "in a worker, pass the worker's own server";
+  if (has("getHttpServer")) return 'for NestJS, pass the result of "await app.listen(port)"';
+  if (has("server")) return "for Fastify, pass app.server";
+  if (has("listen")) return "for Express or Koa, pass the result of app.listen(port)";
+  if (has("then")) return "await this promise, and pass its server";
+  return "for Fastify that is app.server, and any other kind of server needs member.register() and member.drain()";
 }
 
-async function close(server: Server | Cluster, timeout: number): Promise<void> {
-  const http = server as Partial<Pick<HttpServer, "closeIdleConnections" | "closeAllConnections">>;
-  const closed = new Promise((resolve) => {
-    if (server instanceof Server) server.close(() => resolve(true));
-    else server.disconnect(() => resolve(true));
-  });
-  const closingIdle = setInterval(() => http.closeIdleConnections?.(), IDLE_CONNECTIONS_EVERY);
-  const isClosed = await Promise.race([closed, sleep(timeout, false, { ref: false })]);
-  clearInterval(closingIdle);
-  if (!isClosed) {
-    log("warn", `some connections were still open ${timeout} ms after the drain`);
-    http.closeAllConnections?.();
+async function drainedBefore(member: Member, signal: AbortSignal): Promise<boolean> {
+  try {
+    await member.waitUntilDrained({ signal });
+    return true;
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    return false;
   }
+}
+
+async function finishOpenWork(
+  closing: Promise<boolean>,
+  onDraining: ServeOptions["onDraining"],
+  timeout: number,
+): Promise<void> {
+  const hook = (async () => onDraining?.())().catch((error) => log("error", `onDraining has failed: ${error}`));
+  const [hasClosed, hasHookEnded] = await Promise.all([closing, endsWithin(hook, timeout)]);
+  const late = `${timeout} ms after the drain`;
+  if (!hasHookEnded) log("warn", `onDraining had not ended ${late}`);
+  if (!hasClosed) log("warn", `some connections were still open ${late}; end them in onDraining, or raise timeout`);
 }

@@ -1,30 +1,48 @@
 // Watches, subscriptions and answers.
 
+import cluster from "node:cluster";
+
 import { call, type NativeObject } from "./native.js";
 import { run, type WaitOptions } from "./waiting.js";
+
+interface StreamOptions extends WaitOptions {
+  /** Such a stream ends by itself. */
+  isFinite?: boolean;
+}
+
+/** The streams that keep the process running just now. A worker is disconnected so that it ends, and they end then. */
+const endless = new Set<Stream<unknown>>();
+cluster.worker?.once("disconnect", () => endless.forEach((stream) => stream.close()));
 
 /**
  * Items that come one after the other. Read them with `for await`, which keeps the process running.
  *
- * It ends when it is closed, when its loop is left, or when the member stops. Its signal ends it with that reason.
+ * It ends when it is closed, when its loop is left, when the member stops, or when this worker of `cluster` is
+ * disconnected. Its signal ends it with that reason.
  */
 export class Stream<Item> implements AsyncIterableIterator<Item> {
   readonly #native: NativeObject;
-  readonly #options: WaitOptions;
+  readonly #options: StreamOptions;
 
   /** @internal */
-  constructor(native: NativeObject, options: WaitOptions) {
+  constructor(native: NativeObject, options: StreamOptions) {
     this.#native = native;
     this.#options = options;
   }
 
   async next(): Promise<IteratorResult<Item, undefined>> {
+    if (!this.#options.isFinite && !this.#options.isBackground) {
+      endless.add(this);
+      if (cluster.worker?.isConnected() === false) this.close();
+    }
     try {
       const value = await run<Item | null>(this.#native, "next", [], this.#options);
       return value === null ? { done: true, value: undefined } : { done: false, value };
     } catch (error) {
       this.close();
       throw error;
+    } finally {
+      endless.delete(this);
     }
   }
 

@@ -77,3 +77,10 @@ export async function run<Result>(
     poll();
   });
 }
+
+/** Waits for the work, but no longer than the timeout. Resolves to whether the work has ended. */
+export function endsWithin(work: Promise<unknown>, timeout: number): Promise<boolean> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<boolean>((resolve) => (timer = setTimeout(resolve, timeout, false)));
+  return Promise.race([work.then(() => true), late]).finally(() => clearTimeout(timer));
+}

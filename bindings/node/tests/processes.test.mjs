@@ -29,9 +29,16 @@ test("the examples call each other, and the server drains", async (t) => {
   await assertLosesNoCall(a, server);
 });
 
-test("a cluster is listed once, and each worker has a member", async (t) => {
+test("the workers of the example drain and end", async (t) => {
   const a = await member(t, "a");
   const server = program(t, a, "examples/workers.mjs");
+  await eventually("all run", () => others(a).length === 3 && healthy(a, "payments").length === 2);
+  await assertLosesNoCall(a, server);
+});
+
+test("a primary is listed once, and its workers end although they read a stream", async (t) => {
+  const a = await member(t, "a");
+  const server = program(t, a, "tests/primary.mjs");
   await eventually("all run", () => others(a).length === 3 && healthy(a, "payments").length === 1);
   await assertLosesNoCall(a, server);
 });
