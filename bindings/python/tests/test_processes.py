@@ -101,6 +101,28 @@ class Processes(WithMembers):
         self.assertEqual(self.program(EXAMPLES / "shop.py").communicate(timeout=PATIENCE)[0], "{'answered by': 'p'}\n")
         self.assert_loses_no_call(server)
 
+    def test_the_member_leaves_after_the_last_request_of_two_servers(self):
+        code = """if True:
+            import asyncio, fastapi, signal, tidings.uvicorn, uvicorn
+            member, app = tidings.AsyncMember(), fastapi.FastAPI()
+            @app.post("/")
+            async def work():
+                signal.raise_signal(signal.SIGTERM)
+                await asyncio.sleep(3)
+                return member.is_running
+            async def main():
+                servers = [tidings.uvicorn.Server(uvicorn.Config(app, port=0), member, one) for one in ["web", "admin"]]
+                await asyncio.gather(*(server.serve() for server in servers))
+            asyncio.run(main())
+        """
+        server = self.program("-c", code)
+        for service in ["web", "admin"]:
+            self.a.discover(service, PATIENCE)
+        with httpx.Client(transport=tidings.httpx.Transport(self.a), timeout=PATIENCE) as client:
+            response = client.post("http://web/")
+        self.assertEqual((response.json(), response.headers["connection"]), (True, "close"))
+        server.communicate(timeout=PATIENCE)
+
     def test_gunicorn_is_listed_once_and_each_worker_has_a_member(self):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (folder / "worker.py").write_text(WORKER)

@@ -117,7 +117,7 @@ class AsyncMember(BaseMember):
     async def drain(self, timeout: float = DRAIN_TIMEOUT) -> None:
         """Takes all instances out of service, and returns when callers send no more calls.
 
-        Then stop the server, and leave. Until then, the member can still call other services.
+        The server must accept calls until then. Afterwards stop it, wait for its open requests, and leave.
         """
         await wait_async(self._native.call("drain", timeout))
 

@@ -6,11 +6,11 @@ import threading
 from typing import Self
 
 from tidings._errors import StoppedError, describe, unless_forked
-from tidings._native import Object
+from tidings._native import Object, Task
 from tidings._process import logger, process
 from tidings._service import Service
 from tidings._stream import Stream
-from tidings._types import MemberEvent, MemberInfo, MemberValue, Message, Missed, Query
+from tidings._types import InstanceFields, MemberEvent, MemberInfo, MemberValue, Message, Missed, Query
 
 DRAIN_TIMEOUT = 20.0
 DISCOVER_TIMEOUT = 10.0
@@ -40,6 +40,11 @@ class BaseMember:
 
     def _note_leave(self) -> None:
         process().members.discard(self._native)
+
+    def _register_server(self, service: str, bound: tuple[str, int], fields: InstanceFields) -> Task:
+        """A host that the user has stated replaces that of the listener."""
+        task: Task = self._native.call("register", service, bound[1], fields, None if "host" in fields else bound[0])
+        return task
 
     def _service(self, service: str | Service) -> Object:
         return (service if isinstance(service, Service) else self.service(service))._native

@@ -109,7 +109,7 @@ class Member(BaseMember):
     def drain(self, timeout: float = DRAIN_TIMEOUT) -> None:
         """Takes all instances out of service, and returns when callers send no more calls.
 
-        Then stop the server, and leave. Until then, the member can still call other services.
+        The server must accept calls until then. Afterwards stop it, wait for its open requests, and leave.
         """
         wait(self._native.call("drain", timeout))
 
