@@ -8,12 +8,13 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from harness.packages import INSTALLED, ROOT, TARGET
+from harness.packages import INSTALLED, ROOT, TARGET, only_installer
 
 FIRST_RELEASE = "948440e"
 # The target directory that all releases share.
 RELEASES_TARGET = TARGET / "releases/target"
 BUILD_S = 3600
+BINDINGS_SOURCES = ["bindings", "crates/core", "crates/tidings/src", "Cargo.lock"]
 # Optimising would be most of the build of a release, and only its simulator needs that.
 UNOPTIMISED = [
     "--config=profile.dev.debug=false",
@@ -40,6 +41,23 @@ def agent(profile: str) -> str:
 def example(name: str, *options: str) -> str:
     cargo_build("--locked", "--example", name, *options)
     return str(TARGET / "debug/examples" / name)
+
+
+def bindings() -> Path:
+    """Builds both packages, and returns the interpreter that has the one for Python.
+
+    A build replaces the files that other tests use, so it is skipped unless a source has changed since the last one.
+    """
+    built = TARGET / "system/bindings"
+    listed = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", *BINDINGS_SOURCES], cwd=ROOT)
+    sources = [ROOT / name for name in listed.decode().splitlines()]
+    with only_installer():
+        is_built = built.exists() and (ROOT / "bindings/node/dist/index.js").exists()
+        if not is_built or any(one.exists() and one.stat().st_mtime > built.stat().st_mtime for one in sources):
+            printed = subprocess.check_output([ROOT / ".ci/bindings", "--build"], text=True, timeout=BUILD_S)
+            built.parent.mkdir(exist_ok=True)
+            built.write_text(printed.splitlines()[-1])
+    return Path(built.read_text())
 
 
 def rust_client(crate: Path, name: str) -> Path:

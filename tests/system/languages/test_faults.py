@@ -6,7 +6,6 @@ import subprocess
 
 import pytest
 from harness import builds
-from harness.packages import ROOT
 from languages.cluster import LANGUAGES, Cluster
 
 pytestmark = pytest.mark.step("languages")
@@ -24,9 +23,7 @@ def rust_service():
 
 @pytest.fixture(scope="module")
 def python():
-    """Builds both packages, and returns the interpreter that has the one for Python."""
-    printed = subprocess.check_output([ROOT / ".ci/bindings", "--build"], text=True, timeout=builds.BUILD_S)
-    return printed.splitlines()[-1]
+    return str(builds.bindings())
 
 
 def share_a_cache(cluster, members):

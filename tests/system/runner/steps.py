@@ -33,6 +33,7 @@ BEHAVIOUR = [
     Step("rolling", "watchers miss nothing in planned restarts", 10, "cc"),
     Step("measure", "tidings scenario measures delay, loss and pauses", needs="ping vde_switch wirefilter"),
     Step("languages", "services in Rust, Python and Node.js call each other through faults", 10, runs_alone=True),
+    Step("deployments", "rolling deployments of the usual servers lose no request", 10, "npm"),
     Step("guides", "the commands of the guides, with systemd and Podman", 15, runs_alone=True),
     Step("page", "the agent's web page in Chromium", 10, "npm chromium", runs_alone=True),
     Step("playground", "the simulator's playground and report in Chromium", 10, "npm chromium", runs_alone=True),
