@@ -8,13 +8,14 @@ import { log } from "./log.js";
 import type { Member } from "./member.js";
 import { call, type NativeObject } from "./native.js";
 import { DRAIN_TIMEOUT, Registration } from "./registration.js";
+import { checkArguments } from "./serve-arguments.js";
 import { ServedServer } from "./served-server.js";
 import { ServedWorkers } from "./served-workers.js";
 import type { Abortable, InstanceFields } from "./types.js";
 import { endsWithin, run } from "./waiting.js";
 
-/** The longest time that a timer of Node.js can wait. */
-const TIMEOUT_MAX = 2 ** 31 - 1;
+/** A server that does not listen by then gets a warning. */
+const LISTENS_WITHIN = 10_000;
 
 export interface ServeOptions extends InstanceFields, Abortable {
   /** The port to register; by default the first on which the server or a worker listens. */
@@ -33,6 +34,8 @@ export interface ServeOptions extends InstanceFields, Abortable {
 export interface Served {
   /** Aborts when the program has closed the server itself. */
   readonly closedByProgram: AbortSignal;
+  /** Aborts when the server and all its connections have closed. */
+  readonly closed: AbortSignal;
   listening(port?: number, signal?: AbortSignal): Promise<{ address?: string | null; port?: number } | string | null>;
   /** From now on, each response says that its connection ends. */
   announceEnd(): void;
@@ -63,32 +66,40 @@ export async function serve(
   const { onRegistered, onDraining, ...fields } = rest;
   signal?.throwIfAborted();
   const served: Served = server instanceof Server ? new ServedServer(server) : new ServedWorkers(server);
-  const bound = await served.listening(port, signal);
+  const notListening = `the server of ${JSON.stringify(service)} does not listen yet, so it is not registered`;
+  const warning = setTimeout(log, LISTENS_WITHIN, "warn", notListening).unref();
+  const bound = await served.listening(port, signal).finally(() => clearTimeout(warning));
   const open = call<NativeObject>(member.native, "server");
   const ending = new AbortController();
   const end = (): void => ending.abort();
   const ends = AbortSignal.any(signal ? [ending.signal, signal] : [ending.signal]);
   let isAddressShared = false;
+  let hook: Promise<void> | undefined;
   try {
     if (typeof bound === "string" || !bound?.port || bound.port < 0) {
       throw new TidingsError("invalid", "the server listens on no TCP port; give it one, so that members can call it");
     }
     endsAt.forEach((name) => process.on(name, end));
-    const values = [service, port ?? bound.port, fields, "host" in fields ? null : bound.address];
+    const values = [service, port ?? bound.port, fields, fields.host ? null : bound.address];
     const instance = await run<NativeObject>(member.native, "register", values);
     const registration = new Registration(instance);
     if (served instanceof ServedWorkers) registration.setCheck(() => ends.aborted || served.hasWorker());
     onRegistered?.(registration);
-    const isDrained = await drainedBefore(member, AbortSignal.any([ends, served.closedByProgram]));
+    let isEnding = await endsBefore(served.closedByProgram, member, ends);
     served.announceEnd();
-    if (!isDrained && !ends.aborted) await registration.withdraw();
-    else if (member.isRunning) await member.drain({ timeout });
+    if (!isEnding) {
+      // The process goes on, so the open requests have no time limit until a signal comes.
+      await registration.withdraw();
+      hook = runHook(onDraining);
+      isEnding = await endsBefore(served.closed, member, ends);
+    }
+    if (isEnding && member.isRunning) await member.drain({ timeout });
     isAddressShared = call(instance, "is_address_shared");
   } finally {
     end();
     // From here on, a further signal ends the process at once.
     endsAt.forEach((name) => process.off(name, end));
-    await finishOpenWork(served.close(timeout, isAddressShared), onDraining, timeout);
+    await finishOpenWork(served.close(timeout, isAddressShared), hook ?? runHook(onDraining), timeout);
     await run(open, "closed");
   }
   if (member.isRunning) return;
@@ -97,52 +108,27 @@ export async function serve(
   if (cluster.isWorker) process.channel?.unref();
 }
 
-function checkArguments(member: Member, server: unknown, options: ServeOptions): void {
-  if (!member?.native) throw new TypeError('serve needs a member first: pass the result of "await Member.start()"');
-  if (!(server instanceof Server) && !(isCluster(server) && cluster.isPrimary)) {
-    throw new TypeError(`serve needs a server of node:http, node:https, node:http2 or node:net; ${adviceFor(server)}`);
-  }
-  const { timeout = DRAIN_TIMEOUT, endsAt = [] } = options;
-  if (typeof timeout !== "number") throw new TypeError("timeout must be a number of milliseconds, such as 20000");
-  if (!(timeout >= 0 && timeout <= TIMEOUT_MAX)) {
-    throw new TidingsError("invalid", `timeout must be from 0 to ${TIMEOUT_MAX} ms, not ${timeout}`);
-  }
-  if (!Array.isArray(endsAt)) throw new TypeError('endsAt must be a list of signals, such as ["SIGTERM"]');
-  for (const hook of ["onRegistered", "onDraining"] as const) {
-    if (options[hook] && typeof options[hook] !== "function") throw new TypeError(`${hook} must be a function`);
-  }
-}
-
-function isCluster(server: unknown): boolean {
-  return "isPrimary" in Object(server) && "on" in Object(server);
-}
-
-function adviceFor(wrong: unknown): string {
-  const has = (name: string): boolean => name in Object(wrong);
-  if (isCluster(wrong)) return "in a worker, pass the worker's own server";
-  if (has("getHttpServer")) return 'for NestJS, pass the result of "await app.listen(port)"';
-  if (has("server")) return "for Fastify, pass app.server";
-  if (has("listen")) return "for Express or Koa, pass the result of app.listen(port)";
-  if (has("then")) return "await this promise, and pass its server";
-  return "for Fastify that is app.server, and any other kind of server needs member.register() and member.drain()";
-}
-
-async function drainedBefore(member: Member, signal: AbortSignal): Promise<boolean> {
+/** Whether `ends` aborts or the member is drained before the other signal aborts. */
+async function endsBefore(other: AbortSignal, member: Member, ends: AbortSignal): Promise<boolean> {
+  const signal = AbortSignal.any([ends, other]);
   try {
     await member.waitUntilDrained({ signal });
     return true;
   } catch (error) {
     if (!signal.aborted) throw error;
-    return false;
+    return ends.aborted;
   }
 }
 
-async function finishOpenWork(
-  closing: Promise<boolean>,
-  onDraining: ServeOptions["onDraining"],
-  timeout: number,
-): Promise<void> {
-  const hook = (async () => onDraining?.())().catch((error) => log("error", `onDraining has failed: ${error}`));
+async function runHook(onDraining: ServeOptions["onDraining"]): Promise<void> {
+  try {
+    await onDraining?.();
+  } catch (error) {
+    log("error", `onDraining has failed: ${error}`);
+  }
+}
+
+async function finishOpenWork(closing: Promise<boolean>, hook: Promise<void>, timeout: number): Promise<void> {
   const [hasClosed, hasHookEnded] = await Promise.all([closing, endsWithin(hook, timeout)]);
   const late = `${timeout} ms after the drain`;
   if (!hasHookEnded) log("warn", `onDraining had not ended ${late}`);

@@ -32,7 +32,8 @@ export class ServedServer implements Served {
   readonly #responses = new Map<Socket, ServerResponse>();
   readonly #closedByProgram = new AbortController();
   readonly closedByProgram = this.#closedByProgram.signal;
-  #closed: Promise<unknown> = Promise.resolve();
+  readonly #closed = new AbortController();
+  readonly closed = this.#closed.signal;
   #isEnding = false;
 
   constructor(server: Server) {
@@ -41,7 +42,7 @@ export class ServedServer implements Served {
 
   async listening(_?: number, signal?: AbortSignal): Promise<AddressInfo | string | null> {
     if (!this.#server.listening) await once(this.#server, "listening", { signal });
-    this.#closed = this.#follow();
+    void this.#follow();
     return this.#server.address();
   }
 
@@ -51,6 +52,8 @@ export class ServedServer implements Served {
   }
 
   async close(timeout: number, isAddressShared: boolean): Promise<boolean> {
+    // The program may have made it listen again.
+    if (this.closed.aborted) return true;
     // The `close` of an HTTP server would also cut its idle connections.
     if (this.#server.listening) Server.prototype.close.call(this.#server);
     const idleUntil = performance.now() + (isAddressShared ? Math.min(SHARED_IDLE_TIME, timeout / 2) : 0);
@@ -62,14 +65,13 @@ export class ServedServer implements Served {
     closeUnused();
     // Timers run before the loop reads, so a connection with a new request would still seem idle.
     const closing = setInterval(() => setImmediate(closeUnused), IDLE_CONNECTIONS_EVERY);
-    const hasClosed = await endsWithin(this.#closed, timeout);
+    const hasClosed = await endsWithin(once(this.closed, "abort"), timeout);
     clearInterval(closing);
     this.#server.closeAllConnections?.();
     this.#sockets.forEach((socket) => socket.destroy());
     return hasClosed;
   }
 
-  /** Resolves when the server and all its connections have closed. */
   async #follow(): Promise<void> {
     const onSocket = (socket: Socket): void => keepWhileOpen(this.#sockets, socket);
     const onSession = (session: Http2Session): void => keepWhileOpen(this.#sessions, session);
@@ -86,6 +88,7 @@ export class ServedServer implements Served {
     unsubscribe(REQUESTS, onRequest);
     this.#server.off("connection", onSocket).off("session", onSession);
     this.#closedByProgram.abort();
+    this.#closed.abort();
   }
 
   /** Only the latest response of a connection may end it, because requests can be pipelined. */

@@ -3,6 +3,7 @@
 import type { Address, Cluster, Worker } from "node:cluster";
 import { on } from "node:events";
 
+import { log } from "./log.js";
 import type { Served } from "./serve.js";
 import { endsWithin } from "./waiting.js";
 
@@ -10,6 +11,7 @@ import { endsWithin } from "./waiting.js";
 export class ServedWorkers implements Served {
   /** The primary may fork again after its last worker has ended. */
   readonly closedByProgram = new AbortController().signal;
+  readonly closed = this.closedByProgram;
   readonly #cluster: Cluster;
 
   constructor(cluster: Cluster) {
@@ -36,11 +38,15 @@ export class ServedWorkers implements Served {
     const workers = this.#workers();
     const disconnected = endsWithin(new Promise<void>((resolve) => this.#cluster.disconnect(resolve)), timeout);
     // A worker that runs on would keep the primary running too.
-    setTimeout(() => workers.forEach((worker) => worker.process.kill("SIGKILL")), timeout).unref();
+    setTimeout(() => workers.forEach(kill), timeout).unref();
     return disconnected;
   }
 
   #workers(): Worker[] {
     return Object.values(this.#cluster.workers ?? {}).filter((worker) => worker !== undefined);
   }
+}
+
+function kill(worker: Worker): void {
+  if (worker.process.kill("SIGKILL")) log("warn", `the worker ${worker.id} is killed: it has outlasted the timeout`);
 }

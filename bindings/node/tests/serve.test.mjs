@@ -101,6 +101,21 @@ test("a server that the program closes is withdrawn, although a connection is op
   assert.equal(a.isRunning, true);
 });
 
+test("after the program has closed its server, a signal still begins the timeout and the leave", async (t) => {
+  const a = await member(t, "a");
+  const server = net.createServer();
+  const web = await serving(a, server, { timeout: 0 });
+  web.connect().resume();
+  const [accepted] = await once(server, "connection");
+  server.close();
+  await eventually("it is withdrawn", () => healthy(a, "web").length === 0);
+  await a.setValue("is", "running");
+  assert.equal(accepted.destroyed, false);
+  process.emit("SIGTERM");
+  await web.ended;
+  assert.deepEqual([accepted.destroyed, a.isRunning], [true, false]);
+});
+
 test("a wrong argument says what to pass", async (t) => {
   const a = await member(t, "a");
   await assert.rejects(serve(a, "web", { listen() {} }), { name: "TypeError", message: /result of app.listen/ });
@@ -108,4 +123,5 @@ test("a wrong argument says what to pass", async (t) => {
   await assert.rejects(serve(a, "web"), /needs a server of node:http/);
   await assert.rejects(serve(Promise.resolve(a), "web", net.createServer()), /await Member.start/);
   await assert.rejects(serve(a, "web", net.createServer(), { timeout: "5s" }), /milliseconds/);
+  await assert.rejects(serve(a, "web", net.createServer(), { onDrain() {} }), /no option "onDrain".*onDraining/);
 });

@@ -12,4 +12,4 @@ async def orders() -> dict[str, str]:
     return {"answered by": member.name}
 
 
-tidings.uvicorn.Server(uvicorn.Config(app, port=0), member, "payments").run()
+tidings.uvicorn.Server(uvicorn.Config(app, port=0, timeout_graceful_shutdown=20), member, "payments").run()

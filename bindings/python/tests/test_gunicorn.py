@@ -14,11 +14,12 @@ from support import PATIENCE, WithMembers, eventually, healthy
 
 CONFIGURATION = """
 from tidings.gunicorn import registering
-when_ready = registering("web", check="/health", check_every=0.2)
+when_ready = registering("web", check="/health", check_every=0.2, check_timeout=2)
 bind = "127.0.0.1:%d"
 """
 APPLICATION = """
 import os, time, tidings
+time.sleep(4 if os.path.exists("slow boot") else 0)
 member = tidings.Member().start()
 def app(environ, start):
     path = environ["PATH_INFO"]
@@ -74,6 +75,18 @@ class Gunicorn(WithMembers):
         self.assertEqual(self.client.post("http://web/").status_code, 200)
         (self.folder / "sick").touch()
         eventually("it is critical", lambda: not healthy(self.a, "web"))
+
+    def test_the_instance_stays_healthy_while_the_workers_of_a_reload_boot(self):
+        master = self.start()
+        before = {one.name for one in self.a.members()}
+        (self.folder / "slow boot").touch()
+        master.send_signal(signal.SIGHUP)
+
+        def has_booted():
+            self.assertTrue(healthy(self.a, "web"))
+            return {one.name for one in self.a.members()} - before
+
+        eventually("the new worker runs", has_booted)
 
     def test_an_upgrade_takes_the_name_over(self):
         master = self.start("--pid", self.folder / "pid")

@@ -44,7 +44,7 @@ WORKERS = {
     "uvicorn": f"{GUNICORN} -c registering.py -k uvicorn_worker.UvicornWorker asgi_app:app",
 }
 # Without its delay for proxies, which would hide a fault.
-RUN = "{tidings} run payments:{port} --drain-delay 0s --"
+RUN = "{tidings} run payments:{port} --drain-delay 0s --drain-timeout 25s --"
 UVICORN = RUN + " uvicorn asgi_app:app --port {port} --timeout-keep-alive 10 --no-access-log"
 NODE = "env SERVER=%s node {here}/server.cjs"
 PM2 = "env SERVER=http pm2 start {here}/server.cjs -i 2 --kill-timeout 45000"

@@ -1,6 +1,7 @@
 """Ends the connections of a server of uvicorn without cutting one between two requests."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 from typing import Any
@@ -27,7 +28,7 @@ def announce_end(server: Any, is_ending: Callable[[], bool]) -> None:
     server.config.loaded_app = announcing
 
 
-async def leave_shared_port(server: Any) -> None:
+async def leave_shared_port(server: Any, time_left: float = math.inf) -> None:
     """Stops accepting, and gives each connection time for the response that announces its end.
 
     At a port that other processes still serve, callers may use an idle connection at any moment, and uvicorn's own
@@ -35,7 +36,7 @@ async def leave_shared_port(server: Any) -> None:
     """
     for listener in server.servers:
         listener.close()
-    end = time.monotonic() + SHARED_IDLE_TIME
+    end = time.monotonic() + min(SHARED_IDLE_TIME, time_left / 2)
     # A connection that was accepted just now is not listed yet.
     await asyncio.sleep(_CHECK_EVERY)
     while server.server_state.connections and time.monotonic() < end and not server.force_exit:

@@ -12,6 +12,10 @@ _LOOPBACK_OF = {"0.0.0.0": "127.0.0.1", "::": "::1"}
 _RESPONSE_BYTES_MAX = 65536
 
 
+class BadStatus(Exception):
+    """A worker has answered, and says that it is not healthy."""
+
+
 @dataclasses.dataclass(frozen=True)
 class HttpCheck:
     path: str
@@ -42,8 +46,10 @@ class HttpCheck:
             with contextlib.suppress(OSError):
                 connection.shutdown(socket.SHUT_RDWR)
         status = re.match(rb"HTTP/1\.[01] (\d{3})", response)
-        if not status or not status[1].startswith(b"2"):
-            raise ConnectionError(f"GET {self.path} got {f'status {int(status[1])}' if status else 'no response'}")
+        if not status:
+            raise ConnectionError(f"GET {self.path} got no response")
+        if not status[1].startswith(b"2"):
+            raise BadStatus(f"GET {self.path} got status {int(status[1])}")
 
 
 def _for_own_server() -> ssl.SSLContext:

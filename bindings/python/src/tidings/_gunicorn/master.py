@@ -27,6 +27,8 @@ _INTERIM_SETTINGS = "GUNICORN_TIDINGS_INTERIM"
 # How long the interim member stays beside the final one. Workers that are booting still join through it.
 _INTERIM_OVERLAP = 10.0
 _TAKEOVER_RETRY_EVERY = 10.0
+# gunicorn's default timeout, after which it kills a worker that still boots.
+_BOOT_TIME_MAX = 30.0
 # When gunicorn ends for an error, it may have no worker that could empty the listen queue.
 _FAILURE_DRAIN_TIMEOUT = 2.0
 
@@ -63,6 +65,8 @@ class Master:
         self._worker_environment = self._member.worker_environment()
         # In an upgrade, the old workers serve the port until the new ones are ready.
         self._is_serving = is_upgrade
+        self._has_passed = is_upgrade
+        self._configured_at = time.monotonic()
         self._has_worker = False
         self._is_drained = False
         self._instance = self._register(self._member)
@@ -90,6 +94,7 @@ class Master:
         if not self._is_serving:
             fields["status"] = "starting"
         instance = Registration(wait(member._register_server(self._offer.service, self._bound, fields)))
+        self._arbiter.log.info("tidings: %s has registered %s", member.name, instance.id)
         if self._is_serving:
             self._add_check(instance)
         return instance
@@ -99,10 +104,19 @@ class Master:
             return
 
         def run() -> None:
-            if not self._workers.draining.is_set():
+            if self._workers.draining.is_set():
+                return
+            had_passed, self._has_passed = self._has_passed, False
+            try:
                 check.run(self._offer.service, self._bound, has_tls=self._arbiter.cfg.is_ssl)
+            except OSError:
+                # While the workers of a reload boot, requests only wait in the listen queue.
+                if not (had_passed and time.monotonic() < self._configured_at + _BOOT_TIME_MAX):
+                    raise
+            self._has_passed = True
 
-        instance.set_check(run, every=check.every, timeout=check.timeout)
+        # The request's own timeout comes first.
+        instance.set_check(run, every=check.every, timeout=2 * check.timeout)
 
     def _wait_for_worker(self) -> None:
         self._workers.wait_for_first()
@@ -115,6 +129,7 @@ class Master:
 
     def _configure(self) -> None:
         self._config = self._arbiter.cfg
+        self._configured_at = time.monotonic()
         self._config.set("post_worker_init", self._workers.post_worker_init(self._config.post_worker_init))
         self._pass_on_environment()
 
@@ -178,6 +193,7 @@ class Master:
         if self._is_drained:
             self._stop_gunicorn()
         elif not self._workers.draining.is_set():
+            self._arbiter.log.info("tidings: draining; the signal is handled again afterwards")
             self._workers.draining.set()
             _on_thread(self._drain_and_stop)
 

@@ -44,7 +44,7 @@ class Workers:
             of_user(worker)
             uvicorn = sys.modules.get("uvicorn")
             if uvicorn and isinstance(getattr(worker, "config", None), uvicorn.Config):
-                self._prepare_uvicorn(uvicorn.Server, worker.config)
+                self._prepare_uvicorn(uvicorn.Server, worker.config, worker.cfg.graceful_timeout)
             else:
                 _drain_members_at_sigterm()
             # Only the first byte is read, so the pipe is full after very many workers.
@@ -53,7 +53,7 @@ class Workers:
 
         return after_init
 
-    def _prepare_uvicorn(self, server_class: Any, config: Any) -> None:
+    def _prepare_uvicorn(self, server_class: Any, config: Any, time_to_end: float) -> None:
         """The worker keeps its server in a local variable, so only the class leads to it."""
         startup = server_class.startup
         shutdown = server_class.shutdown
@@ -68,7 +68,7 @@ class Workers:
                 server.should_exit = True
                 _drain_members()
                 if not self.port_unused.is_set():
-                    await leave_shared_port(server)
+                    await leave_shared_port(server, time_to_end)
             await shutdown(server, sockets)
 
         server_class.startup = start_announcing
