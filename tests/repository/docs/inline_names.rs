@@ -15,7 +15,8 @@ use crate::support::process::output;
 const PAGES_WITH_OLD_NAMES: [&str; 2] = ["CHANGELOG.md", "docs/reference/upgrade-notes.md"];
 
 /// Flags of other programs, on the page that names them without their program.
-const FOREIGN_FLAGS: [(&str, &str); 3] = [
+const FOREIGN_FLAGS: [(&str, &str); 4] = [
+    ("docs/guides/python.md", "--reuse-port"),
     ("docs/interfaces/etcd.md", "--prefix"),
     ("docs/guides/container.md", "--publish"),
     ("docs/guides/install.md", "--entrypoint"),

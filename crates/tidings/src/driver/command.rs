@@ -57,8 +57,8 @@ pub(crate) enum DriverCommand {
     /// Tell all members that this one takes no new work, then close the gate, after `within` at the latest. `done` gets
     /// the members that confirmed this, as soon as they have.
     Drain { within: Duration, done: oneshot::Sender<Arc<DeliveryResult>> },
-    /// Send the record of a draining instance to all members. `done` gets the members that confirmed the record, when no
-    /// more requests come to the instance, or after the drain delay and `within`.
+    /// Send the record of a draining instance to all members. `done` gets the members that confirmed the record, when
+    /// no more requests come to the instance, or after the drain delay and `within`.
     Confirm { key: Key, within: Duration, done: oneshot::Sender<Arc<DeliveryResult>> },
     /// From now on, also join through these addresses.
     Join(Vec<SocketAddr>),

@@ -1,5 +1,6 @@
 """What a worker tells its master, and how it ends."""
 
+import atexit
 import contextlib
 import mmap
 import os
@@ -42,6 +43,9 @@ class Workers:
     def post_worker_init(self, of_user: Callable[[Any], None]) -> Callable[[Any], None]:
         def after_init(worker: Any) -> None:
             of_user(worker)
+            # A sync worker leaves its listeners open, and they would queue connections until the process has ended.
+            for listener in worker.sockets:
+                atexit.register(listener.close)
             uvicorn = sys.modules.get("uvicorn")
             if uvicorn and isinstance(getattr(worker, "config", None), uvicorn.Config):
                 self._prepare_uvicorn(uvicorn.Server, worker.config, worker.cfg.graceful_timeout)
