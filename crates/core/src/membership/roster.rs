@@ -49,6 +49,7 @@ pub(crate) struct Roster {
     tombstones: MemberTombstones,
     /// Number of tombstones that were deleted before they expired, because there were too many.
     pub(crate) tombstones_limited: u64,
+    has_had_workers: bool,
 }
 
 /// The hash by which members are looked up by address. Different addresses may share one.
@@ -88,6 +89,7 @@ impl Roster {
             reachable: 0,
             tombstones: MemberTombstones::default(),
             tombstones_limited: 0,
+            has_had_workers: false,
         }
     }
 
@@ -282,10 +284,16 @@ impl Roster {
         }
     }
 
+    /// Whether any member has been a worker of another.
+    pub(crate) const fn has_had_workers(&self) -> bool {
+        self.has_had_workers
+    }
+
     /// Notes that the program is told about a member and its own record. Returns the member in the form in which the
     /// program gets it.
     pub(crate) fn set_reported(&mut self, id: NodeId, record: Arc<MemberRecord>) -> Option<Arc<Member>> {
         let entry = self.entries.get_mut(id)?;
+        self.has_had_workers |= record.tags.get(crate::records::MemberTags::WORKER_OF).is_some();
         entry.set_reported(record);
         self.revision += 1;
         entry.reported_member()

@@ -1,5 +1,6 @@
 //! Network partitions: recognises when so many members are unreachable at once that the network is the likely cause,
-//! and tells the program. Members whose processes are known to have ended do not count.
+//! and tells the program. Members whose processes are known to have ended do not count, and a parent counts as one with
+//! its workers.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +13,7 @@ use crate::detector::DetectorMechanism;
 use crate::effect::{Event, Outbox, PARTITION_NAMES_MAX, PARTITION_ZONES_MAX, Partition};
 use crate::membership::roster::{Roster, RosterEntry};
 use crate::membership::{MemberState, NodeId};
+use crate::records::MemberTags;
 use crate::time::Time;
 
 /// Minimum number of members that must become unreachable together before a partition is suspected.
@@ -37,9 +39,18 @@ pub(super) struct SuspectedPartition {
     since: Option<Time>,
     /// Members that became unreachable together, so that a partition may be the cause.
     lost_together: BTreeSet<NodeId>,
+    /// Their number, where a parent counts as one with its workers.
+    lost_parents: usize,
     overdue: OverdueMembers,
     /// How many members were unreachable when the program was last told about the partition.
     reported_len: usize,
+}
+
+/// The member that judges.
+#[derive(Clone, Copy)]
+struct OwnPlace<'a> {
+    zone: &'a str,
+    parent: NodeId,
 }
 
 impl SuspectedPartition {
@@ -52,7 +63,7 @@ impl SuspectedPartition {
     fn hold(&self, id: NodeId, partition_hold: Duration) -> Duration {
         if !self.lost_together.contains(&id) {
             Duration::ZERO
-        } else if self.lost_together.len() > PARTITION_MEMBERS_MIN {
+        } else if self.lost_parents > PARTITION_MEMBERS_MIN {
             partition_hold
         } else {
             PAIR_HOLD.min(partition_hold)
@@ -60,9 +71,10 @@ impl SuspectedPartition {
     }
 
     /// Checks whether a partition is suspected now. If a partition that the program was told about is over, returns the
-    /// event that says so. `own_zone` is the zone of this member.
-    fn check(&mut self, now: Time, roster: &Roster, own_zone: &str, is_cut_off: bool) -> Option<Event> {
-        self.lost_together = find_lost_together(now, roster, own_zone, &self.overdue);
+    /// event that says so.
+    fn check(&mut self, now: Time, roster: &Roster, own: OwnPlace<'_>, is_cut_off: bool) -> Option<Event> {
+        self.lost_together = find_lost_together(now, roster, own, &self.overdue);
+        self.lost_parents = count_parents(roster, own, self.lost_together.iter().copied());
         if is_cut_off || !self.lost_together.is_empty() {
             self.since.get_or_insert(now);
             return None;
@@ -114,7 +126,8 @@ impl Node {
     /// Checks whether a network partition is suspected now, and tells the program when that is over.
     pub(super) fn check_partition(&mut self, now: Time, out: &mut Outbox) {
         let is_cut_off = self.is_cut_off();
-        out.events.extend(self.partition.check(now, &self.roster, &self.config.zone, is_cut_off));
+        let own = OwnPlace { zone: &self.config.zone, parent: parent_in(self.tags()).unwrap_or(self.config.id) };
+        out.events.extend(self.partition.check(now, &self.roster, own, is_cut_off));
     }
 
     /// Checks for a partition that only the passing of time shows. While changed states wait to be reported, the
@@ -138,14 +151,15 @@ impl Node {
 }
 
 /// Finds the members that became unreachable together, so that a partition may be the cause. Empty if they are too few.
-fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
-    if !may_be_partition(roster, own_zone) {
+fn find_lost_together(now: Time, roster: &Roster, own: OwnPlace<'_>, overdue: &OverdueMembers) -> BTreeSet<NodeId> {
+    if !may_be_partition(roster, own.zone) {
         return BTreeSet::new();
     }
     let mut zones = BTreeMap::<&str, Option<Vec<(Duration, NodeId)>>>::new();
-    let (mut lost, mut present) = (Vec::new(), 0);
+    let mut lost = Vec::new();
+    let mut present = Vec::new();
     for entry in roster.present().filter(|entry| !entry.has_ended()) {
-        present += 1;
+        present.push(entry.peer.id);
         let zone = entry.reported_record().map_or("", |record| &*record.zone);
         let all = zones.entry(zone).or_insert_with(|| Some(Vec::new()));
         if entry.state == MemberState::Unreachable {
@@ -158,15 +172,32 @@ fn find_lost_together(now: Time, roster: &Roster, own_zone: &str, overdue: &Over
     }
     zones.remove("");
     // The zone of this member is not lost, because this member is in it.
-    zones.remove(own_zone);
+    zones.remove(own.zone);
+    let count = |members: &[NodeId]| count_parents(roster, own, members.iter().copied());
     let of_zones =
-        zones.into_values().flatten().map(largest_together).filter(|together| together.len() >= PARTITION_MEMBERS_MIN);
+        zones.into_values().flatten().map(largest_together).filter(|together| count(together) >= PARTITION_MEMBERS_MIN);
     let mut found: BTreeSet<NodeId> = of_zones.flatten().collect();
     let together = largest_together(lost);
-    if together.len() >= PARTITION_MEMBERS_MIN && together.len() * PARTITION_SHARE > present {
+    let lost = count(&together);
+    if lost >= PARTITION_MEMBERS_MIN && lost * PARTITION_SHARE > count(&present) {
         found.extend(together);
     }
     found
+}
+
+/// How many these members are, if a parent counts as one with its workers. This member's own parent and workers are on
+/// its side of any partition, and do not count.
+fn count_parents(roster: &Roster, own: OwnPlace<'_>, members: impl ExactSizeIterator<Item = NodeId>) -> usize {
+    if !roster.has_had_workers() && roster.get(own.parent).is_none() {
+        return members.len();
+    }
+    let parent_of = |id| parent_in(&roster.get(id)?.reported_record()?.tags);
+    let parents = members.map(|id| parent_of(id).unwrap_or(id));
+    parents.filter(|parent| *parent != own.parent).collect::<BTreeSet<_>>().len()
+}
+
+fn parent_in(tags: &MemberTags) -> Option<NodeId> {
+    u64::from_str_radix(tags.get(MemberTags::WORKER_OF)?, 16).ok().map(NodeId)
 }
 
 /// Whether the unreachable members may be a whole zone, or are a large share of all. This spares a large cluster with a
@@ -175,8 +206,8 @@ fn may_be_partition(roster: &Roster, own_zone: &str) -> bool {
     let lost = roster.present_len() - roster.reachable_len();
     let is_of_other_zone =
         |entry: &RosterEntry| entry.reported_record().is_some_and(|record| !["", own_zone].contains(&&*record.zone));
-    lost >= PARTITION_MEMBERS_MIN
-        && (lost * PARTITION_SHARE > roster.reachable_len() || roster.unreachable().any(is_of_other_zone))
+    let may_be_large_share = lost * PARTITION_SHARE > roster.reachable_len() || roster.has_had_workers();
+    lost >= PARTITION_MEMBERS_MIN && (may_be_large_share || roster.unreachable().any(is_of_other_zone))
 }
 
 /// The members on each side of the partition, as this member sees them.
@@ -224,8 +255,9 @@ fn largest_together(mut lost: Vec<(Duration, NodeId)>) -> Vec<NodeId> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::tests::TestNodes;
+    use super::super::tests::{TestNodes, addr};
     use super::*;
+    use crate::effect::Input;
 
     #[test]
     fn members_lost_within_seconds_of_each_other_form_a_group() {
@@ -246,6 +278,21 @@ mod tests {
         assert_eq!(nodes.node(1).digest().live_members, 8);
         nodes.run(Duration::from_secs(25));
         assert_eq!((nodes.node(1).digest().live_members, nodes.node(1).partition_since()), (5, None));
+    }
+
+    #[test]
+    fn a_parent_and_its_workers_count_as_one_on_either_side() {
+        // Member 4 has the workers 5 to 12.
+        for (lost, is_suspected) in [(4..=12, false), (2..=3, true)] {
+            let mut nodes = TestNodes::joined(12);
+            let tags = MemberTags::new([(MemberTags::WORKER_OF, NodeId(4).to_string())]).unwrap();
+            (5..=12).for_each(|n| nodes.handle_input(addr(n), Input::SetTags(tags.clone())).unwrap());
+            nodes.run(Duration::from_secs(2));
+            lost.for_each(|n| nodes.stop(n));
+            nodes.run(Duration::from_secs(120));
+            assert_eq!(nodes.node(1).partition_since().is_some(), is_suspected);
+            assert_eq!(nodes.node(1).digest().live_members, if is_suspected { 12 } else { 3 });
+        }
     }
 
     /// Five of 16 members are lost together. Each of the others in turn gets two of the reports late.

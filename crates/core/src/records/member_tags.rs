@@ -26,6 +26,10 @@ impl MemberTags {
     /// learn from it that the member has joined, moved or left.
     pub const BYTES_MAX: usize = 300;
 
+    /// The tag of a worker process. Its value is the id of the member that its parent process has. When a partition is
+    /// judged, a parent and its workers count as one.
+    pub const WORKER_OF: &'static str = "tidings-worker-of";
+
     /// Makes tags from pairs of a key and a value.
     ///
     /// # Errors
