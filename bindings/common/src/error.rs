@@ -32,6 +32,8 @@ pub enum ErrorKind {
     NoInstance,
     /// A limit, the policy or the present state forbids it.
     Refused,
+    /// The time of a call is over.
+    Timeout,
     /// The member does not run.
     Stopped,
     /// The member belongs to the parent of this process.
@@ -49,6 +51,7 @@ impl ErrorKind {
             Self::Start => "start",
             Self::NoInstance => "no_instance",
             Self::Refused => "refused",
+            Self::Timeout => "timeout",
             Self::Stopped => "stopped",
             Self::Forked => "forked",
             Self::Internal => "internal",

@@ -1,8 +1,8 @@
-//! One HTTP request to a service. The library decides on each try, and the language's own client makes it.
+//! One call to a service. The library decides on each try, and the language's own client makes it.
 //!
 //! The language waits for `next`, which gives a try, or nothing if the result of the last try stands. It makes each try
-//! beside that wait, and calls the try's `answered` or `unanswered`. If `next` gives another try first, the call has
-//! moved, and the open try is to be abandoned.
+//! beside that wait, and calls the try's `finish`. If `next` gives another try or an error first, the open try is to be
+//! abandoned.
 
 use std::future::{Future, poll_fn};
 use std::pin::Pin;
@@ -14,11 +14,11 @@ use tidings::select::http_rules::{REPEATED_BODY_MAX, is_safe_unmarked, outcome_o
 use tidings::{CallError, Failure, Outcome, ServiceClient};
 use tokio::sync::oneshot;
 
-use crate::arguments::Arguments;
+use crate::arguments::{Arguments, FromValue as _};
 use crate::object::{Methods, no_method};
 use crate::process::{Process, lock};
 use crate::service::read_call;
-use crate::{Error, Object, Task, Value};
+use crate::{Error, ErrorKind, Object, Task, Value};
 
 type RunningCall = Pin<Box<dyn Future<Output = Result<(), Error>> + Send>>;
 
@@ -34,9 +34,8 @@ struct OpenTry {
     report: Mutex<Option<oneshot::Sender<Outcome>>>,
 }
 
-/// Returns the exchange, and whether the request may be sent again after an instance has received it.
 pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<Value, Error> {
-    let is_repeatable = read_is_repeatable(arguments)?;
+    let is_repeatable = arguments.take("idempotent")?;
     let call = read_call(arguments)?;
     let call = if is_repeatable { call.idempotent() } else { call };
     let (timers, begun) = (Process::current().timers()?, Arc::<Mutex<_>>::default());
@@ -55,18 +54,26 @@ pub(crate) fn begin(client: ServiceClient, arguments: &mut Arguments) -> Result<
     let call: RunningCall = Box::pin(async move {
         match timers.around(client.call(call, attempt)).await {
             Err(CallError::NoInstance(nobody)) => Err(nobody.into()),
+            Err(late @ CallError::Failed { last: None, .. }) => {
+                let service = client.picker().service();
+                Err(ErrorKind::Timeout.with(format_args!("the call to {service:?} has timed out; {late}")))
+            }
             _ => Ok(()),
         }
     });
     let exchange = Exchange { call: Arc::new(Mutex::new(Some(call))), begun };
-    Ok(Value::List(vec![Object::new(exchange).into(), is_repeatable.into()]))
+    Ok(Object::new(exchange).into())
 }
 
-fn read_is_repeatable(arguments: &mut Arguments) -> Result<bool, Error> {
+/// Whether an HTTP request may be sent again after an instance has received it.
+pub(crate) fn is_repeatable(arguments: &mut Arguments) -> Result<bool, Error> {
     static WARNING: Once = Once::new();
     let method: String = arguments.take("method")?;
     // A stream has no size.
-    let body_bytes: Option<u32> = arguments.take("the size of the body")?;
+    let body_bytes: Option<u32> = match arguments.take("the size of the body")? {
+        Value::Number(bytes) if bytes > f64::from(u32::MAX) => None,
+        size => Option::from_value(size, "the size of the body")?,
+    };
     match arguments.take("idempotent")? {
         None => return Ok(is_safe_unmarked(&method, body_bytes != Some(0))),
         Some(false) => return Ok(false),
@@ -108,10 +115,12 @@ impl Methods for Exchange {
 
 impl Methods for OpenTry {
     fn call(&self, method: &str, arguments: &mut Arguments) -> Result<Value, Error> {
-        let outcome = match method {
-            "answered" => outcome_of_answer(arguments.take("status")?, self.is_repeatable),
-            "unanswered" => arguments.take("outcome")?,
-            _ => return Err(no_method(method)),
+        if method != "finish" {
+            return Err(no_method(method));
+        }
+        let outcome = match arguments.take("outcome")? {
+            status @ Value::Number(_) => outcome_of_answer(Outcome::from_value(status, "status")?, self.is_repeatable),
+            word => Outcome::from_value(word, "outcome")?,
         };
         // Sending fails if the call has moved or ended.
         let _ = lock(&self.report).take().map(|report| report.send(outcome));

@@ -5,6 +5,7 @@
 //! interpreter: it only writes a byte to the socket of [`Wakeups`]. `bindings/README.md` has the whole design.
 
 mod arguments;
+mod choice;
 mod error;
 mod exchange;
 mod log;

@@ -4,11 +4,12 @@ use std::future::Future;
 use std::sync::{Arc, Mutex};
 
 use tidings::blocking::AsyncSource;
-use tidings::registry::{EventStream, LookupScope, LoopProbe, Status};
+use tidings::registry::{EventStream, LoopProbe, Status};
 use tidings::{Builder, Member, Registry};
 use tokio::sync::mpsc;
 
-use crate::arguments::Arguments;
+use crate::arguments::{Arguments, Entries};
+use crate::choice::ChosenClients;
 use crate::object::Methods;
 use crate::process::lock;
 use crate::settings::{Variables, for_worker, variables_of};
@@ -18,6 +19,9 @@ use crate::{Error, Object, Task, Value, messaging, records, registration, server
 struct RunningMember {
     registry: Registry,
     given: Variables,
+    /// The interpreter's own copy of the environment, if it has one.
+    environment: Variables,
+    clients: ChosenClients,
     /// The watchdog's probes, until a task takes them to the event loop.
     probes: Mutex<Option<mpsc::UnboundedReceiver<LoopProbe>>>,
 }
@@ -25,14 +29,21 @@ struct RunningMember {
 struct MemberEvents(EventStream);
 
 pub(crate) fn start(arguments: &mut Arguments) -> Result<Task, Error> {
-    let given = variables_of(arguments.take("settings")?)?;
+    let given = variables_of(arguments.take("settings")?, &arguments.take::<String>("the unit of times")?)?;
+    let environment = Variables::from_iter(arguments.take::<Entries<_>>("the environment")?.0);
     let (give, probes) = mpsc::unbounded_channel();
     // Sending fails once the loop has ended, which ends the watchdog.
-    let builder = Builder::from_env_with(&given)?.watch_event_loop(move |probe| drop(give.send(probe)));
+    let builder = Builder::from_env_copy(&environment, &given)?.watch_event_loop(move |probe| drop(give.send(probe)));
     let builder = builder.watchdog(arguments.take("has_event_loop")?);
     Ok(Task::new(async move {
         let registry = builder.start_diagnosed().await?;
-        Ok(Object::new(RunningMember { registry, given, probes: Mutex::new(Some(probes)) }))
+        Ok(Object::new(RunningMember {
+            registry,
+            given,
+            environment,
+            clients: ChosenClients::default(),
+            probes: Mutex::new(Some(probes)),
+        }))
     }))
 }
 
@@ -68,16 +79,11 @@ impl Methods for RunningMember {
             "is_running" => (!matches!(registry.status(), Status::Stopped(_))).into(),
             "members" => Value::list(registry.members().iter().map(|member| records::member(member))),
             "events" => stream(MemberEvents(registry.events()), records::event).into(),
-            "worker_variables" => Value::map(for_worker(registry, &self.given)),
+            "worker_variables" => Value::map(for_worker(registry, &self.given, &self.environment)),
             "watch_loop" => self.watch_loop().into(),
             "register" => registration::register(registry, arguments)?,
             "server" => server::open(registry).into(),
-            "service" => {
-                let name = arguments.take("service")?;
-                let namespace: Option<String> = arguments.take("namespace")?;
-                let group: Option<String> = arguments.take("group")?;
-                service::open(registry.scoped(LookupScope::of(namespace.as_deref(), group.as_deref())), name).into()
-            }
+            "service" => service::open(registry, &self.clients, arguments)?.into(),
             "metrics" => task_of(registry, async |registry| Ok(registry.metrics().await?)),
             "drain" => {
                 registry.begin_drain(arguments.take("timeout")?)?;

@@ -6,12 +6,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use arc_swap::ArcSwapOption;
 use tidings::blocking::Timers;
+use tidings::registry::ClusterKey;
 use tidings::select::http_rules::{CONNECT_WITHIN, REPEATED_BODY_MAX, is_service_name};
 
 use crate::arguments::Arguments;
 use crate::log::Log;
 use crate::object::{Methods, no_method};
-use crate::{Error, ErrorKind, Object, Value, member};
+use crate::{Error, ErrorKind, Object, Value, exchange, member};
 
 /// It has no lock, because in a forked child the thread that held one would be gone.
 static PROCESS: ArcSwapOption<Process> = ArcSwapOption::const_empty();
@@ -113,6 +114,10 @@ impl Methods for Root {
                 Value::Null
             }
             "is_service_name" => is_service_name(&arguments.take::<String>("host")?).into(),
+            "is_repeatable" => exchange::is_repeatable(arguments)?.into(),
+            "generate_key" => {
+                ClusterKey::generate().map_err(|error| ErrorKind::Internal.with(error))?.secret_text().as_str().into()
+            }
             "connect_timeout" => CONNECT_WITHIN.into(),
             "repeated_body_max" => (REPEATED_BODY_MAX as u64).into(),
             _ => return Err(no_method(method)),

@@ -1,17 +1,21 @@
 //! Finds the instances of one service, and picks among them.
 
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use bytes::Bytes;
 use tidings::blocking::AsyncSource;
+use tidings::registry::{LookupScope, ServiceInstance};
 use tidings::select::shard::owner_of;
 use tidings::select::{Candidate, Pick};
 use tidings::{Call, Outcome, Registry, Service, ServiceClient, ServiceWatch};
+use tokio::time::{Instant, timeout_at};
 
 use crate::arguments::{Arguments, FromValue};
+use crate::choice::{ChosenClients, InstanceChoice, read_failover};
 use crate::member::task_of;
 use crate::object::{Methods, no_method};
-use crate::process::lock;
+use crate::process::{Process, lock};
 use crate::stream::stream;
 use crate::{Error, ErrorKind, Object, Value, exchange, records};
 
@@ -26,6 +30,7 @@ struct ServiceHandle {
 /// Gives the service at once, and then after each change.
 struct Snapshots {
     watch: ServiceWatch,
+    client: ServiceClient,
     has_begun: bool,
 }
 
@@ -35,16 +40,36 @@ struct OpenPick {
     pick: Mutex<Option<Pick>>,
 }
 
-pub(crate) fn open(registry: Registry, name: String) -> Object {
-    Object::new(ServiceHandle { client: registry.service(&name), registry, name, looked_up: Mutex::default() })
+pub(crate) fn open(registry: &Registry, clients: &ChosenClients, arguments: &mut Arguments) -> Result<Object, Error> {
+    let name: String = arguments.take("service")?;
+    let namespace: Option<String> = arguments.take("namespace")?;
+    let group: Option<String> = arguments.take("group")?;
+    let registry = registry.scoped(LookupScope::of(namespace.as_deref(), group.as_deref()));
+    let client = clients.of(&registry, (name.clone(), namespace, group), InstanceChoice::read(arguments)?)?;
+    let client = client.with_failover(read_failover(arguments)?).map_err(|error| ErrorKind::Invalid.with(error))?;
+    Ok(Object::new(ServiceHandle { registry, name, client, looked_up: Mutex::default() }))
 }
 
 pub(crate) fn read_call(arguments: &mut Arguments) -> Result<Call, Error> {
     Ok(arguments.take::<Option<Bytes>>("key")?.map_or_else(Call::new, |key| Call::by_key(&key)))
 }
 
-fn healthy(service: Arc<Service>) -> Value {
-    Value::list(service.healthy().iter().map(records::instance))
+/// The healthy instances that the caller has chosen.
+fn chosen<'a>(service: &'a Service, client: &ServiceClient) -> impl Iterator<Item = &'a ServiceInstance> {
+    service.healthy().iter().filter(|one| client.picker().selector().mismatch(one).is_none())
+}
+
+fn listed(service: &Service, client: &ServiceClient) -> Value {
+    Value::list(chosen(service, client).map(records::instance))
+}
+
+/// Fails with the picker's reason if the caller has chosen none of the healthy instances.
+fn require_chosen(service: &Service, client: &ServiceClient) -> Result<(), Error> {
+    if chosen(service, client).next().is_some() {
+        return Ok(());
+    }
+    client.picker().candidates()?;
+    Err(ErrorKind::NoInstance.with(format_args!("no chosen instance of {:?} is healthy", service.name())))
 }
 
 impl ServiceHandle {
@@ -53,9 +78,25 @@ impl ServiceHandle {
         let service = self.registry.lookup(&self.name)?;
         let (last, number) = &mut *lock(&self.looked_up);
         if !last.as_ref().is_some_and(|last| Arc::ptr_eq(last, &service)) {
+            require_chosen(&service, &self.client)?;
             (*last, *number) = (Some(Arc::clone(&service)), number.wrapping_add(1));
         }
-        Ok((known != Some(*number)).then(|| Value::list([(*number).into(), healthy(service)])).into())
+        Ok((known != Some(*number)).then(|| Value::list([(*number).into(), listed(&service, &self.client)])).into())
+    }
+
+    fn discover(&self, timeout: Duration) -> Value {
+        let name = self.name.clone();
+        let client = self.client.clone();
+        task_of(&self.registry, async move |registry| {
+            let deadline = Instant::now() + timeout;
+            let mut watch = registry.watch(&name);
+            loop {
+                let service = registry.discover(&name, deadline.duration_since(Instant::now())).await?;
+                let Err(none_chosen) = require_chosen(&service, &client) else { return Ok(listed(&service, &client)) };
+                let change = async { timeout_at(deadline, watch.changed()).await };
+                Process::current().timers()?.around(change).await.map_err(|_| none_chosen)??;
+            }
+        })
     }
 }
 
@@ -63,11 +104,11 @@ impl Methods for ServiceHandle {
     fn call(&self, method: &str, arguments: &mut Arguments) -> Result<Value, Error> {
         Ok(match method {
             "lookup" => self.lookup(arguments.take("known")?)?,
-            "discover" => {
-                let (name, timeout) = (self.name.clone(), arguments.take("timeout")?);
-                task_of(&self.registry, async move |registry| Ok(healthy(registry.discover(&name, timeout).await?)))
+            "discover" => self.discover(arguments.take("timeout")?),
+            "watch" => {
+                let watch = self.registry.watch(&self.name);
+                stream(Snapshots { watch, client: self.client.clone(), has_begun: false }, |instances| instances).into()
             }
-            "watch" => stream(Snapshots { watch: self.registry.watch(&self.name), has_begun: false }, healthy).into(),
             "owner" => {
                 let key: Bytes = arguments.take("key")?;
                 let service = self.registry.lookup(&self.name)?;
@@ -87,13 +128,13 @@ impl Methods for ServiceHandle {
 }
 
 impl AsyncSource for Snapshots {
-    type Item = Arc<Service>;
+    type Item = Value;
 
-    async fn next_item(&mut self) -> Option<Arc<Service>> {
+    async fn next_item(&mut self) -> Option<Value> {
         if std::mem::replace(&mut self.has_begun, true) {
             self.watch.changed().await.ok()?;
         }
-        Some(Arc::clone(self.watch.current()))
+        Some(listed(self.watch.current(), &self.client))
     }
 }
 

@@ -3,23 +3,39 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 
-use tidings::Registry;
+use tidings::{MemberTags, Registry};
 
 use crate::arguments::{Entries, wrong_type};
 use crate::{Error, Value};
 
 pub(crate) type Variables = BTreeMap<String, String>;
 
-/// Both `data_dir` and `dataDir` stand for `TIDINGS_DATA_DIR`. A setting without a value is left out.
-pub(crate) fn variables_of(settings: Entries<Value>) -> Result<Variables, Error> {
+/// The variables that are a time.
+const TIMES: [&str; 4] =
+    ["TIDINGS_CANARY_EVERY", "TIDINGS_DETECT_WITHIN", "TIDINGS_DRAIN_DELAY", "TIDINGS_JOIN_TIMEOUT"];
+
+/// Both `data_dir` and `dataDir` stand for `TIDINGS_DATA_DIR`. A setting without a value is left out. A time that is a
+/// number has the `unit` of its language.
+pub(crate) fn variables_of(settings: Entries<Value>, unit: &str) -> Result<Variables, Error> {
     let given = settings.0.into_iter().filter(|(_, value)| !matches!(value, Value::Null));
-    given.map(|(name, value)| Ok((variable_name(&name), text_of(value, &name)?))).collect()
+    let variable = |(setting, value): (String, Value)| match (variable_name(&setting), value) {
+        (name, Value::Number(number)) if TIMES.contains(&&*name) => Ok((name, format!("{number}{unit}"))),
+        (name, value) => Ok((name, text_of(value, &setting)?)),
+    };
+    given.map(variable).collect()
 }
 
 /// The variables for a child process that starts a member beside this one. The child has the settings of its parent,
 /// but for the name, the port and the files, and joins through it.
-pub(crate) fn for_worker(parent: &Registry, given: &Variables) -> Variables {
-    let read = |name: &str| given.get(name).cloned().or_else(|| std::env::var(name).ok()).unwrap_or_default();
+pub(crate) fn for_worker(parent: &Registry, given: &Variables, environment: &Variables) -> Variables {
+    let read = |name: &str| {
+        given
+            .get(name)
+            .or_else(|| environment.get(name))
+            .cloned()
+            .or_else(|| std::env::var(name).ok())
+            .unwrap_or_default()
+    };
     let bound = parent.local_addr();
     let reached = match bound.ip() {
         ip if !ip.is_unspecified() => ip,
@@ -29,6 +45,7 @@ pub(crate) fn for_worker(parent: &Registry, given: &Variables) -> Variables {
     let advertised = read("TIDINGS_ADVERTISE");
     let at_bound_port = |address: SocketAddr| SocketAddr::new(address.ip(), 0).to_string();
     let variables = [
+        ("WORKER_OF", parent.tags().get(MemberTags::WORKER_OF).map_or_else(|| parent.id().to_string(), str::to_owned)),
         ("NAME", String::new()),
         ("DATA_DIR", String::new()),
         ("RECORD", String::new()),

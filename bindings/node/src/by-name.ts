@@ -2,19 +2,14 @@
 
 import { Agent, Dispatcher, getGlobalDispatcher } from "undici";
 
-import { send, type CallOptions } from "./exchange.js";
+import type { CallOptions } from "./calls.js";
+import { send } from "./exchange.js";
 import { withNewMethods } from "./handler.js";
+import { warnOfUnknown } from "./log.js";
 import type { Member } from "./member.js";
-import { call, root } from "./native.js";
-import type { Service } from "./service.js";
+import { CONNECT_TIMEOUT, serviceNames, type NameOptions, type ServiceNames } from "./names.js";
 
-export type { CallOptions };
-
-export interface ByNameOptions {
-  /** Services in a namespace or a group, and those whose name has a dot or a capital letter. */
-  services?: readonly Service[];
-  /** Hosts without a dot that are no services, such as the name of a container. */
-  passThrough?: readonly string[];
+export interface ByNameOptions extends NameOptions {
   /** The settings for the connections to instances, such as `connect: { ca }` or `headersTimeout`. */
   agent?: Agent.Options;
   /** It gets all other requests; by default the dispatcher that is global now. */
@@ -22,7 +17,7 @@ export interface ByNameOptions {
 }
 
 interface Routes {
-  serviceOf(origin: URL): Service | undefined;
+  serviceOf: ServiceNames;
   agent: Agent;
   others: Dispatcher;
 }
@@ -44,17 +39,10 @@ export type ByNameDispatcher = Dispatcher &
  * DELETE without a body, and requests of up to 64 KiB through `dispatcher.with({ idempotent: true })`.
  */
 export function byName(member: Member, options: ByNameOptions = {}): ByNameDispatcher {
-  const { services = [], passThrough = [], others = getGlobalDispatcher() } = options;
-  const agent = new Agent({ connectTimeout: call(root, "connect_timeout"), ...options.agent });
-  const named = new Map<string, Service | undefined>(services.map((one) => [one.name.toLowerCase(), one]));
-  passThrough.forEach((host) => named.set(host.toLowerCase(), undefined));
-
-  const serviceOf = ({ hostname, port }: URL): Service | undefined => {
-    if (port !== "") return undefined;
-    if (named.has(hostname)) return named.get(hostname);
-    return call<boolean>(root, "is_service_name", hostname) ? member.service(hostname) : undefined;
-  };
-
+  warnOfUnknown("byName", options, ["services", "passThrough", "agent", "others"]);
+  const { others = getGlobalDispatcher() } = options;
+  const serviceOf = serviceNames(member, options);
+  const agent = new Agent({ connectTimeout: CONNECT_TIMEOUT, ...options.agent });
   return new ByName({ serviceOf, agent, others }, {}) as unknown as ByNameDispatcher;
 }
 
@@ -69,23 +57,25 @@ class ByName extends Dispatcher {
   }
 
   with(more: CallOptions): ByName {
+    warnOfUnknown("with", more, ["idempotent", "key"]);
     return new ByName(this.#routes, { ...this.#marks, ...more });
   }
 
   override dispatch(request: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
     const { serviceOf, agent, others } = this.#routes;
     const origin = new URL(request.origin ?? "");
-    const service = serviceOf(origin);
+    const service = origin.port === "" && serviceOf(origin.hostname);
     if (!service) return others.dispatch(request, handler);
     void send({ service, origin, request, marks: this.#marks, agent }, withNewMethods(handler));
     return true;
   }
 
-  override close(): Promise<void> {
-    return this.#routes.agent.close();
+  // Both also take a callback.
+  override close(...values: unknown[]): Promise<void> {
+    return Reflect.apply(this.#routes.agent.close, this.#routes.agent, values);
   }
 
-  override destroy(): Promise<void> {
-    return this.#routes.agent.destroy();
+  override destroy(...values: unknown[]): Promise<void> {
+    return Reflect.apply(this.#routes.agent.destroy, this.#routes.agent, values);
   }
 }

@@ -26,8 +26,10 @@ export class TidingsError extends Error {
 
 /** @internal The native module writes the kind of an error before its message. */
 export function fromNative(error: unknown): unknown {
-  const [, kind, message] = /^(\w+): (.*)$/s.exec(error instanceof Error ? error.message : "") ?? [];
+  // Under Jest, the error is from another context, and no instance of this `Error`.
+  const [, kind, message] = /^(\w+): (.*)$/s.exec(Object(error).message ?? "") ?? [];
   const code = CODES.find((known) => known === kind);
   if (code) return new TidingsError(code, message);
+  if (kind === "timeout") return Object.assign(new Error(message), { name: "TimeoutError", code: "ETIMEDOUT" });
   return kind === "type" ? new TypeError(message) : error;
 }

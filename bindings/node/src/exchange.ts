@@ -1,22 +1,15 @@
-// Sends one request to a service. The native module decides on each try, and undici makes it.
+// Sends one request of undici to a service.
 
 import type { Readable } from "node:stream";
 
 import type { Agent, Dispatcher } from "undici";
 
+import { outcomeOfError, type CallOptions } from "./calls.js";
 import { TidingsError } from "./errors.js";
-import { call, type NativeObject } from "./native.js";
+import { rawHeaders } from "./handler.js";
+import { isRepeatable } from "./names.js";
 import { bodyOf, headersOf } from "./request.js";
 import type { Service } from "./service.js";
-import type { Data, Outcome } from "./types.js";
-import { run } from "./waiting.js";
-
-export interface CallOptions {
-  /** Whether the request is safe to send twice. Without it, its method and its body decide. */
-  idempotent?: boolean;
-  /** The request goes to the owner of this key. */
-  key?: Data;
-}
 
 interface NamedRequest {
   service: Service;
@@ -24,11 +17,6 @@ interface NamedRequest {
   request: Dispatcher.DispatchOptions;
   marks: CallOptions;
   agent: Agent;
-}
-
-interface OpenTry {
-  response: Promise<Dispatcher.ResponseData>;
-  abandon(): void;
 }
 
 /** The errors of undici for a request that is wrong, and would be so at every instance. */
@@ -39,6 +27,8 @@ class Controller implements Dispatcher.DispatchController {
   readonly ending = new AbortController();
   body: Readable | undefined;
   paused = false;
+  /** The `fetch` of Node.js 26 reads the headers here. */
+  rawHeaders: Buffer[] | null = null;
 
   get aborted(): boolean {
     return this.ending.signal.aborted;
@@ -81,6 +71,7 @@ export async function send(named: NamedRequest, handler: Dispatcher.DispatchHand
     const { statusCode, statusText, headers, body, trailers } = await lastResponse(named, controller.ending.signal);
     // A response can break while the call waits for a further try that does not come.
     if (body.errored) throw body.errored;
+    controller.rawHeaders = rawHeaders(headers);
     controller.body = body.on("error", fail);
     if (controller.aborted) body.destroy(controller.reason ?? undefined);
     guarded(() => handler.onResponseStart?.(controller, statusCode, headers, statusText));
@@ -99,41 +90,18 @@ async function lastResponse(named: NamedRequest, signal: AbortSignal): Promise<D
   const headers = headersOf(request, origin.host);
   const idempotent = marks.idempotent ?? request.idempotent;
   const body = await bodyOf(request, headers, idempotent === true);
-  const values = [request.method, body.bytes, idempotent, marks.key];
-  const [exchange] = call<[NativeObject]>(service.native, "exchange", ...values);
-  const nextTry = (): Promise<[string, NativeObject] | null> => run(exchange, "next", [], { signal });
-  let last: OpenTry | undefined;
-  try {
-    for (let next = await nextTry(); next; next = await nextTry()) {
-      const [address, report] = next;
-      last?.abandon();
-      const ending = new AbortController();
-      const at = { origin: `${origin.protocol}//${address}`, signal: ending.signal, responseHeaders: null };
-      const response = agent.request({ ...request, ...at, headers: headers.flat(), body: body.forTry() });
-      response.then(
-        (answer) => call(report, "answered", answer.statusCode),
-        (error) => call(report, "unanswered", body.isBroken() ? "succeeded" : outcomeOf(error, body.isTaken())),
-      );
-      last = { response, abandon: () => ending.abort() };
-    }
-  } catch (error) {
-    last?.abandon();
-    throw error;
-  } finally {
-    call(exchange, "close");
-  }
-  return (last as OpenTry).response;
-}
-
-function outcomeOf(error: NodeJS.ErrnoException, isBodyTaken: boolean): Outcome {
-  if (WRONG_REQUEST.has(error.code ?? "")) return "succeeded";
-  return !isBodyTaken && hasNotConnected(error) ? "refused" : "failed";
-}
-
-function hasNotConnected(error: NodeJS.ErrnoException): boolean {
-  // A host with several addresses has an error for each.
-  if (error instanceof AggregateError) return error.errors.every(hasNotConnected);
-  const isOfHandshake = /CERT|UNABLE_TO_VERIFY/.test(error.code ?? "");
-  const isOfConnect = error.code === "UND_ERR_CONNECT_TIMEOUT" || /^(connect|getaddrinfo)$/.test(error.syscall ?? "");
-  return isOfHandshake || isOfConnect;
+  const attempt = (address: string, abandoned: AbortSignal): Promise<Dispatcher.ResponseData> => {
+    const at = { origin: `${origin.protocol}//${address}`, signal: abandoned, responseHeaders: null };
+    return agent.request({ ...request, ...at, headers: headers.flat(), body: body.forTry() });
+  };
+  return service.call(attempt, {
+    idempotent: isRepeatable(request.method, body.bytes, idempotent),
+    key: marks.key,
+    signal,
+    outcome: (response) => response.statusCode,
+    errorOutcome(error) {
+      if (body.isBroken() || WRONG_REQUEST.has(Object(error).code)) return "succeeded";
+      return body.isTaken() ? "failed" : outcomeOfError(error);
+    },
+  });
 }

@@ -21,7 +21,7 @@ export function withNewMethods(handler: Dispatcher.DispatchHandler): Dispatcher.
   };
 }
 
-function rawHeaders(headers: IncomingHttpHeaders): Buffer[] {
+export function rawHeaders(headers: IncomingHttpHeaders): Buffer[] {
   const texts = Object.entries(headers).flatMap(([name, values]) => [values ?? []].flat().map((one) => [name, one]));
   return texts.flat().map((text) => Buffer.from(text, "latin1"));
 }

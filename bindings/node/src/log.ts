@@ -38,3 +38,9 @@ export async function readLog(): Promise<void> {
     log(level, text);
   }
 }
+
+/** @internal A warning and no error, because a program may pass an object that has further properties. */
+export function warnOfUnknown(what: string, options: object | undefined, known: readonly string[]): void {
+  const unknown = Object.keys(options ?? {}).find((option) => !known.includes(option));
+  if (unknown) log("warn", `${what} has no option ${JSON.stringify(unknown)}; it has ${known.join(", ")}`);
+}

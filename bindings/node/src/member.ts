@@ -3,19 +3,11 @@
 import { log, readLog } from "./log.js";
 import { call, root, seconds, type NativeObject, type Task } from "./native.js";
 import { DRAIN_TIMEOUT, Registration } from "./registration.js";
-import { Service } from "./service.js";
+import { Service, type ServiceOptions } from "./service.js";
+import { effective, variables, type Settings } from "./settings.js";
 import { Stream } from "./stream.js";
 import type * as types from "./types.js";
 import { run } from "./waiting.js";
-
-/** Each setting replaces the `TIDINGS_` variable of its name: `dataDir` stands for `TIDINGS_DATA_DIR`. */
-export interface Settings {
-  cluster?: string;
-  name?: string;
-  bind?: string;
-  join?: readonly string[] | string;
-  [setting: string]: string | number | boolean | readonly string[] | Record<string, string> | undefined;
-}
 
 /** A query goes to the members that meet all of these. */
 export interface QueryOptions extends types.Abortable {
@@ -37,8 +29,8 @@ type Handler = (query: types.Query) => types.Data | void | Promise<types.Data | 
 /** A leave waits up to 3 s for the member's messages to spread. */
 const LEAVE_SECONDS_MAX = 10;
 
-/** They stay here until they leave, so that the garbage collector ends no member. */
-const running = new Set<NativeObject>();
+/** @internal They stay here until they leave, so that the garbage collector ends no member. */
+export const running = new Set<NativeObject>();
 
 process.on("exit", () => {
   for (const member of running) {
@@ -69,7 +61,7 @@ export class Member {
   /** Starts a member with the `TIDINGS_` variables, and resolves when it has joined. */
   static async start(settings: Settings = {}, { signal }: types.Abortable = {}): Promise<Member> {
     void readLog();
-    return new Member(await run(root, "start", [settings, true], { signal }));
+    return new Member(await run(root, "start", [effective(settings), "ms", variables(), true], { signal }));
   }
 
   /** @internal */
@@ -93,8 +85,8 @@ export class Member {
   }
 
   /** A service to look up, watch and call. It need not be known yet. */
-  service(name: string, { namespace, group }: { namespace?: string; group?: string } = {}): Service {
-    return new Service(name, call(this.#native, "service", name, namespace, group));
+  service(name: string, options: ServiceOptions = {}): Service {
+    return new Service(this.#native, name, options);
   }
 
   /** Every known member, this one too, sorted by name. */

@@ -22,8 +22,13 @@ export interface Task<Result> {
 }
 
 const platform = `${process.platform}-${process.arch}`;
-const file = join(__dirname, `tidings.${platform}.node`);
+// A bundle that is an ES module has no `__dirname`.
+const folder = typeof __dirname === "string" ? __dirname : "";
+const file = join(folder, `tidings.${platform}.node`);
 if (!existsSync(file)) {
+  if (!existsSync(join(folder, "native.js"))) {
+    throw new Error('tidings has a native module, and cannot be bundled; leave it out, as with "--external:tidings"');
+  }
   throw new Error(`this package of tidings was not built for ${platform}; run "npm pack" for it on such a machine`);
 }
 

@@ -1,6 +1,7 @@
 // Prepares the headers and the body of a request for several tries.
 
 import { buffer } from "node:stream/consumers";
+import { isUint8Array } from "node:util/types";
 
 import type { Dispatcher } from "undici";
 
@@ -30,7 +31,7 @@ export function headersOf({ headers }: Request, service: string): Header[] {
 /** `fetch` passes every body as a stream. A short one is read now, if the request may be repeated. */
 export async function bodyOf(request: Request, headers: Header[], isKept: boolean): Promise<RequestBody> {
   const body: unknown = request.body ?? null;
-  if (body === null || typeof body === "string" || body instanceof Uint8Array) {
+  if (body === null || typeof body === "string" || isUint8Array(body)) {
     return whole(body, Buffer.byteLength(body ?? ""));
   }
   // A form or a blob can be sent to another instance if the first has refused the connection.

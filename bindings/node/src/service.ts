@@ -1,11 +1,51 @@
 // Finds the instances of a service, and picks among them.
 
+import { callWithRetries, type Attempt, type RetryOptions } from "./calls.js";
+import { warnOfUnknown } from "./log.js";
 import { call, seconds, type NativeObject } from "./native.js";
 import { Stream } from "./stream.js";
 import type { Abortable, Data, Instance, Outcome } from "./types.js";
 import { run } from "./waiting.js";
 
 const DISCOVER_TIMEOUT = 10_000;
+
+export type Balancer =
+  | "ewma"
+  | "round_robin"
+  | "smooth_weighted"
+  | "random"
+  | "weighted_random"
+  | "least_pending"
+  | "rendezvous"
+  | "maglev";
+
+/** What a caller can choose. */
+export interface ServiceOptions {
+  namespace?: string;
+  group?: string;
+  /** A requirement such as `"2"`, `"=2.1.0"` or `">=1.4, <3"`. */
+  version?: string;
+  /** An instance needs all of them. */
+  tags?: readonly string[];
+  meta?: Record<string, string>;
+  /** Other zones get only the calls that the member's own cannot take. */
+  preferOwnZone?: boolean;
+  balancer?: Balancer;
+  /** The time in which a new instance reaches its full share of the calls. */
+  slowStart?: number;
+  /** The limit for a call with all its attempts. Until then, it also waits for an instance. */
+  deadline?: number;
+  /** An attempt that takes longer has failed. */
+  attemptTimeout?: number;
+  /** How many further instances a call may try: 0 to 7, and 2 by default. */
+  retries?: number;
+}
+
+/** In the order in which the native module reads them. */
+const CHOICES = ["namespace", "group", "version", "tags", "meta", "preferOwnZone", "balancer"] as const;
+const TIMES = ["slowStart", "deadline", "attemptTimeout"] as const;
+/** @internal */
+export const SERVICE_OPTIONS: readonly string[] = [...CHOICES, ...TIMES, "retries"];
 
 /** An instance that was picked for one call. Report how the call ended, so that failing instances are ejected. */
 export class Pick {
@@ -39,7 +79,7 @@ export class Pick {
   }
 }
 
-/** A service, as one member sees it. Only `discover` waits: all else reads the member's memory. */
+/** A service, as one member sees it. Only `discover` and `call` wait: all else reads the member's memory. */
 export class Service {
   readonly name: string;
   /** @internal */
@@ -47,9 +87,11 @@ export class Service {
   #lookedUp: [number | null, readonly Instance[]] = [null, []];
 
   /** @internal */
-  constructor(name: string, native: NativeObject) {
+  constructor(member: NativeObject, name: string, options: ServiceOptions) {
+    warnOfUnknown("a service", options, SERVICE_OPTIONS);
+    const values = [...CHOICES.map((one) => options[one]), ...TIMES.map((one) => seconds(options[one]))];
     this.name = name;
-    this.native = native;
+    this.native = call(member, "service", name, ...values, options.retries);
   }
 
   /** The healthy instances. Throws `no_instance`, with the reason, if there is none. */
@@ -73,7 +115,17 @@ export class Service {
     return new Pick(...call<[string, NativeObject]>(this.native, "pick", key));
   }
 
-  /** The healthy instance that owns a key. All members with the same view agree on it. */
+  /**
+   * Calls `attempt` with the address of an instance, and after a failure with another. Gives its last result.
+   *
+   * The signal of an attempt aborts if the caller will not get its result. Fails with a `TimeoutError` when the
+   * service's deadline is over.
+   */
+  call<Result>(attempt: Attempt<Result>, options: RetryOptions<Result> = {}): Promise<Result> {
+    return callWithRetries(this.native, attempt, options);
+  }
+
+  /** The healthy instance that owns a key, whatever was chosen. All members with the same view agree on it. */
   owner(key: Data): Instance {
     return call(this.native, "owner", key);
   }

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { byName, setLogger } from "tidings";
 import { request } from "undici";
 
-import { eventually, healthy, member, script } from "./support.mjs";
+import { eventually, healthy, keyOf, member, script } from "./support.mjs";
 
 setLogger(() => {});
 
@@ -23,8 +23,6 @@ async function server(t, requests, answer) {
 }
 
 const echo = (response) => response.setHeader("set-cookie", ["a=1", "b=2"]).end("x".repeat(1 << 20));
-const KEYS = Array.from({ length: 999 }, (_, n) => `${n}`);
-const keyOf = (a, id) => KEYS.find((key) => a.service("web").owner(key).id === id);
 
 test("a name is a service, and other hosts pass through", async (t) => {
   const [a, requests] = [await member(t, "a"), []];

@@ -41,3 +41,8 @@ export function healthy(observer, service) {
     return [];
   }
 }
+
+/** A key that this instance of `web` owns. */
+export function keyOf(observer, id) {
+  return Array.from({ length: 999 }, (_, n) => `${n}`).find((key) => observer.service("web").owner(key).id === id);
+}

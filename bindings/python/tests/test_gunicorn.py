@@ -1,4 +1,4 @@
-"""The master of gunicorn through its signals. The system test `deployments` does the same under load."""
+"""The master of gunicorn through its signals. The system test `rollouts` does the same under load."""
 
 import contextlib
 import os

@@ -164,7 +164,7 @@ class Processes(WithMembers):
 
     def test_ctrl_c_ends_a_wait(self):
         program = self.program(
-            "-c", "import tidings; m = tidings.Member(name='p').start(); print(); m.discover('x', 99)"
+            "-c", "import tidings; m = tidings.Member(name='p').start(); print(flush=True); m.discover('x', 99)"
         )
         program.stdout.readline()
         program.send_signal(signal.SIGINT)

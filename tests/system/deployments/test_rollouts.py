@@ -12,7 +12,7 @@ from deployments.rollout import HERE, Rollout, processes
 from harness import builds, packages
 from harness.waiting import until
 
-pytestmark = pytest.mark.step("deployments")
+pytestmark = pytest.mark.step("rollouts")
 
 STOPS = int(os.environ.get("STOPS", "3"))
 NESTJS = [f"@nestjs/{name}@12.6.3" for name in ["common", "core", "platform-express"]]

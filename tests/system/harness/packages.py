@@ -85,11 +85,11 @@ def node_modules(*packages: str) -> Path:
     return install(folder_name("npm", packages), command) / "node_modules"
 
 
-def python_with(*requirements: str) -> Path:
+def python_with(*requirements: str, base: Path | None = None) -> Path:
     """The interpreter of an environment with these packages. Their commands are beside it."""
-    folder = INSTALLED / folder_name("python", requirements)
+    folder = INSTALLED / folder_name("python", (*requirements, str(base)) if base else requirements)
     pip = [str(folder / "bin/pip"), "install", "--quiet", "--no-compile", *requirements]
-    install_once(folder, [sys.executable, "-m", "venv", "--clear", str(folder)], pip)
+    install_once(folder, [str(base or sys.executable), "-m", "venv", "--clear", str(folder)], pip)
     return folder / "bin/python"
 
 

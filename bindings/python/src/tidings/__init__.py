@@ -1,11 +1,12 @@
 """A service registry with no central server: this process becomes a member of the cluster.
 
-`Member` has plain calls, and `AsyncMember` has the same for asyncio. The modules `tidings.httpx`, `tidings.uvicorn` and
-`tidings.gunicorn` connect a member to those libraries. All times are in seconds.
+`Member` has plain calls, and `AsyncMember` has the same for asyncio. Modules such as `tidings.requests` and
+`tidings.gunicorn` connect a member to the libraries of their names. All times are in seconds.
 """
 
 from tidings._async_member import AsyncMember, AsyncRegistration
-from tidings._base_member import Answering
+from tidings._base_member import Answering, generate_key
+from tidings._call_options import call_options
 from tidings._errors import (
     ForkedError,
     InternalError,
@@ -21,6 +22,7 @@ from tidings._service import Pick, Service
 from tidings._stream import Stream
 from tidings._types import (
     Answer,
+    Balancer,
     Data,
     Instance,
     InstanceFields,
@@ -32,6 +34,7 @@ from tidings._types import (
     Outcome,
     Query,
     Sender,
+    ServiceOptions,
     Status,
 )
 
@@ -40,6 +43,7 @@ __all__ = [
     "Answering",
     "AsyncMember",
     "AsyncRegistration",
+    "Balancer",
     "Data",
     "ForkedError",
     "Instance",
@@ -60,9 +64,12 @@ __all__ = [
     "Registration",
     "Sender",
     "Service",
+    "ServiceOptions",
     "StartError",
     "Status",
     "StoppedError",
     "Stream",
     "TidingsError",
+    "call_options",
+    "generate_key",
 ]

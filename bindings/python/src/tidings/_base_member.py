@@ -2,28 +2,68 @@
 
 import asyncio
 import inspect
+import os
 import threading
-from typing import Self
+from collections.abc import Mapping, Sequence
+from typing import Self, Unpack
 
 from tidings._errors import StoppedError, describe, unless_forked
 from tidings._native import Object, Task
 from tidings._process import logger, process
 from tidings._service import Service
 from tidings._stream import Stream
-from tidings._types import InstanceFields, MemberEvent, MemberInfo, MemberValue, Message, Missed, Query
+from tidings._types import InstanceFields, MemberEvent, MemberInfo, MemberValue, Message, Missed, Query, ServiceOptions
 
 DRAIN_TIMEOUT = 20.0
 DISCOVER_TIMEOUT = 10.0
 
 
 class BaseMember:
-    def __init__(self, **settings: object) -> None:
+    def __init__(
+        self,
+        *,
+        cluster: str | None = None,
+        name: str | None = None,
+        bind: str | None = None,
+        advertise: str | None = None,
+        zone: str | None = None,
+        tags: Mapping[str, str] | str | None = None,
+        join: Sequence[str] | None = None,
+        join_policy: str | None = None,
+        join_timeout: float | str | None = None,
+        failover: Sequence[str] | None = None,
+        key: str | None = None,
+        key_file: os.PathLike[str] | str | None = None,
+        allow_readable_key_file: bool | str | None = None,
+        insecure: bool | str | None = None,
+        accept_plaintext: str | None = None,
+        tls_ca: os.PathLike[str] | str | None = None,
+        tls_cert: os.PathLike[str] | str | None = None,
+        tls_key: os.PathLike[str] | str | None = None,
+        identity: os.PathLike[str] | str | None = None,
+        identity_mode: str | None = None,
+        identity_operators: Sequence[str] | None = None,
+        allow_default_policy: bool | str | None = None,
+        data_dir: os.PathLike[str] | str | None = None,
+        profile: str | None = None,
+        detect_within: float | str | None = None,
+        tuning: Mapping[str, str | float] | Sequence[str] | None = None,
+        canary_every: float | str | None = None,
+        neighbour_connections: bool | str | None = None,
+        remote_changes: bool | str | None = None,
+        drain_delay: float | str | None = None,
+        instance_budget: int | str | None = None,
+        record: os.PathLike[str] | str | None = None,
+        record_max_bytes: int | str | None = None,
+        **others: object,
+    ) -> None:
         """Prepares a member, which `start` or a `with` block starts.
 
         It reads the `TIDINGS_` variables. A setting replaces the variable of its name: `cluster="shop"` stands for
-        `TIDINGS_CLUSTER`, and `join=["a:7900", "b:7900"]` for `TIDINGS_JOIN`.
+        `TIDINGS_CLUSTER`, and `join=["a:7900", "b:7900"]` for `TIDINGS_JOIN`. A time is a number of seconds, or text
+        with a unit. An unknown setting is an error at the start.
         """
-        self._settings = settings
+        self._settings = {one: value for one, value in locals().items() if one not in ("self", "others")} | others
         self._started: Object | None = None
         self._starting = threading.Lock()
         self._starting_async = asyncio.Lock()
@@ -64,9 +104,14 @@ class BaseMember:
         """The address through which other members can join this one."""
         return str(self._native.call("address"))
 
-    def service(self, name: str, *, namespace: str | None = None, group: str | None = None) -> Service:
+    def service(self, name: str, **options: Unpack[ServiceOptions]) -> Service:
         """A service to look up, watch and call. It need not be known yet."""
-        return Service(lambda: self._native, name, namespace, group)
+        service = Service(lambda: self._native, name, options)
+        with unless_forked():
+            if options and self._started:
+                # Opening it checks the options.
+                self._service(service)
+        return service
 
     def members(self) -> list[MemberInfo]:
         """Every known member, this one too, sorted by name."""
@@ -113,6 +158,11 @@ class Answering:
     def __exit__(self, *_: object) -> None:
         with unless_forked():
             self.close()
+
+
+def generate_key() -> str:
+    """A new cluster key, as text for the setting `key` or for a key file."""
+    return str(process().root.call("generate_key"))
 
 
 def fail_query(reply: Object, topic: str, error: Exception) -> None:

@@ -42,6 +42,7 @@ CLASSES: dict[str, type[Exception]] = {
     "start": StartError,
     "no_instance": NoInstanceError,
     "refused": RefusedError,
+    "timeout": TimeoutError,
     "stopped": StoppedError,
     "forked": ForkedError,
     "internal": InternalError,
@@ -49,7 +50,7 @@ CLASSES: dict[str, type[Exception]] = {
 
 
 def unless_forked() -> contextlib.suppress:
-    """For the end of a `with` block. A child that was forked inside one has nothing of its own to close."""
+    """For the end of a `with` block, and for greenlets: a forked child goes on with both, but without the member."""
     return contextlib.suppress(ForkedError)
 
 

@@ -1,7 +1,8 @@
 """A member with plain calls."""
 
+import contextlib
+import functools
 import inspect
-import threading
 from collections.abc import Callable, Mapping, Sequence
 from typing import Self, Unpack
 
@@ -9,10 +10,15 @@ from tidings._base_member import DISCOVER_TIMEOUT, DRAIN_TIMEOUT, Answering, Bas
 from tidings._errors import describe, unless_forked
 from tidings._native import Object
 from tidings._process import process
+from tidings._runner import LATE_RUNS_MAX, Runner
 from tidings._service import Service
 from tidings._stream import Stream
+from tidings._threads import on_thread
 from tidings._types import Answer, Data, Instance, InstanceChanges, InstanceFields, Query
-from tidings._waiting import wait
+from tidings._waiting import holding, wait
+
+# The member asks for a run of a check only when the last one is over or late. This is for its thread to say so.
+_CHECK_ENDS_WITHIN = 0.05
 
 
 class Registration:
@@ -31,10 +37,11 @@ class Registration:
     ) -> None:
         """Runs a health check on a thread, in place of any earlier one: every second, with a timeout of two.
 
-        The instance is critical while the check raises an exception, returns `False` or takes too long.
+        The instance is critical while the check raises an exception, returns `False` or takes too long. Up to eight
+        late runs hold up no later one.
         """
         _refuse_coroutines(check)
-        _on_thread("check", _run_checks, Stream(self._native.call("set_check", every, timeout)), check)
+        on_thread("check", _run_checks, Stream(self._native.call("set_check", every, timeout)), check)
 
     def drain(self, timeout: float = DRAIN_TIMEOUT) -> None:
         """Takes this instance out of service, and returns when callers send it no more calls."""
@@ -57,7 +64,7 @@ class Member(BaseMember):
 
     def start(self) -> Self:
         """Starts the member unless it runs, and returns when it has joined."""
-        with self._starting:
+        with holding(self._starting):
             if not self.is_running:
                 self._note_start(wait(process().begin_start(self._settings, has_event_loop=False)))
         return self
@@ -96,10 +103,13 @@ class Member(BaseMember):
         return Stream(wait(self._native.call("query", topic, data, service, tags, members, timeout)))
 
     def answer(self, topic: str, handler: Callable[[Query], Data | None]) -> Answering:
-        """Answers the queries of a topic on a thread, one at a time. The asker gets the text of an exception."""
+        """Answers the queries of a topic on a thread, one at a time. The asker gets the text of an exception.
+
+        Up to eight runs that outlast the timeout of their query hold up no later one.
+        """
         _refuse_coroutines(handler)
         queries: Stream[tuple[Query, Object]] = Stream(self._native.call("handle_queries", topic))
-        _on_thread("handler", _answer_all, queries, handler)
+        on_thread("handler", _answer_all, queries, handler)
         return Answering(queries)
 
     def metrics(self) -> str:
@@ -137,21 +147,27 @@ def _refuse_coroutines(function: object) -> None:
         raise TypeError("a Member cannot run an async function; use an AsyncMember")
 
 
-def _on_thread(name: str, work: Callable[..., None], *arguments: object) -> None:
-    threading.Thread(target=work, args=arguments, name=f"tidings {name}", daemon=True).start()
-
-
 def _run_checks(runs: Stream[Object], check: Callable[[], object]) -> None:
-    for run in runs:
+    def make(run: Object) -> None:
         try:
             run.call("finish", failure_of_check(check()))
         except Exception as error:  # noqa: BLE001 - the member logs it
             run.call("finish", describe(error))
 
+    with unless_forked(), contextlib.closing(Runner("check")) as runner:
+        for run in runs:
+            if not runner.begin(functools.partial(make, run), _CHECK_ENDS_WITHIN):
+                run.call("finish", f"over {LATE_RUNS_MAX} earlier runs have not ended; give the check its own timeout")
+
 
 def _answer_all(queries: Stream[tuple[Query, Object]], handler: Callable[[Query], Data | None]) -> None:
-    for query, reply in queries:
+    def answer(query: Query, reply: Object) -> None:
         try:
             reply.call("answer", handler(query))
         except Exception as error:  # noqa: BLE001 - the asker gets it
             fail_query(reply, query.topic, error)
+
+    with unless_forked(), contextlib.closing(Runner("handler")) as runner:
+        for query, reply in queries:
+            if not runner.begin(functools.partial(answer, query, reply), query.timeout):
+                reply.call("fail", f"the handler is still busy with over {LATE_RUNS_MAX} queries that have timed out")

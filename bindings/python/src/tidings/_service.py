@@ -1,12 +1,18 @@
 """Finds the instances of a service, and picks among them."""
 
-from collections.abc import Callable, Sequence
+import inspect
+from collections.abc import Awaitable, Callable, Sequence
 from types import TracebackType
 from typing import Self
 
+from tidings import _calls
+from tidings._calls import Result
 from tidings._native import Object
 from tidings._stream import Stream
-from tidings._types import Data, Instance, Outcome
+from tidings._types import Data, Instance, Outcome, ServiceOptions
+
+# In the order in which the native module reads them.
+_OPTIONS = tuple(ServiceOptions.__annotations__)
 
 
 class Pick:
@@ -40,18 +46,20 @@ class Pick:
         if error is None:
             self.finish("succeeded")
         elif isinstance(error, Exception):
-            self.finish("refused" if isinstance(error, ConnectionRefusedError) else "failed")
+            self.finish(_calls.usual_outcome(error))
         else:
             self._native.call("cancel")
 
 
 class Service:
-    """A service, as one member sees it. No method waits: each reads the member's memory."""
+    """A service, as one member sees it. Only its calls wait: all else reads the member's memory."""
 
-    def __init__(self, member: Callable[[], Object], name: str, namespace: str | None, group: str | None) -> None:
+    def __init__(self, member: Callable[[], Object], name: str, options: ServiceOptions) -> None:
+        if unknown := options.keys() - _OPTIONS:
+            raise TypeError(f"a service has no option {unknown.pop()!r}; it has {', '.join(_OPTIONS)}")
         self.name = name
         self._member = member
-        self._scope = (namespace, group)
+        self._options = options
         self._opened: tuple[Object, Object] | None = None
         self._looked_up: tuple[int | None, Sequence[Instance]] = (None, ())
 
@@ -60,7 +68,7 @@ class Service:
         """It is opened at its first use, so a program can make a service before it starts its member."""
         member = self._member()
         if self._opened is None or self._opened[0] is not member:
-            self._opened = (member, member.call("service", self.name, *self._scope))
+            self._opened = (member, member.call("service", self.name, *map(self._options.get, _OPTIONS)))
             self._looked_up = (None, ())
         return self._opened[1]
 
@@ -81,6 +89,41 @@ class Service:
         return Pick(*self._native.call("pick", key))
 
     def owner(self, key: Data) -> Instance:
-        """The healthy instance that owns a key. All members with the same view agree on it."""
+        """The healthy instance that owns a key, whatever was chosen. All members with the same view agree on it."""
         instance: Instance = self._native.call("owner", key)
         return instance
+
+    def call(
+        self,
+        attempt: Callable[[str], Result],
+        *,
+        idempotent: bool = False,
+        key: Data | None = None,
+        outcome: Callable[[Result | Exception], Outcome | None] = _calls.usual_outcome,
+        discard: Callable[[Result], object] | None = None,
+    ) -> Result:
+        """Calls `attempt` with the address of an instance, and after a failure with another. Gives its last result.
+
+        Only an `idempotent` call is retried if an instance may have received it. `outcome` judges what an attempt has
+        returned or raised: by default as a `Pick` does, and `None` is an error of the caller's own. `discard` closes a
+        result that the caller will not get. Raises `TimeoutError` when the service's deadline is over.
+
+        The attempts of a call that is idempotent or has a time limit run on other threads, and one may still run when
+        the next begins.
+        """
+        if inspect.iscoroutinefunction(attempt):
+            raise TypeError("call cannot run an async function; use call_async")
+        exchange = self._native.call("exchange", idempotent, key)
+        return _calls.call(exchange, attempt, outcome, discard, is_idempotent=idempotent, limits=self._options)
+
+    async def call_async(
+        self,
+        attempt: Callable[[str], Awaitable[Result]],
+        *,
+        idempotent: bool = False,
+        key: Data | None = None,
+        outcome: Callable[[Result | Exception], Outcome | None] = _calls.usual_outcome,
+        discard: Callable[[Result], object] | None = None,
+    ) -> Result:
+        """Like `call`, for asyncio. An attempt is cancelled before the next begins, and `discard` may be async."""
+        return await _calls.call_async(self._native.call("exchange", idempotent, key), attempt, outcome, discard)

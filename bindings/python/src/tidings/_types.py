@@ -32,6 +32,27 @@ class InstanceFields(TypedDict, total=False):
     protocol: str | None
 
 
+Balancer = Literal[
+    "ewma", "round_robin", "smooth_weighted", "random", "weighted_random", "least_pending", "rendezvous", "maglev"
+]
+
+
+class ServiceOptions(TypedDict, total=False):
+    """What a caller can choose. `version` is a requirement such as `">=1.4, <3"`, and an instance needs all `tags`."""
+
+    namespace: str | None
+    group: str | None
+    version: str | None
+    tags: Sequence[str]
+    meta: Mapping[str, str]
+    prefer_own_zone: bool
+    balancer: Balancer | None
+    slow_start: float | None
+    deadline: float | None
+    attempt_timeout: float | None
+    retries: int | None
+
+
 class InstanceChanges(InstanceFields, total=False):
     port: int
 
@@ -57,6 +78,9 @@ class Instance:
     zone: str | None
     protocol: str | None
 
+    def __hash__(self) -> int:
+        return hash((self.member, self.id))
+
 
 @dataclass(frozen=True)
 class MemberInfo:
@@ -68,6 +92,9 @@ class MemberInfo:
     state: Literal["reachable", "suspect", "unreachable", "down", "left"]
     zone: str | None
     tags: Mapping[str, str]
+
+    def __hash__(self) -> int:
+        return hash(self.id)
 
 
 @dataclass(frozen=True)

@@ -20,7 +20,7 @@ use crate::host::random::salt;
 use crate::trust::key_file::{read_key_file, shown_path};
 use tidings_core::collect::CollectTree as _;
 use tidings_core::grammar::{parse_bool, parse_size, parse_socket_addr, parse_span, parse_word, split_list};
-use tidings_core::records::check_name;
+use tidings_core::records::{MemberTags, check_name};
 use tidings_core::sources::parse_failover_order;
 
 /// How long a start waits for a member at [`DEFAULT_GOSSIP`], which answers within milliseconds if it runs.
@@ -53,6 +53,8 @@ impl Builder {
     /// `RECORD_MAX_BYTES`, `REMOTE_CHANGES`, `DRAIN_DELAY`, `INSTANCE_BUDGET`, `TAGS`, `FAILOVER`, `IDENTITY_MODE`,
     /// `IDENTITY_OPERATORS` and `ALLOW_DEFAULT_POLICY`.
     ///
+    /// `TIDINGS_WORKER_OF` is the value of the tag [`MemberTags::WORKER_OF`].
+    ///
     /// The [watchdog](Self::watchdog) is on. No configuration file is read. A misspelt variable gets a warning.
     /// [`Registry::builder`](super::Registry::builder) ignores the environment.
     ///
@@ -67,10 +69,19 @@ impl Builder {
     /// # Errors
     /// As for `from_env`, or one of these variables has no effect.
     pub fn from_env_with(given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
+        Self::from_env_copy(&BTreeMap::new(), given)
+    }
+
+    /// Like [`from_env_with`](Self::from_env_with), for an interpreter that keeps its own copy of the environment. The
+    /// variables of that copy replace those of the process, and need not have an effect.
+    ///
+    /// # Errors
+    /// As for `from_env_with`.
+    pub fn from_env_copy(copy: &BTreeMap<String, String>, given: &BTreeMap<String, String>) -> Result<Self, EnvError> {
         let known = RefCell::new(BTreeSet::new());
         let read = |name: &str| {
             known.borrow_mut().insert(name.to_owned());
-            given.get(name).map_or_else(|| variable(name), |value| Some(value.trim().into()))
+            given.get(name).or_else(|| copy.get(name)).map_or_else(|| variable(name), |value| Some(value.trim().into()))
         };
         let builder = Variables(&read).builder();
         let known = known.into_inner();
@@ -143,7 +154,7 @@ impl Variables<'_> {
             join_policy: self.read("TIDINGS_JOIN_POLICY", |text| parse_word(text, &policies))?,
             join_timeout: self.read("TIDINGS_JOIN_TIMEOUT", parse_span)?,
             zone: self.name("TIDINGS_ZONE", "zone")?,
-            tags: self.read("TIDINGS_TAGS", str::parse)?,
+            tags: self.tags()?,
             failover: self.read("TIDINGS_FAILOVER", |text| parse_failover_order(split_list(text)))?,
             data_dir: self.path("TIDINGS_DATA_DIR"),
             identity: self.path("TIDINGS_IDENTITY"),
@@ -156,6 +167,19 @@ impl Variables<'_> {
             record,
             record_max_bytes: record_max_bytes.transpose()?.flatten(),
         })
+    }
+
+    fn tags(&self) -> Result<Option<MemberTags>, EnvError> {
+        let stated: Option<MemberTags> = self.read("TIDINGS_TAGS", str::parse)?;
+        let parent = self.read("TIDINGS_WORKER_OF", |id| match u64::from_str_radix(id.trim(), 16) {
+            Ok(_) => MemberTags::new([(MemberTags::WORKER_OF, id.trim())]).map_err(|error| error.to_string()),
+            Err(_) => Err(format!("must be the id of a member, not {id:?}")),
+        })?;
+        let Some(parent) = parent else { return Ok(stated) };
+        let all = stated.clone().unwrap_or_default().changed(&parent, &[""; 0]).inspect_err(|error| {
+            tracing::warn!(target: NODE_LOG, "this worker cannot name its parent, so shorten TIDINGS_TAGS: {error}");
+        });
+        Ok(all.ok().or(stated))
     }
 
     fn protocol(&self) -> Result<ProtocolChoice, EnvError> {

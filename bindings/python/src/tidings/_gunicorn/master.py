@@ -7,7 +7,6 @@ import math
 import os
 import signal
 import socket
-import threading
 import time
 from collections.abc import Callable, Mapping
 from typing import Any
@@ -17,6 +16,7 @@ from tidings._gunicorn.check import HttpCheck
 from tidings._gunicorn.worker import Workers
 from tidings._member import Member, Registration
 from tidings._process import logger
+from tidings._threads import on_thread
 from tidings._types import InstanceFields
 from tidings._waiting import wait
 
@@ -54,7 +54,8 @@ class Master:
         self._workers = Workers()
         self._config: Any = None
         self._bound = _first_tcp_address(arbiter)
-        self._own_settings = {name: os.environ.get(name, "") for name in (*_EXCLUSIVE, "TIDINGS_JOIN")}
+        replaced_for_workers = (*_EXCLUSIVE, "TIDINGS_JOIN", "TIDINGS_WORKER_OF")
+        self._own_settings = {name: os.environ.get(name, "") for name in replaced_for_workers}
         is_upgrade = arbiter.master_pid == os.getppid() != 0
         interim = json.loads(os.environ.pop(_INTERIM_SETTINGS, "null"))
         needs_interim = is_upgrade and interim and any(self._own_settings[name] for name in _EXCLUSIVE)
@@ -78,7 +79,7 @@ class Master:
         self._before("stop", self._drain_after_failure)
         self._stop_gunicorn = self._arbiter.handle_term
         self._arbiter.handle_term = self._handle_sigterm
-        _on_thread(self._wait_for_worker)
+        on_thread("gunicorn", self._wait_for_worker)
 
     def _before(self, method: str, first: Callable[..., None]) -> None:
         original = getattr(self._arbiter, method)
@@ -195,7 +196,7 @@ class Master:
         elif not self._workers.draining.is_set():
             self._arbiter.log.info("tidings: draining; the signal is handled again afterwards")
             self._workers.draining.set()
-            _on_thread(self._drain_and_stop)
+            on_thread("gunicorn", self._drain_and_stop)
 
     def _drain_and_stop(self) -> None:
         try:
@@ -231,7 +232,3 @@ def _first_tcp_address(arbiter: Any) -> tuple[str, int]:
             raise InvalidError("with reuse_port, port 0 gives each worker another port; bind a fixed one")
         return (host if ":" in host else socket.gethostbyname(host)), port
     raise InvalidError("gunicorn listens on no TCP port; bind one, so that other members can call it")
-
-
-def _on_thread(work: Callable[[], None]) -> None:
-    threading.Thread(target=work, name="tidings gunicorn", daemon=True).start()

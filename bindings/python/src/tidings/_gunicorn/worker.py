@@ -4,6 +4,7 @@ import atexit
 import contextlib
 import mmap
 import os
+import select
 import signal
 import sys
 from collections.abc import Callable
@@ -38,7 +39,8 @@ class Workers:
         os.set_blocking(self._tell_ready, False)
 
     def wait_for_first(self) -> None:
-        os.read(self._ready, 1)
+        # Unlike `os.read`, this lets other greenlets run under gevent.
+        select.select([self._ready], [], [])
 
     def post_worker_init(self, of_user: Callable[[Any], None]) -> Callable[[Any], None]:
         def after_init(worker: Any) -> None:
@@ -51,7 +53,7 @@ class Workers:
                 self._prepare_uvicorn(uvicorn.Server, worker.config, worker.cfg.graceful_timeout)
             else:
                 _drain_members_at_sigterm()
-            # Only the first byte is read, so the pipe is full after very many workers.
+            # The pipe is never read, so it is full after very many workers.
             with contextlib.suppress(BlockingIOError):
                 os.write(self._tell_ready, b".")
 

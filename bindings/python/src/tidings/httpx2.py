@@ -1,0 +1,64 @@
+"""The transports of `tidings.httpx`, with the types of httpx2."""
+
+from collections.abc import Iterable
+from typing import cast
+
+import httpx2
+
+import tidings
+from tidings._httpx import Adapter
+from tidings.adapters import ServiceNames
+
+__all__ = ["AsyncTransport", "NoInstanceError", "Transport"]
+
+
+class NoInstanceError(httpx2.ConnectError, tidings.NoInstanceError):
+    """The service has no instance to call. To httpx2's users it is an error of connecting."""
+
+
+_adapter = Adapter(httpx2, NoInstanceError)
+
+
+class Transport(httpx2.BaseTransport):
+    """For `httpx2.Client(transport=Transport(member))`. `ServiceNames` describes `services` and `pass_through`.
+
+    `transport` sends all requests: give it the settings for TLS and for connections, which the client then ignores.
+    """
+
+    def __init__(
+        self,
+        member: tidings.Member | tidings.AsyncMember,
+        *,
+        services: Iterable[tidings.Service] = (),
+        pass_through: Iterable[str] = (),
+        transport: httpx2.BaseTransport | None = None,
+    ) -> None:
+        self._names = ServiceNames(member, services, pass_through)
+        self._transport = transport or httpx2.HTTPTransport()
+
+    def handle_request(self, request: httpx2.Request) -> httpx2.Response:
+        return cast(httpx2.Response, _adapter.send(self._names, self._transport, request))
+
+    def close(self) -> None:
+        self._transport.close()
+
+
+class AsyncTransport(httpx2.AsyncBaseTransport):
+    """For `httpx2.AsyncClient(transport=AsyncTransport(member))` in asyncio. It has the options of `Transport`."""
+
+    def __init__(
+        self,
+        member: tidings.Member | tidings.AsyncMember,
+        *,
+        services: Iterable[tidings.Service] = (),
+        pass_through: Iterable[str] = (),
+        transport: httpx2.AsyncBaseTransport | None = None,
+    ) -> None:
+        self._names = ServiceNames(member, services, pass_through)
+        self._transport = transport or httpx2.AsyncHTTPTransport()
+
+    async def handle_async_request(self, request: httpx2.Request) -> httpx2.Response:
+        return cast(httpx2.Response, await _adapter.send_async(self._names, self._transport, request))
+
+    async def aclose(self) -> None:
+        await self._transport.aclose()

@@ -1,0 +1,172 @@
+"""The packages on each supported version, under the usual process managers and tools, and with programs of 0.1.4."""
+
+import os
+import shutil
+import signal
+from pathlib import Path
+
+import pytest
+from harness import builds, packages
+from harness.agents import ask
+from harness.packages import ROOT
+
+pytestmark = pytest.mark.step("runtimes")
+
+NODE_PACKAGE = ROOT / "bindings/node"
+SUITE_S = 840
+# The number of calls in the tests of cancellations.
+CALLS = {"CALLS": os.environ.get("CALLS", "160"), "PYTHONDONTWRITEBYTECODE": "1"}
+
+APPLICATION = """
+import tidings.requests
+member = tidings.Member()
+session = tidings.requests.Session(member)
+def app(environ, start):
+    member.start().discover("agent")
+    start("200 OK", [])
+    return [b"%d" % session.get("http://agent/readyz", headers={"host": "localhost"}).status_code]
+"""
+TASKS = """
+import celery, celery.signals
+from app import member, app as call
+options = {"data_folder_in": "queue", "data_folder_out": "queue", "polling_interval": 0.1}
+app = celery.Celery(broker="filesystem://", broker_transport_options=options)
+celery.signals.worker_process_init.connect(lambda **_: member.start(), weak=False)
+@app.task
+def work():
+    print("called", call(None, lambda *_: None))
+"""
+JEST = """
+const http = require("node:http");
+const { Member, byName, httpAgent, privateCluster } = require("tidings");
+const cluster = privateCluster(beforeEach, afterEach);
+test("calls by name", async () => {
+  const member = await Member.start();
+  expect(() => member.service("web").lookup()).toThrow(expect.objectContaining({ code: "no_instance" }));
+  const server = http.createServer((request, response) => request.pipe(response)).listen(0);
+  await cluster.member.register("web", server.address().port);
+  await member.service("web").discover();
+  const response = await fetch("http://web/", { method: "POST", body: "tea", dispatcher: byName(member) });
+  expect(await response.text()).toBe("tea");
+  const got = await new Promise((resolve) => http.get("http://web/", { agent: httpAgent(member) }, resolve));
+  expect(got.resume().statusCode).toBe(200);
+  server.close().closeAllConnections();
+}, 60000);
+"""
+
+
+@pytest.fixture(scope="module")
+def python():
+    return builds.bindings()
+
+
+@pytest.fixture(scope="module", params=[22, 24, 26])
+def node(request, python):
+    return packages.conda_programs(f"nodejs={request.param}") / "node"
+
+
+@pytest.fixture(scope="module")
+def newest_python():
+    lines = (ROOT / "bindings/python/requirements.txt").read_text().splitlines()
+    requirements = [line for line in lines if not line.startswith(("#", "maturin", "mypy"))]
+    return packages.python_with(*requirements, base=packages.conda_programs("python=3.15") / "python")
+
+
+@pytest.fixture(scope="module")
+def servers():
+    return packages.python_with("celery==5.7.0", "requests==2.34.2", "uwsgi==2.0.31").parent
+
+
+@pytest.fixture(scope="module")
+def tools():
+    return packages.node_modules("jest@30.5.2", "esbuild@0.28.2") / ".bin"
+
+
+@pytest.fixture
+def with_package(python, machine):
+    """The variables with which any interpreter finds the package."""
+    for folder in python.parents[1].glob("lib/*/site-packages/tidings*"):
+        shutil.copytree(folder, folder.name)
+    return {"PYTHONPATH": str(machine.folder)}
+
+
+@pytest.fixture
+def agent(machine):
+    Path("app.py").write_text(APPLICATION)
+    return machine.start_agent(0, "--service", "agent:8500")
+
+
+def run_node_tests(machine, node, package):
+    command = [node, "--test", "--test-concurrency=1", "--test-reporter=spec", *package.glob("tests/*.test.mjs")]
+    print(machine.run(*command, env=CALLS, seconds=SUITE_S))
+
+
+def assert_all_have_left(agent):
+    """A member that has crashed stays listed."""
+    members = lambda: [one for one in agent.call("/v2/members")["members"] if one["state"] != "left"]
+    agent.wait_until("all have left", lambda: len(members()) == 1, 10)
+
+
+def test_the_package_for_node_passes_its_tests(node, machine):
+    run_node_tests(machine, node, NODE_PACKAGE)
+
+
+def test_the_package_for_python_passes_its_tests(newest_python, machine, with_package):
+    command = [newest_python, "-m", "unittest", "discover", "-s", ROOT / "bindings/python/tests"]
+    print(machine.run(*command, env=with_package | CALLS, seconds=SUITE_S))
+
+
+def test_the_tests_and_examples_of_the_first_release_run_unchanged(python, machine):
+    with builds.sources_of("bd0cbe0") as sources:
+        for built in ["dist", "node_modules"]:
+            (sources / "bindings/node" / built).symlink_to(NODE_PACKAGE / built)
+        run_node_tests(machine, "node", sources / "bindings/node")
+        tests = sources / "bindings/python/tests"
+        # One of them reads a line that its program does not flush.
+        unbuffered = {"PYTHONUNBUFFERED": "1"}
+        print(machine.run(python, "-m", "unittest", "discover", "-s", tests, env=unbuffered, seconds=SUITE_S))
+
+
+def test_the_workers_that_uwsgi_recycles_call_and_leave(servers, machine, with_package, agent):
+    options = "--master --http-socket 127.0.0.1:8000 -p 2 -w app:app --max-requests 1 --min-worker-lifetime 0"
+    server = machine.start("uwsgi", servers / "uwsgi", *options.split(), env=with_package)
+    server.wait_for_line("spawned uWSGI worker 2")
+    assert [ask(8000, "/", seconds=30).status for _ in range(8)] == [200] * 8
+    server.wait_for_line("Respawned")
+    assert_all_have_left(agent)
+
+
+@pytest.mark.parametrize("beginning", ["", "import gevent.monkey; gevent.monkey.patch_all(); preload_app = True"])
+def test_the_gevent_workers_of_gunicorn_call_and_leave(python, machine, agent, beginning):
+    lines = [beginning, "from tidings.gunicorn import registering", "when_ready = registering('web', check='/')"]
+    Path("gunicorn.conf.py").write_text("\n".join(lines))
+    server = machine.start("gunicorn", python.parent / "gunicorn", "-k", "gevent", "--max-requests", "4", "app:app")
+    agent.wait_until("it passes", lambda: agent.call("/v1/health/service/web?passing"))
+    assert [ask(8000, "/", seconds=30).status for _ in range(8)] == [200] * 8
+    server.stop(signal.SIGTERM, 60)
+    assert_all_have_left(agent)
+    assert "Traceback" not in server.log()
+
+
+def test_the_children_that_celery_recycles_call_and_leave(servers, machine, with_package, agent):
+    Path("queue").mkdir()
+    Path("tasks.py").write_text(TASKS)
+    machine.run(servers / "python", "-c", "import tasks; [tasks.work.delay() for _ in range(3)]", env=with_package)
+    options = "-A tasks worker -c 1 --max-tasks-per-child 1 --without-mingle --without-gossip"
+    worker = machine.start("celery", servers / "celery", *options.split(), env=with_package | {"C_FORCE_ROOT": "1"})
+    worker.wait_until("all are done", lambda: worker.log().count("[b'200']") == 3, 120)
+    worker.stop(signal.SIGTERM, 60)
+    assert_all_have_left(agent)
+
+
+def test_jest_and_a_bundler_work_as_the_guide_says(python, tools, machine):
+    for part in ["dist", "node_modules/undici"]:
+        shutil.copytree(NODE_PACKAGE / part, f"node_modules/tidings/{part}")
+    shutil.copy(NODE_PACKAGE / "package.json", "node_modules/tidings")
+    Path("package.json").write_text("{}")
+    Path("own.test.js").write_text(JEST)
+    machine.run(tools / "jest", env={"TIDINGS_NAME": "production", "TIDINGS_JOIN": "127.0.0.1:1"})
+    Path("main.js").write_text('console.log(require("tidings").generateKey())')
+    for options, wanted in [([], "cannot be bundled"), (["--external:tidings"], "tdk1_")]:
+        machine.run(tools / "esbuild", "main.js", "--bundle", "--platform=node", "--outfile=bundle.js", *options)
+        machine.start("bundle", "node", "bundle.js").wait_for_line(wanted)
