@@ -6,7 +6,7 @@ use super::displayed::{DisplayedCounters, counter, counters, gauge, gauges};
 pub const MEMBER_COUNTERS: &[DisplayedCounters] = &[
     // The health of this member, and how it sees the cluster.
     gauge("tidings_isolated", "1 while no other member answers this one."),
-    gauge("tidings_partition_suspected", "1 while so many members are lost that a partition is suspected."),
+    gauge("tidings_partition_suspected", "Is 1 while so many members are lost that a partition is suspected."),
     gauge("tidings_draining", "1 once this member is draining."),
     gauge("tidings_health_score", "Local health score (Lifeguard): 0 is healthy, 8 is worst."),
     gauge("tidings_overloaded", "1 while the local health score is so bad that this member suspects others later."),
